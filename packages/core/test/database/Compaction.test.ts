@@ -150,6 +150,30 @@ it.effect("[DB15] on a disk, small writes end in a snapshot later if the databas
   })
 )
 
+it.effect("[DB15] the log keeps as much as the database is worth, from 8 to 24 MiB", () =>
+  Effect.gen(function* () {
+    const mebibyte = 1024 * 1024
+    const { context, log } = yield* single({})
+    for (const [database, kept] of [
+      [1, 8],
+      [6, 12],
+      [1024, 24]
+    ] as const) {
+      let forgotten = 0
+      const counting = ReplicatedLog.of({ ...log, forget: () => void (forgotten += 1) })
+      const compaction = yield* Effect.provide(
+        Compaction.make(24 * mebibyte),
+        Context.add(context, ReplicatedLog, counting)
+      )
+      const state = { ...State.empty, bytes: database * mebibyte }
+      compaction.applied(state, kept * mebibyte - 1)
+      assert.strictEqual(forgotten, 0)
+      compaction.applied(state, 1)
+      assert.strictEqual(forgotten, 1)
+    }
+  })
+)
+
 it.effect(
   "[DB15] entries go without a snapshot, until another node wants one or a disk is long",
   () =>

@@ -188,6 +188,23 @@ it.effect("[DB16] a full database refuses what adds, and lets delete", () =>
   })
 )
 
+it.effect(
+  "[SE4] a full database takes what the cloud itself keeps there, and only from itself",
+  () =>
+    Effect.gen(function* () {
+      const { database } = yield* writer({ maxDocuments: 1 })
+      yield* database.documents.execute(create)
+      yield* database.documents.execute(add({ _id: "1" }))
+      const collection = "distri--refused"
+      yield* database.documents.execute({ _tag: "CreateCollection", collection })
+      const refusal = { ...add({ _id: "client/web" }), collection }
+      yield* database.documents.execute(refusal)
+      assert.strictEqual(yield* database.documents.count(collection), 1)
+      const error = yield* Effect.flip(database.executeFromAfar(refusal))
+      assert.strictEqual(error._tag, "InvalidCommand")
+    })
+)
+
 // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
 const date = (ms: number) => new Date(ms)
 

@@ -9,6 +9,7 @@ import type { App, Message } from "../Message.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { Term } from "../LogIndex.ts"
 import { entriesSize, readEntries, writeEntries } from "./EntryCodec.ts"
+import { keep } from "./keep.ts"
 import type { Malformed } from "./Malformed.ts"
 import { Reader } from "./Reader.ts"
 import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
@@ -57,7 +58,7 @@ export const encodeMessage = (message: Message): Uint8Array => {
  */
 export const decodeMessage = (bytes: Uint8Array): Message | Malformed => {
   const isApp = bytes[1] === tags.indexOf("App")
-  const reader = new Reader(isApp ? new Uint8Array(bytes) : bytes)
+  const reader = new Reader(isApp ? keep(bytes) : bytes)
   if (reader.byte() !== version) reader.fail("unknown version")
   const tag = tags[reader.choice(tags.length)]!
   const from = reader.text()

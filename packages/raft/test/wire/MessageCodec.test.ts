@@ -164,16 +164,31 @@ describe("MessageCodec", () => {
     }
   })
 
-  it("copies the data of entries once: the buffer it came in may be used again", () => {
-    const message = app([entry(10, Uint8Array.of(1, 2, 3)), entry(11, Uint8Array.of(4))])
-    const buffer = new Uint8Array(1000)
-    const bytes = encodeMessage(message)
-    buffer.set(bytes, 500)
-    const decoded = decodeMessage(buffer.subarray(500, 500 + bytes.length)) as App
-    buffer.fill(0)
-    assert.deepStrictEqual(decoded, message)
-    const [first, second] = decoded.entries
-    assert.strictEqual(first!.data.buffer, second!.data.buffer)
-    assert.strictEqual(first!.data.buffer.byteLength, bytes.length)
+  it.each([3, 10_000])(
+    "copies entries of %i bytes once: their buffer may be used again",
+    (size) => {
+      const message = app([entry(10, new Uint8Array(size).fill(1)), entry(11, Uint8Array.of(4))])
+      const buffer = new Uint8Array(20_000)
+      const bytes = encodeMessage(message)
+      buffer.set(bytes, 500)
+      const decoded = decodeMessage(buffer.subarray(500, 500 + bytes.length)) as App
+      buffer.fill(0)
+      assert.deepStrictEqual(decoded, message)
+      const [first, second] = decoded.entries
+      assert.strictEqual(first!.data.buffer, second!.data.buffer)
+    }
+  )
+
+  it("keeps small messages side by side, and gives a large one memory of its own", () => {
+    const first = bufferOf(100)
+    // One of the two may begin the next piece of memory.
+    assert.isTrue(bufferOf(100) === first || bufferOf(100) === bufferOf(100))
+    assert.isBelow(bufferOf(10_000).byteLength, 10_100)
   })
 })
+
+/** The memory that holds an entry of `size` bytes once it has been received. */
+const bufferOf = (size: number) => {
+  const message = app([entry(10, new Uint8Array(size))])
+  return (decodeMessage(encodeMessage(message)) as App).entries[0]!.data.buffer
+}

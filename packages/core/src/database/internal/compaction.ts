@@ -13,7 +13,8 @@ const pageBytes = 4096
 
 /**
  * Keeps the log short: each time `afterBytes` of entries were applied, those before the last such moment
- * go, so that a follower that is a little behind can read on.
+ * go, so that a follower that is a little behind can read on. Of a small database fewer are kept: a snapshot
+ * is soon there, and small entries take three times their bytes of memory.
  *
  * Most logs forget them without a snapshot, since it takes as long as all that is in the database. One is
  * written when another node needs it (`whenWanted`), and on a disk once there is twice as much to read
@@ -93,7 +94,7 @@ export const make = Effect.fnUntraced(function* (afterBytes: number) {
       // A write that comes alone takes a page, however small it is.
       if (isOnDisk && (isLong || diskBytes >= twice(state, 128, 512)))
         return compact(state, previous)
-      if (appliedBytes < afterBytes) return undefined
+      if (appliedBytes < Math.min(afterBytes, twice(state, 8, 24))) return undefined
       if (log.forget === undefined) return compact(state, previous)
       forget(state)
       return undefined
