@@ -84,7 +84,8 @@ export class LogClock {
   }
 }
 
+/** A new cloud has no time until its first entry is proposed. */
 const timeOf = (message: Message): number | undefined => {
-  if (message._tag === "App") return message.entries.at(-1)?.time
-  return message._tag === "Snap" ? message.snapshot.time : undefined
+  if (message._tag === "App") return message.entries.at(-1)?.time || undefined
+  return message._tag === "Snap" ? message.snapshot.time || undefined : undefined
 }

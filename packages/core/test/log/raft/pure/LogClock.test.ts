@@ -6,7 +6,7 @@ const day = 24 * 3600 * 1000
 const hour = 3600 * 1000
 
 /** The clock of a node whose log is at 1,000,000. Times are given as what has passed since. */
-const make = ({ hasSeenEntry = true, restoredMs = 0 } = {}) => {
+const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) => {
   const leaps: Array<number> = []
   const machine = { nowMs: 0, wallMs: 0, asleepMs: 0 }
   const clock = new LogClock({
@@ -16,7 +16,7 @@ const make = ({ hasSeenEntry = true, restoredMs = 0 } = {}) => {
     asleepMs: () => machine.asleepMs,
     onLeap: (aheadMs) => leaps.push(aheadMs)
   })
-  const entries = [{ time: 1_000_000 }]
+  const entries = [{ time: seenMs }]
   if (hasSeenEntry) clock.received({ _tag: "App", entries } as unknown as Message)
   const next = (nowMs: number, wallMs: number) => {
     Object.assign(machine, { nowMs, wallMs })
@@ -55,6 +55,12 @@ it("[RL18] the time in which the machine was suspended has passed, once", () => 
 
 it("[RL18] a pause without entries is time that has passed", () => {
   assert.strictEqual(make().next(day, day), day)
+})
+
+it("[RL18] a cloud to which nothing was written yet has no time that would hold the clock back", () => {
+  const { leaps, next } = make({ seenMs: 0 })
+  assert.strictEqual(next(100, 100), 100)
+  assert.deepStrictEqual(leaps, [])
 })
 
 it("[RL18] after a start the clock counts as it is, but never takes the log back", () => {
