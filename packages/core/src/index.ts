@@ -2,6 +2,7 @@ export * from "./client/CallError.ts"
 export { type CallOptions, Client } from "./client/Client.ts"
 export { CloudNode, type CloudNodeOptions } from "./cloud/CloudNode.ts"
 export { Load } from "./cloud/Load.ts"
+export { NamesNotKnown, NameTaken } from "./cloud/Names.ts"
 export { NodeTable, type NodeView } from "./cloud/NodeTable.ts"
 export {
   type LoadReport,
@@ -39,7 +40,22 @@ export { Ambiguous, LogIndex, LogTime, TooLarge, Unavailable } from "./log/Repli
 export { Halt } from "./Halt.ts"
 export { InvariantViolation } from "./invariant.ts"
 export * as Envelope from "./peer/Envelope.ts"
-export { type AccessKind, type Concurrency, PeerIdentity, type Repeat } from "./service/Access.ts"
+export { PeerId } from "./peer/PeerId.ts"
+export {
+  type AccessKind,
+  type Callers,
+  type Concurrency,
+  type Identity,
+  PeerIdentity,
+  type Repeat
+} from "./service/Access.ts"
+export {
+  AccessServices,
+  Allow,
+  ListRefused,
+  RefusableName,
+  Refuse
+} from "./service/AccessServices.ts"
 export * from "./service/DatabaseServices.ts"
 export { PublicServices, StatsService } from "./service/PublicServices.ts"
 export * from "./service/Refusal.ts"

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { build, type Rolldown } from "vite"
 
-it.live("a bundler for the browser accepts core, and finds nothing of Node.js in it", () =>
+it.live("[SE14] a bundler for the browser accepts core, and finds nothing of Node.js in it", () =>
   Effect.gen(function* () {
     const warnings: Array<string> = []
     const outputs = (yield* Effect.promise(() =>
@@ -31,5 +31,6 @@ it.live("a bundler for the browser accepts core, and finds nothing of Node.js in
       []
     )
     assert.deepStrictEqual(warnings, [])
+    for (const { code } of chunks) assert.notMatch(code, /X\.?509|BEGIN (CERTIFICATE|PRIVATE)/i)
   })
 )

@@ -2,8 +2,9 @@
  * Keeps connections to the nodes of a cloud: finds them, dials them, notices when they break.
  *
  * It starts with the addresses it was given and learns the others from the reports that every node
- * sends. Each node has at most one connection, shared by all calls. A dial that failed is not
- * repeated at once: until a pause is over, 100 ms to 5 s, the answer is why it failed.
+ * sends. Addresses are dialled, and nodes are told apart by their names. Each node has at most one
+ * connection, shared by all calls. A dial that failed is not repeated at once: until a pause is over,
+ * 100 ms to 5 s, the answer is why it failed.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -16,7 +17,7 @@ import type { NodeId } from "../cloud/UpdateInfo.ts"
 import type { Hello } from "../rpc/Handshake.ts"
 import * as Address from "../transport/Address.ts"
 import type { Transport } from "../transport/Transport.ts"
-import { AddressBook } from "./internal/addressBook.ts"
+import { AddressBook, type Entry } from "./internal/addressBook.ts"
 import * as Dial from "./internal/dial.ts"
 import type * as ClientConnection from "../rpc/ClientConnection.ts"
 
@@ -45,12 +46,21 @@ export class Links extends Context.Service<
     /** Every address known: given, registered or reported. */
     readonly addresses: Effect.Effect<ReadonlySet<Address.Address>>
     readonly register: (address: Address.Address) => Effect.Effect<void>
-    /** The node was heard: a pause before its address is dialled again is over. */
-    readonly heard: (address: Address.Address) => void
+    /** The node that answered at `address`, or that is said to be there. */
+    readonly nodeAt: (address: string) => NodeId | undefined
+    /** The node was heard: a pause before it is dialled again is over. */
+    readonly heard: (node: string) => void
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
     readonly to: (
       address: Address.Address
     ) => Effect.Effect<ClientConnection.ClientConnection, ClientConnection.OpenError>
+    /**
+     * The connection to the node of this name, wherever it is now; dialled if there is none. Fails with what
+     * each of its addresses answered.
+     */
+    readonly node: (
+      name: string
+    ) => Effect.Effect<ClientConnection.ClientConnection, ReadonlyArray<Unreachable>>
     /**
      * Connects to one more node that is not in `exclude`, trying them one after the other. Fails
      * with what each answered when none can be reached.
@@ -65,6 +75,9 @@ export class Links extends Context.Service<
   ): Layer.Layer<Links, never, NodeTable | Transport> => Layer.effect(Links, make(options))
 }
 
+/** After so long without an answer the next address is tried, too. */
+const silentAfter = "1 second"
+
 const make = Effect.fnUntraced(function* (options: LinksOptions) {
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
@@ -75,35 +88,67 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
   /** Adds what the table has learned since. Who has been silent for long was perhaps only not asked. */
   const learn = Effect.map(SubscriptionRef.get(table.nodes), (nodes) => {
     const now = nowMs()
-    for (const { info } of nodes.values()) {
+    // Where one node was, another one may be now.
+    const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
+    for (const { info } of views) {
       if (info.node !== options.hello.node && Address.is(info.address))
         book.reported(info.address, info.node, now)
     }
     book.forget(now)
   })
 
+  /** The first of them that answers, tried one after the other. One that keeps silent holds up none. */
+  const firstOf = Effect.fnUntraced(function* (
+    entries: ReadonlyArray<Entry>,
+    isWanted: (node: NodeId) => boolean
+  ) {
+    const unreachable: Array<Unreachable> = []
+    const silent: Array<Entry> = []
+    const ask = (entry: Entry) =>
+      dial(entry).pipe(
+        Effect.tapError((why) =>
+          Effect.sync(() => unreachable.push({ address: entry.address, why }))
+        ),
+        Effect.filterOrFail(({ node }) => isWanted(node))
+      )
+    for (const entry of entries) {
+      const answer = yield* Effect.timeoutOption(Effect.result(ask(entry)), silentAfter)
+      if (answer._tag === "None") silent.push(entry)
+      else if (answer.value._tag === "Success") return answer.value.success
+    }
+    if (silent.length === 0) return yield* Effect.fail(unreachable)
+    return yield* Effect.mapError(Effect.raceAll(silent.map(ask)), () => unreachable)
+  })
+
   const another = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* learn
+    const isKnown = (node: NodeId) => exclude.has(node) || book.links.has(node)
     const free = book.entries.filter(
-      ({ link, node }) => link === undefined && (node === undefined || !exclude.has(node))
+      ({ link, node }) => link === undefined && (node === undefined || !isKnown(node))
     )
     // In random order, or every client would crowd the first node of the list; those that failed
     // come last.
     const candidates = (yield* Random.shuffle(free)).toSorted((a, b) => a.failures - b.failures)
-    const unreachable: Array<Unreachable> = []
-    for (const entry of candidates) {
-      const result = yield* Effect.result(dial(entry))
-      if (result._tag === "Success") return result.success
-      unreachable.push({ address: entry.address, why: result.failure })
-    }
-    return yield* Effect.fail(unreachable)
+    return yield* firstOf(candidates, () => true)
+  })
+
+  const node = Effect.fnUntraced(function* (name: string) {
+    const open = book.links.get(name as NodeId)
+    if (open !== undefined) return open
+    yield* learn
+    return yield* firstOf(book.placesOf(name, nowMs()), (found) => found === name)
   })
 
   return Links.of({
     connected: () => book.links,
+    node,
+    nodeAt: (address) => book.nodeAt(address),
     addresses: Effect.map(learn, () => new Set(book.entries.map(({ address }) => address))),
     register: (address) => Effect.sync(() => book.keep(address)),
-    heard: (address) => book.heard(address, nowMs()),
+    heard: (node) => {
+      const [home] = book.placesOf(node, nowMs())
+      if (home !== undefined) book.heard(home, nowMs())
+    },
     to: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
     another
   })

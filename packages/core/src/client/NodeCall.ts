@@ -1,24 +1,23 @@
 /**
- * Calls a service of one named node by type: no placement and no repeats. Nodes use it among
+ * Calls a service of one node by type: no placement and no repeats. Nodes use it among
  * themselves.
  */
 import * as Effect from "effect/Effect"
 import { type Caller, LinkFailed } from "../log/RaftPeers.ts"
 import type { Refusal } from "../service/Refusal.ts"
-import type { Address } from "../transport/Address.ts"
-import { ask, type OpenError } from "../rpc/ClientConnection.ts"
-import type { Links } from "./Links.ts"
+import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
+import type { Unreachable } from "./Links.ts"
 import * as Typed from "./internal/typed.ts"
 
 /** Nodes wait for each other as long as the longest wait of an internal service, and a little. */
 const remainingMs = 30_000
 
 export const callNode =
-  (links: Links["Service"], address: Address): Caller =>
+  (to: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
       const { decode, encode } = Typed.of(service)
-      const node = yield* Effect.mapError(links.to(address), notStarted)
+      const node = yield* Effect.mapError(to, notStarted)
       const { body, target } = yield* Effect.orDie(encode(payload, node.protocol))
       const reply = yield* ask(node, { target, body, remainingMs }).pipe(
         Effect.mapError(({ started }) => new LinkFailed({ started }))
@@ -32,8 +31,11 @@ export const callNode =
       )
     }) as never
 
-const notStarted = (why: OpenError) =>
-  new LinkFailed({ started: false, refused: why._tag === "DialFailed" && why.isRefused === true })
+const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
+  new LinkFailed({
+    started: false,
+    refused: "_tag" in why && why._tag === "DialFailed" && why.isRefused === true
+  })
 
 const isInvalid = (error: unknown) =>
   typeof error === "object" && error !== null && "_tag" in error && error._tag === "InvalidPayload"

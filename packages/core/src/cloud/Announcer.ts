@@ -6,6 +6,9 @@
  * from themselves, once it is connected. What decides where requests may go (a new node, another state
  * or status) is told at once, of all.
  *
+ * A client that has shown no key hears of this node only, and of the services that it may call. One that may
+ * not use the database hears of no collection.
+ *
  * One timer serves all clients, a part of them at a time: thousands in one turn would hold up requests.
  */
 import * as Clock from "effect/Clock"
@@ -13,6 +16,8 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
+import type { Asking } from "../service/Access.ts"
+import { knowsCollections } from "../service/DatabaseServices.ts"
 import { pause } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "./NodeTable.ts"
@@ -30,6 +35,8 @@ const tellMax = "30 seconds"
 
 interface Client {
   readonly connection: Connection
+  readonly isStranger: boolean
+  readonly knowsCollections: boolean
   /** The first release does not know how to hear just that. */
   readonly knowsAlive: boolean
   /** What it was told of each node. */
@@ -42,14 +49,17 @@ interface Client {
 
 /**
  * Runs with the scope. Returns what a session calls for its connection: it is told until that is
- * interrupted.
+ * interrupted. `mayCall`: see `ServiceRouter`.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const make = Effect.fnUntraced(function* (own: NodeId) {
+export const make = Effect.fnUntraced(function* (
+  own: NodeId,
+  mayCall: (service: string, caller: Asking) => boolean = () => true
+) {
   const { nodes } = yield* NodeTable
-  const { lookAtSelf, refresh, tellAll } = yield* makeTelling(own)
+  const { lookAtSelf, refresh, tellAll } = yield* makeTelling(own, mayCall)
   const clients = Array.from({ length: parts }, () => new Set<Client>())
   let part = 0
   let placement = ""
@@ -79,10 +89,16 @@ export const make = Effect.fnUntraced(function* (own: NodeId) {
     })
   }).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
 
-  return (connection: Connection, protocol: number): Effect.Effect<never> =>
+  return (
+    connection: Connection,
+    protocol: number,
+    caller: Asking = localCaller
+  ): Effect.Effect<never> =>
     Effect.callback(() => {
       const client = {
         connection,
+        isStranger: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
+        knowsCollections: knowsCollections(mayCall, caller),
         knowsAlive: protocol > 1,
         told: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
@@ -98,7 +114,10 @@ export const make = Effect.fnUntraced(function* (own: NodeId) {
 })
 
 /** What is told to one client, and when it is told no more than that the node is alive. */
-const makeTelling = Effect.fnUntraced(function* (own: NodeId) {
+const makeTelling = Effect.fnUntraced(function* (
+  own: NodeId,
+  mayCall: (service: string, caller: Asking) => boolean
+) {
   const { nodes } = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -115,6 +134,17 @@ const makeTelling = Effect.fnUntraced(function* (own: NodeId) {
       UpdateInfo.substance(self.info) !== UpdateInfo.substance(info)
     if (isNews) self = { info, sinceMs: nowMs() }
   }
+
+  /** What strangers hear of a report. They all hear the same. */
+  const partOf = onceEach((info) =>
+    UpdateInfo.forStrangers(
+      info,
+      info.services.filter(({ name }) => mayCall(name, stranger))
+    )
+  )
+  const withoutCollections = onceEach(UpdateInfo.withoutCollections)
+  const toldOf = (info: UpdateInfo, { isStranger, knowsCollections }: Client) =>
+    isStranger ? partOf(info) : knowsCollections ? info : withoutCollections(info)
 
   const send = (client: Client, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
     const { connection } = client
@@ -137,7 +167,10 @@ const makeTelling = Effect.fnUntraced(function* (own: NodeId) {
   }
 
   const tell = (client: Client, { heardAtMs, info, status }: NodeView) => {
-    const news = client.knowsAlive && info.node === own && self !== undefined ? self.info : info
+    const isOwn = info.node === own
+    if (client.isStranger && !isOwn) return false
+    const whole = client.knowsAlive && isOwn && self !== undefined ? self.info : info
+    const news = toldOf(whole, client)
     if (status === "down" || client.told.get(news.node) === news) return false
     if (client.isBusy) return (client.missedSome = true)
     client.told.set(news.node, news)
@@ -158,6 +191,21 @@ const makeTelling = Effect.fnUntraced(function* (own: NodeId) {
 
   return { lookAtSelf, refresh, tellAll }
 })
+
+/** Makes of each report one other, so that whoever was told it is not told again. */
+const onceEach = (make: (info: UpdateInfo) => UpdateInfo) => {
+  const made = new WeakMap<UpdateInfo, UpdateInfo>()
+  return (info: UpdateInfo): UpdateInfo => {
+    const known = made.get(info)
+    if (known !== undefined) return known
+    const part = make(info)
+    made.set(info, part)
+    return part
+  }
+}
+
+const stranger: Asking = { identity: { _tag: "Anonymous" } }
+const localCaller: Asking = { ...stranger, isLocal: true }
 
 const alive = { head: encodeAlive(), body: new Uint8Array() }
 

@@ -18,12 +18,13 @@
  *
  * **Gotchas**
  *
- * - The node whose address comes first in the order of text founds the cloud, once all that it was
+ * - The node whose name comes first in the order of text founds the cloud, once all that it was
  *   told of have answered and none has one. Tell every node of all the others when a cloud begins;
  *   later one address is enough.
  * - In memory a node that stops gives up its vote, and comes back with nothing. Wait until it is
  *   ready again before you stop the next one.
  */
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
@@ -35,7 +36,7 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Links } from "../client/Links.ts"
-import * as Collection from "../database/Collection.ts"
+import type * as Collection from "../database/Collection.ts"
 import { Database } from "../database/Database.ts"
 import { Halt } from "../Halt.ts"
 import { LogMember, noCloud } from "../log/LogMember.ts"
@@ -46,6 +47,8 @@ import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import * as DiskStorage from "../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
 import type { StorageRefusal } from "../log/storage/StorageRefusal.ts"
+import type { Callers } from "../service/Access.ts"
+import { AccessServices, Refusals } from "../service/AccessServices.ts"
 import { DatabaseServices } from "../service/DatabaseServices.ts"
 import { LogServices } from "../service/LogServices.ts"
 import * as Admission from "../service/pure/Admission.ts"
@@ -59,17 +62,21 @@ import {
   type Transport,
   transportOf
 } from "../transport/Transport.ts"
-import * as Announcer from "./Announcer.ts"
 import { drain } from "./Drain.ts"
 import type { Load } from "./Load.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
+import * as Collections from "./internal/collections.ts"
 import * as Offer from "./internal/offer.ts"
 import * as Options from "./internal/options.ts"
 import * as RaftPeers from "./internal/raftPeers.ts"
+import * as Refusing from "./internal/refusing.ts"
 import * as Reporting from "./internal/reporting.ts"
+import * as Sessions from "./internal/sessions.ts"
+import { Names, type NamesNotKnown, type NameTaken } from "./Names.ts"
 import * as NodeReport from "./NodeReport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as Session from "../rpc/ServerConnection.ts"
+import { CurrentRefusedNames, RefusedNames } from "../rpc/RefusedNames.ts"
 import type { Stats } from "./Stats.ts"
 import { NodeId, type NodeState } from "./UpdateInfo.ts"
 
@@ -78,8 +85,16 @@ import { NodeId, type NodeState } from "./UpdateInfo.ts"
  * @since 0.1.0
  */
 export interface CloudNodeOptions {
-  /** Where to listen: `127.0.0.1:7400`. Port 0 takes any free port. Loopback only. */
+  /** Where to listen: `127.0.0.1:7400`. Port 0 takes any free port. Without a cloud key loopback only. */
   readonly listen: string
+  /** Where others reach this node: `10.0.0.1:7400`. Default: where it listens. */
+  readonly advertise?: string | undefined
+  /**
+   * Which node this is, wherever it is: up to 128 letters, digits and `. _ : @ [ ] -`, each name for one
+   * process. It is compared, never dialled. Default: the address where others reach the node. A node with
+   * a name may come back at another address.
+   */
+  readonly name?: string | undefined
   /**
    * The other nodes: all of them when the cloud begins, at least one later. An element may hold several,
    * as an environment variable does. Default: none, and this node is a cloud of one, which others may join.
@@ -112,6 +127,11 @@ export interface CloudNodeOptions {
   readonly collections?: ReadonlyArray<Collection.Any>
   /** How long stopping may take. Default 25 s, below the usual 30 s before a SIGKILL. */
   readonly drainTimeout?: Duration.Input
+  /**
+   * Who may use the database from outside. Default `clients`; with `nodes` it is reached only through your
+   * services.
+   */
+  readonly database?: Callers | undefined
   /** Limits of admission; each says its unit and default. */
   readonly limits?: Partial<Admission.Limits>
 }
@@ -144,7 +164,10 @@ export class CloudNode extends Context.Service<
      * the others could not go on without it.
      */
     readonly leave: Effect.Effect<void, Unavailable>
-    /** Never succeeds. Dies when a rule of this node is broken: then the process must end. */
+    /**
+     * Never succeeds. Dies when a rule of this node is broken, or the cloud refuses it: then the process
+     * must end.
+     */
     readonly halted: Effect.Effect<never>
   }
   // Where there is none, Effect says only this name.
@@ -161,7 +184,13 @@ export class CloudNode extends Context.Service<
     options: CloudNodeOptions
   ): Layer.Layer<
     CloudNode | Database,
-    Address.InvalidAddress | ListenFailed | DiskFailed | StorageRefusal | NoDisk,
+    | Address.InvalidAddress
+    | ListenFailed
+    | DiskFailed
+    | StorageRefusal
+    | NoDisk
+    | NameTaken
+    | NamesNotKnown,
     Rpc.ToHandler<Rpcs> | Transport | Load | SecureRandom.SecureRandom
     // Fresh, so that two nodes in one program share nothing.
   > => Layer.fresh(Layer.unwrap(assemble(group as never, options))) as never
@@ -172,26 +201,43 @@ const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
 ) {
-  const builtIn = PublicServices.merge(DatabaseServices, LogServices)
+  const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices)
   const refused = Offer.refused(group?.requests, builtIn.requests) ?? Options.refused(options)
   if (refused !== undefined) return yield* Effect.die(new Error(refused))
   const transport = yield* transportOf("a CloudNode")
   const listen = yield* Effect.fromResult(Address.parse(options.listen))
+  const advertised = yield* Effect.fromResult(Options.advertised(options.advertise))
   const seeds = yield* Effect.fromResult(Address.seeds(options.seeds ?? []))
   const listener = yield* transport.listen(listen)
-  const node = NodeId.make(listener.address)
-  const others = seeds.filter((seed) => seed !== listener.address)
+  const address = advertised ?? listener.address
+  const node = NodeId.make(options.name ?? address)
+  const others = seeds.filter((seed) => seed !== listener.address && seed !== address)
   const cluster = options.cluster ?? "distri"
   const clusterId = ClusterId.make(cluster)
 
-  const Table = NodeTable.layer.pipe(Layer.provideMerge(Halt.layer))
+  const self = NodeReport.first(node, address, yield* Clock.currentTimeMillis)
+  const Table = Names.layer({ cluster, self }).pipe(
+    Layer.provideMerge(NodeTable.layer),
+    Layer.provideMerge(Halt.layer)
+  )
   const Peers = Links.layer({ seeds: others, hello: { cluster, node } })
   const Log = RaftLog.layer({ ...options.log, cluster: clusterId, node }).pipe(
     Layer.provide(RaftPeers.layer),
     Layer.provide(yield* storageOf(options, node, clusterId))
   )
-  const Handlers = Layer.mergeAll(DatabaseServices.layer, LogServices.layer, NodeReport.layerStats)
-  const Router = ServiceRouter.layer(group.merge(builtIn), node).pipe(
+  const Handlers = Layer.mergeAll(
+    DatabaseServices.layer,
+    LogServices.layer,
+    Layer.provide(AccessServices.layer(node), RaftPeers.layer),
+    NodeReport.layerStats
+  )
+  const { database } = options
+  const callers = new Map(
+    database === undefined
+      ? []
+      : Array.from(DatabaseServices.requests.keys(), (name) => [name, database])
+  )
+  const Router = ServiceRouter.layer(group.merge(builtIn), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
   // As far below what is retained as by default, or a full leader would wait for a snapshot for ever.
@@ -200,11 +246,12 @@ const assemble = Effect.fnUntraced(function* (
   return Layer.effect(CloudNode, serve(listener, options, cluster)).pipe(
     Layer.provide(Router),
     Layer.provide(Handlers),
-    Layer.provideMerge(Database.layer({ home: node, compactAfterBytes })),
+    Layer.provideMerge(Database.layer({ home: address, compactAfterBytes })),
     Layer.provide(NodeReport.StatsSource.layer),
     Layer.provide(Log),
     Layer.provide(Peers),
     Layer.provide(Table),
+    Layer.provide(Layer.succeed(CurrentRefusedNames, new RefusedNames())),
     Layer.provide(Layer.succeed(ServiceLimits, { ...Admission.defaultLimits, ...options.limits }))
   )
 })
@@ -232,25 +279,18 @@ const serve = Effect.fnUntraced(function* (
   const router = yield* ServiceRouter
   const halt = yield* Halt
   const member = yield* LogMember
-  const table = yield* NodeTable
-  const node = NodeId.make(listener.address)
+  const names = yield* Names
+  const { node } = names.self
   const drainTimeout = Duration.millis(millisOf(options.drainTimeout ?? "25 seconds"))
   const report = yield* NodeReport.make({
-    address: listener.address,
+    self: names.self,
     capacity: options.capacity
   })
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, report.stats)
+  const stats = NodeReport.statsForCaller(router, report.stats)
+  yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
 
-  const session = {
-    node,
-    cluster,
-    router,
-    announce: yield* Announcer.make(node),
-    counted: report.counted,
-    onLog: member.receive,
-    onReport: NodeReport.take(table),
-    onAlive: (from: NodeId) => table.heard?.(from)
-  }
+  const session = yield* Sessions.make(cluster, report)
+  const applied = yield* Refusing.start(node)
   let connections = 0
   const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
@@ -258,17 +298,25 @@ const serve = Effect.fnUntraced(function* (
   const tell = yield* Reporting.startReporting(report)
   yield* report.setState("catchingUp")
   // What stops the node now ends its start too, and not only what comes after that.
-  yield* Effect.raceFirst(catchUp, halt.stopped)
+  yield* Effect.raceAllFirst([
+    Effect.andThen(catchUp, applied),
+    halt.stopped,
+    names.taken,
+    names.notKnown
+  ])
+  yield* Effect.forkScoped(halt.guard(Effect.orDie(names.taken)))
   const missing = member.missing()
   if (missing.length > 0)
     yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
+  // Before the first client comes. Without a key there are no names to refuse clients by.
+  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
   yield* router.open
   yield* report.setState("ready")
   yield* tell
 
   const collections = options.collections ?? []
   // Without types it may be one alone, and a collection is a class.
-  yield* offer(typeof collections === "function" ? [collections] : collections)
+  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
 
   yield* Effect.forkScoped(lastWords(halt, report))
   // Added last, so that it runs first.
@@ -284,7 +332,7 @@ const serve = Effect.fnUntraced(function* (
   )
   return CloudNode.of({
     node,
-    address: listener.address,
+    address: names.self.address as Address.Address,
     state: report.state,
     stats: report.stats,
     leave: member.leave,
@@ -345,29 +393,4 @@ const catchUp = Effect.gen(function* () {
     }),
     Effect.ignore
   )
-})
-
-/** Creates what is missing, as soon as somebody writes the log. */
-const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
-  const { documents } = yield* Database
-  yield* Effect.forEach(
-    collections,
-    (collection) =>
-      Effect.suspend(() => Collection.over(documents, collection).create).pipe(
-        Effect.retry({
-          while: ({ _tag }) =>
-            _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
-          schedule: Schedule.spaced("1 second")
-        }),
-        Effect.catch(({ message }) =>
-          Effect.logError(
-            `the collection "${collection.collection}" is not as this node offers it: ${message}`
-          )
-        ),
-        Effect.catchDefect((defect) =>
-          Effect.logError("a collection that this node offers is not right", defect)
-        )
-      ),
-    { discard: true }
-  ).pipe(Effect.forkScoped)
 })

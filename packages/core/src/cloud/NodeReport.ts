@@ -14,6 +14,8 @@ import { Database } from "../database/Database.ts"
 import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
+import { PeerIdentity } from "../service/Access.ts"
+import { knowsCollections } from "../service/DatabaseServices.ts"
 import { StatsService } from "../service/PublicServices.ts"
 import { ServiceRouter } from "../service/ServiceRouter.ts"
 import type { Address } from "../transport/Address.ts"
@@ -21,7 +23,13 @@ import { Load } from "./Load.ts"
 import type { NodeTable } from "./NodeTable.ts"
 import { moved } from "./pure/UpdateSchedule.ts"
 import { Stats } from "./Stats.ts"
-import { Incarnation, type LoadInfo, NodeId, type NodeState, UpdateInfo } from "./UpdateInfo.ts"
+import {
+  Incarnation,
+  type LoadInfo,
+  type NodeId,
+  type NodeState,
+  UpdateInfo
+} from "./UpdateInfo.ts"
 
 /**
  * Where the handler of Stats finds its answer.
@@ -45,6 +53,21 @@ export class StatsSource extends Context.Service<
 export const layerStats = StatsService.toLayer(() =>
   Effect.flatMap(StatsSource, (source) => Effect.flatten(Deferred.await(source)))
 )
+
+/**
+ * The answer to Stats, for the caller of the handler that runs: of the collections only who may use them hears.
+ *
+ * @category combinators
+ */
+export const statsForCaller = (
+  { mayCall }: Pick<ServiceRouter["Service"], "mayCall">,
+  stats: Effect.Effect<Stats>
+): Effect.Effect<Stats> =>
+  Effect.zipWith(stats, PeerIdentity, (all, identity) => {
+    // Stats has no answer for anonymous callers where there is a key.
+    const caller = { identity, isLocal: identity._tag === "Anonymous" }
+    return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
+  })
 
 /**
  * Takes what the node `from` reports: about itself, or it is dropped.
@@ -79,11 +102,34 @@ export interface NodeReport {
 }
 
 /**
+ * What a node says of itself before it has begun: which process it is, and where.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const first = (node: NodeId, address: Address, startedAtMs: number): UpdateInfo =>
+  new UpdateInfo({
+    node,
+    address,
+    incarnation: Incarnation.make(startedAtMs),
+    seq: 0,
+    state: "starting",
+    role: "replica",
+    version: 0,
+    load: { inFlight: 0, queued: 0, eventLoopP99Ms: 0, heapRatio: 0 },
+    capacity: 1,
+    services: [],
+    protocol,
+    clock: startedAtMs
+  })
+
+/**
  * @category constructors
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: {
-  readonly address: Address
+  /** The first report, of before there was anything to tell. */
+  readonly self: UpdateInfo
   /** Default: the number of cores. */
   readonly capacity: number | undefined
 }) {
@@ -92,16 +138,16 @@ export const make = Effect.fnUntraced(function* (options: {
   const member = yield* LogMember
   const loadOfNode = yield* Load
   const router = yield* ServiceRouter
-  const incarnation = Incarnation.make(yield* Clock.currentTimeMillis)
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const life = yield* makeLife
+  const { address, incarnation, node } = options.self
   const identity = {
-    node: NodeId.make(options.address),
-    address: options.address,
+    node,
+    address,
     incarnation,
     capacity: options.capacity ?? loadOfNode.cores
   }
-  let seq = 0
+  let seq = options.self.seq + 1
 
   const load = Effect.map(loadOfNode.sample, (sample): LoadInfo => {
     const { queued, running, waiting } = router.standing()

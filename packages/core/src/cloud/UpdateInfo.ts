@@ -208,4 +208,10 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
     // A part of what was checked.
     return new UpdateInfo(rest, { disableChecks: true })
   }
+
+  /** The same report with some of its services, and nothing of the database. */
+  static forStrangers(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
+    const { collections: _, digest: __, ...rest }: typeof fields.Type = info
+    return new UpdateInfo({ ...rest, services }, { disableChecks: true })
+  }
 }

@@ -51,7 +51,7 @@ import { LogStorage } from "./storage/LogStorage.ts"
 export interface Options {
   /** The name of the cloud. */
   readonly cluster: ClusterId
-  /** The name of this node: its address. */
+  /** The name of this node. */
   readonly node: string
   /**
    * Committed entries that are held in memory, 64 bytes each on top of their data. Default 64 MiB.

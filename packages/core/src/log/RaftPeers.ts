@@ -37,7 +37,8 @@ export type Caller = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | LinkFailed>
 
 /**
- * Nodes are named by their address.
+ * Nodes are called by their names. `known` says where they are, which is all that is known of a node before
+ * it has answered.
  *
  * @category services
  * @since 0.1.0
@@ -45,8 +46,12 @@ export type Caller = <S extends Service.Any>(
 export class RaftPeers extends Context.Service<
   RaftPeers,
   {
-    /** All other nodes that this one knows of: given to it, or heard of. */
+    /** The addresses of all other nodes that this one knows of: given to it, or heard of. */
     readonly known: Effect.Effect<ReadonlyArray<string>>
+    /** Calls whichever node is at an address. Absent: addresses are names. */
+    readonly at?: (address: string) => Caller
+    /** The node that answered at an address, or that is said to be there. Absent: addresses are names. */
+    readonly nodeAt?: (address: string) => string | undefined
     readonly call: (node: string) => Caller
     /** Hands `frame` to the connection, dialled if there is none. Bounded; waits while it is full. */
     readonly post: (node: string, frame: Uint8Array) => Effect.Effect<void, LinkFailed>
@@ -58,3 +63,11 @@ export class RaftPeers extends Context.Service<
     readonly heard: (node: string) => void
   }
 >()("@distri/core/log/RaftPeers") {}
+
+/** Calls whichever node is at `address`. */
+export const callAt = ({ at, call }: RaftPeers["Service"], address: string): Caller =>
+  (at ?? call)(address)
+
+/** The name of the node at `address`, as far as anybody has said. */
+export const nodeAt = ({ nodeAt }: RaftPeers["Service"], address: string): string | undefined =>
+  nodeAt === undefined ? address : nodeAt(address)

@@ -29,6 +29,7 @@ import * as Handshake from "./Handshake.ts"
 import { inOrder } from "./internal/inOrder.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Silence from "./internal/silence.ts"
+import { CurrentRefusedNames, nodeName, refusalOfName } from "./RefusedNames.ts"
 import * as Wire from "./Wire.ts"
 
 /**
@@ -83,6 +84,8 @@ export interface ClientConnection {
   readonly node: NodeId
   /** The protocol that both sides speak. */
   readonly protocol: number
+  /** The node tells this process only of the services that it may call. */
+  readonly tellsPart: boolean
   /** Sends a request, and returns its number. `undefined`: the connection is over, and it hears nothing. */
   readonly send: (request: Request) => number | undefined
   /** Nobody waits for the answer any more: the node hears of it. */
@@ -107,6 +110,7 @@ export interface ClientConnection {
 export type OpenError =
   | DialFailed
   | Handshake.HandshakeFailed
+  | Handshake.HelloRefused
   | VersionMismatch
   | ConnectionLost
   | FrameTooLarge
@@ -114,7 +118,7 @@ export type OpenError =
 /**
  * Dials `address`, greets, and serves the connection until the scope closes or it breaks.
  *
- * `ours.node` is set by nodes. `onNode` gets what the node reports about itself and the others,
+ * `ours.node` is set by nodes. `onNode` gets what the node, `from`, reports about itself and the others,
  * `onAlive` that its last report about itself still holds.
  *
  * @category constructors
@@ -128,16 +132,30 @@ export const open = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
-  const greeting = yield* Handshake.exchange(connection, ours)
-  const { node } = greeting.theirs
+  const names = yield* CurrentRefusedNames
+  const ownSeen = ours.node === undefined ? undefined : names.seenBy(ours.node)
+  const greeting = yield* Handshake.exchange(connection, {
+    ...ours,
+    ...(ownSeen !== undefined && { seen: ownSeen })
+  })
+  const { remote } = connection
+  const { node, seen } = greeting.theirs
   if (node === undefined) {
     const issue = "it says that it is a client"
-    return yield* new Handshake.HandshakeFailed({ remote: connection.remote, issue })
+    return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
+  const name = nodeName(node)
+  if (names.has(name, seen))
+    return yield* new Handshake.HelloRefused({ remote, reason: refusalOfName(name) })
+  // A client has no list of its own.
+  if (ours.node !== undefined)
+    yield* Effect.forkScoped(
+      Effect.andThen(names.until(name, seen), connection.cut ?? connection.close)
+    )
   return yield* serve(connection, node, greeting, { onNode, onAlive })
 })
 
-type OnNode = (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
+type OnNode = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
 type OnAlive = (node: NodeId) => Effect.Effect<void> | undefined
 /** Sends a frame, now or later. Who does not read must not hold up who sends. */
 type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
@@ -146,7 +164,7 @@ type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
 const serve = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
-  { limits, protocol, rest }: Handshake.Greeting,
+  { limits, protocol, rest, theirs }: Handshake.Greeting,
   { onAlive, onNode }: { readonly onNode: OnNode; readonly onAlive: OnAlive }
 ) {
   const clock = yield* Clock.Clock
@@ -160,7 +178,7 @@ const serve = Effect.fnUntraced(function* (
   const pending = new PendingRequests({
     heads,
     limits,
-    onNode,
+    onNode: (info, ageMs) => onNode(info, ageMs, node),
     onAlive: () => onAlive(node),
     lost: (started) => new RequestLost({ node, started }),
     later: (goOn) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(goOn))),
@@ -193,7 +211,15 @@ const serve = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
 
-  const client = make({ connection, lost, node, pending, protocol, push })
+  const client = make({
+    connection,
+    lost,
+    node,
+    pending,
+    protocol,
+    push,
+    tellsPart: theirs.tellsPart === true
+  })
   // No request has the number 0: it only says that somebody is here.
   const speak = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
@@ -210,7 +236,8 @@ const make = ({
   node,
   pending,
   protocol,
-  push
+  push,
+  tellsPart
 }: {
   readonly connection: Connection
   readonly lost: Deferred.Deferred<void>
@@ -218,6 +245,7 @@ const make = ({
   readonly pending: PendingRequests
   readonly protocol: number
   readonly push: Push
+  readonly tellsPart: boolean
 }): ClientConnection => {
   const whenOpen = <A, E>(send: () => Effect.Effect<A, E>) =>
     Effect.suspend(() =>
@@ -228,6 +256,7 @@ const make = ({
   return {
     node,
     protocol,
+    tellsPart,
     settled: Effect.sync(() => pending.size === 0).pipe(
       Effect.repeat({ until: (none) => none, schedule: Schedule.spaced("10 millis") }),
       Effect.asVoid

@@ -33,8 +33,9 @@ const limitsUnsaid: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 
 
 /**
  * `cluster`: the name of the cloud. A caller without one takes any; a node always has one. `node`:
- * present when the caller is itself a node. Nobody proves it yet, so clouds listen on loopback only.
- * `limits`: what a node takes; a client waits with more.
+ * present when the caller is itself a node. `limits`: what a node takes; a client waits with more.
+ * `tellsPart`: the node tells this caller only of the services that it may call. `seen`: see
+ * `RefusedNames`.
  *
  * @category schemas
  * @since 0.1.0
@@ -45,7 +46,9 @@ export const Hello = Schema.Struct({
   release: Schema.String,
   cluster: Schema.optionalKey(Schema.String),
   node: Schema.optionalKey(NodeId),
-  limits: Schema.optionalKey(ConnectionLimits)
+  limits: Schema.optionalKey(ConnectionLimits),
+  tellsPart: Schema.optionalKey(Schema.Boolean),
+  seen: Schema.optionalKey(Schema.Struct({ log: Schema.String, version: Schema.Number }))
 })
 /** @category models */
 export type Hello = typeof Hello.Type
@@ -65,13 +68,55 @@ export class HandshakeFailed extends Schema.TaggedError<HandshakeFailed>()("Hand
   }
 }
 
-const Refused = Schema.Struct({ refused: VersionMismatch })
+/**
+ * Why a node takes no connection of a caller. `name`: the cloud refuses this name. `passes`: it may take
+ * one later.
+ */
+const Why = Schema.Struct({
+  reason: Schema.String,
+  name: Schema.optionalKey(Schema.String),
+  passes: Schema.optionalKey(Schema.Boolean)
+})
+/** @category models */
+export type Why = typeof Why.Type
+
+/**
+ * The node takes no connection of this process: of its name, of its key, or now.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefused", {
+  remote: Schema.String,
+  ...Why.fields
+}) {
+  override get message() {
+    return `${this.remote} takes no connection of this process: ${this.reason}`
+  }
+}
+
+/** The first release knows only `refused`. */
+const Refused = Schema.Struct({ refused: VersionMismatch, why: Schema.optionalKey(Why) })
 const FirstFrame = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Refused, Hello])))
 const encode = Schema.encodeSync(FirstFrame as unknown as Schema.Codec<unknown, string>)
 const decode = Schema.decodeEffect(FirstFrame)
 
 const send = (connection: Connection, value: typeof FirstFrame.Type) =>
   connection.send(new TextEncoder().encode(encode(value)))
+
+/**
+ * Says why the caller is not served, in the place of a hello.
+ *
+ * @category combinators
+ */
+export const refuse = (connection: Connection, why: Why): Effect.Effect<void> => {
+  const refused = new VersionMismatch({
+    what: "access",
+    ours: `refused it: ${why.reason}`,
+    theirs: "none"
+  })
+  return Effect.ignore(send(connection, { refused, why }))
+}
 
 /** What came of a greeting. @category models */
 export interface Greeting {
@@ -81,39 +126,84 @@ export interface Greeting {
   readonly rest: ReadonlyArray<Uint8Array>
 }
 
+type Ours = Pick<Hello, "cluster" | "limits" | "node" | "seen" | "tellsPart">
+
+const helloOf = (ours: Ours): Hello => ({ distri: 1, protocol, release, ...ours })
+
 /**
- * Sends our hello and reads the other one. Frames that came with it are returned, undecoded.
+ * Sends our hello and reads that of the node. Frames that came with it are returned, undecoded.
  *
  * `protocol` is the one that both use from now on. Fails with `VersionMismatch` when the two cannot
  * talk; the other side is told why first.
  */
 export const exchange = Effect.fnUntraced(
-  function* (connection: Connection, ours: Pick<Hello, "cluster" | "node" | "limits">) {
-    const hello: Hello = { distri: 1, protocol, release, ...ours }
+  function* (connection: Connection, ours: Ours) {
+    const hello = helloOf(ours)
     yield* send(connection, hello)
-    const [first, ...rest] = yield* connection.receive
-    const theirs = yield* read(connection.remote, first)
-    if ("refused" in theirs) {
-      const { ours, theirs: other, what } = theirs.refused
-      return yield* new VersionMismatch({ what, ours: other, theirs: ours })
+    return yield* receive(connection, hello)
+  },
+  (effect, connection) => inTime(effect, connection)
+)
+
+/**
+ * The node's side: reads the hello of a caller, and answers with ours, or with why there is none.
+ *
+ * `refusal` says that of a caller with which we can talk.
+ */
+export const answer = Effect.fnUntraced(
+  function* (connection: Connection, ours: Ours, refusal: (theirs: Hello) => Why | undefined) {
+    const hello = helloOf(ours)
+    const greeting = yield* receive(connection, hello)
+    const why = refusal(greeting.theirs)
+    if (why !== undefined) {
+      yield* refuse(connection, why)
+      return yield* new HelloRefused({ remote: connection.remote, ...why })
     }
-    const mismatch = compare(hello, theirs)
-    if (mismatch !== undefined) {
-      yield* Effect.ignore(send(connection, { refused: mismatch }))
-      return yield* mismatch
-    }
-    const { limits = limitsUnsaid } = theirs
-    return { theirs, limits, protocol: Math.min(protocol.max, theirs.protocol.max), rest }
+    yield* send(connection, hello)
+    return greeting
   },
   (effect, connection) =>
-    Effect.timeoutOrElse(effect, {
-      duration: "5 seconds",
-      orElse: () =>
-        Effect.fail(
-          new HandshakeFailed({ remote: connection.remote, issue: "it said nothing for 5 s" })
-        )
-    })
+    Effect.tapErrorTag(inTime(effect, connection), "HandshakeFailed", ({ issue }) =>
+      refuse(connection, { reason: issue })
+    )
 )
+
+/** Reads the other hello. The other side is told why if the two cannot talk. */
+const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
+  connection.limitNext?.(helloMaxBytes)
+  const [first, ...rest] = yield* connection.receive
+  const theirs = yield* read(connection.remote, first)
+  if ("refused" in theirs) return yield* refusedBy(connection, theirs)
+  const mismatch = compare(ours, theirs)
+  if (mismatch !== undefined) {
+    yield* Effect.ignore(send(connection, { refused: mismatch }))
+    return yield* mismatch
+  }
+  const { limits = limitsUnsaid } = theirs
+  const greeting: Greeting = {
+    theirs,
+    limits,
+    protocol: Math.min(protocol.max, theirs.protocol.max),
+    rest
+  }
+  return greeting
+})
+
+const refusedBy = (
+  { remote }: Connection,
+  { refused: { ours, theirs, what }, why }: typeof Refused.Type
+) =>
+  Effect.fail(
+    why === undefined
+      ? new VersionMismatch({ what, ours: theirs, theirs: ours })
+      : new HelloRefused({ remote, ...why })
+  )
+
+const inTime = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) =>
+  Effect.timeoutOrElse(effect, {
+    duration: "5 seconds",
+    orElse: () => Effect.fail(new HandshakeFailed({ remote, issue: "it said nothing for 5 s" }))
+  })
 
 const read = (remote: string, frame: Uint8Array) =>
   frame.length > helloMaxBytes

@@ -10,11 +10,16 @@ import * as Result from "effect/Result"
 import type { Received } from "../log/LogMember.ts"
 import type { Answer } from "../service/Endpoint.ts"
 import * as Handshake from "./Handshake.ts"
+import { type Asking, identify, type Identity } from "../service/Access.ts"
 import type { Caller, Respond, ServiceRouter } from "../service/ServiceRouter.ts"
+import { local } from "../transport/Proof.ts"
 import * as Body from "./Body.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
+import type { ConnectionRoom } from "./internal/ConnectionRoom.ts"
 import { inOrder } from "./internal/inOrder.ts"
+import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
+import type { Way } from "../cloud/Names.ts"
 import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
 
 /** What the sessions of a node share. @category models */
@@ -22,16 +27,24 @@ export interface SessionContext {
   readonly node: NodeId
   readonly cluster: string
   readonly router: ServiceRouter["Service"]
+  /** Absent: there is room for all that the transport takes. */
+  readonly room?: ConnectionRoom
   /** Counts the session of a client while it runs. */
   readonly counted: <A, E>(session: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Takes messages of the log from a node; an issue ends the connection. */
   readonly onLog: (from: NodeId, messages: Uint8Array) => Received
-  /** Takes what a node says of itself. */
-  readonly onReport: (from: NodeId, report: UpdateInfo) => Effect.Effect<void>
+  /** Takes what a node says of itself on `way`. */
+  readonly onReport: (from: NodeId, report: UpdateInfo, way: Way) => Taken
+  /** The connection of a node has ended. */
+  readonly onEnd: (way: Way) => void
   /** The last report of a node still holds. Returns what is to do for that, if anything. */
   readonly onAlive: (from: NodeId) => Effect.Effect<void> | undefined
-  /** Says what the node knows of the cloud, now and after changes, until interrupted. */
-  readonly announce: (connection: Connection, protocol: number) => Effect.Effect<never>
+  /** Tells the caller what it may know of the cloud, now and after changes, until interrupted. */
+  readonly announce: (
+    connection: Connection,
+    protocol: number,
+    caller: Asking
+  ) => Effect.Effect<never>
 }
 
 /** A connection that sends nothing, not even a ping, for this long is closed. */
@@ -47,26 +60,73 @@ const idleMaxMs = 60_000
  * @since 0.1.0
  */
 export const serve = Effect.fnUntraced(function* (
-  { announce, cluster, counted, node, onAlive, onLog, onReport, router }: SessionContext,
+  context: SessionContext,
   connection: Connection,
   number: number
 ) {
-  const { protocol, rest, theirs } = yield* Handshake.exchange(connection, {
-    cluster,
-    node,
-    limits: router.connectionLimits
-  })
-  const requests = new Requests(
-    connection,
-    Wire.headsOf(protocol),
-    router,
-    {
-      connection: number,
-      identity:
-        theirs.node === undefined ? { _tag: "Anonymous" } : { _tag: "Node", node: theirs.node }
-    },
-    { onAlive, onLog, onReport }
+  const { proof = local } = connection
+  const full = context.room?.enter(proof)
+  if (full !== undefined) return yield* Handshake.refuse(connection, { reason: full, passes: true })
+  return yield* Effect.ensuring(
+    greet(context, connection, number),
+    Effect.sync(() => context.room?.leave(proof))
   )
+})
+
+/** Serves the caller, if its hello fits to what is proved of it, and its name is not refused. */
+const greet = Effect.fnUntraced(function* (
+  context: SessionContext,
+  connection: Connection,
+  number: number
+) {
+  const { cluster, node, router } = context
+  const { proof = local } = connection
+  const names = yield* CurrentRefusedNames
+  const seen = names.seenBy(node)
+  const greeting = yield* Handshake.answer(
+    connection,
+    {
+      cluster,
+      node,
+      limits: router.connectionLimits,
+      ...(proof._tag === "Nothing" && { tellsPart: true }),
+      ...(seen !== undefined && { seen })
+    },
+    ({ node, seen }) => {
+      const identity = identify(proof, node)
+      if (typeof identity === "string") return { reason: identity }
+      const name = nameOf(identity)
+      return name !== undefined && names.has(name, seenOf(identity, seen))
+        ? { reason: refusalOfName(name), name }
+        : undefined
+    }
+  )
+  const identity = identify(proof, greeting.theirs.node)
+  if (typeof identity === "string") return
+  const name = nameOf(identity)
+  const caller = { connection: number, identity, isLocal: proof._tag === "Local" }
+  const session = run(context, connection, greeting, caller)
+  if (name === undefined) return yield* session
+  const refused = names.until(name, seenOf(identity, greeting.theirs.seen))
+  yield* Effect.raceFirst(session, Effect.andThen(refused, connection.cut ?? connection.close))
+})
+
+/** Only a node has a copy of the database. */
+const seenOf = ({ _tag }: Identity, seen: Seen | undefined) => (_tag === "Node" ? seen : undefined)
+
+/** Takes frames in until the connection ends. */
+const run = Effect.fnUntraced(function* (
+  { announce, counted, onAlive, onEnd, onLog, onReport, router }: SessionContext,
+  connection: Connection,
+  { protocol, rest }: Handshake.Greeting,
+  caller: Caller
+) {
+  const way: Way = { connection, heardMs: () => heardMs }
+  const requests = new Requests(connection, Wire.headsOf(protocol), router, caller, {
+    onAlive,
+    onLog,
+    onReport: (from, report) => onReport(from, report, way)
+  })
 
   connection.placeLarge?.((first, bytes) => requests.place(Wire.chunkOf(first), bytes))
 
@@ -100,10 +160,15 @@ export const serve = Effect.fnUntraced(function* (
     Effect.suspend(() => takeRead(rest) ?? Effect.void),
     consume(connection, take)
   )
-  const session = Effect.raceAllFirst([read, announce(connection, protocol), silent]).pipe(
+  const session = Effect.raceAllFirst([read, announce(connection, protocol, caller), silent]).pipe(
     Effect.ensuring(Effect.sync(() => requests.cancelAll()))
   )
-  yield* theirs.node === undefined ? counted(session) : session
+  yield* caller.identity._tag === "Node"
+    ? Effect.ensuring(
+        session,
+        Effect.sync(() => onEnd(way))
+      )
+    : counted(session)
 })
 
 interface Upload {
@@ -115,7 +180,9 @@ interface Upload {
 type Taken = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
 
 /** What only nodes send. */
-type OfNodes = Pick<SessionContext, "onAlive" | "onLog" | "onReport">
+interface OfNodes extends Pick<SessionContext, "onAlive" | "onLog"> {
+  readonly onReport: (from: NodeId, report: UpdateInfo) => Taken
+}
 
 /** The requests of one connection that are not answered yet, by the number the caller gave them. */
 class Requests {
@@ -161,12 +228,17 @@ class Requests {
       case "Alive":
         return this.#alive()
       case "Probe":
-        return Effect.flatMap(this.#router.load(message.service), (load) =>
+        // Who may not call a service hears nothing of it, and of the node what each answer says.
+        return Effect.flatMap(this.#router.load(this.#known(message.service)), (load) =>
           this.#connection.send(Wire.encodeLoad(message.id, load))
         )
       default:
         return malformed(`a client sent ${message._tag}`)
     }
+  }
+
+  #known(service: string): string {
+    return this.#router.mayCall(service, this.#caller) ? service : ""
   }
 
   #log(messages: Uint8Array): Taken {
@@ -218,7 +290,8 @@ class Requests {
     const taken = this.#router.arrive(this.#caller, head, respond)
     if ("refusal" in taken) {
       const { refusal } = taken
-      return Effect.flatMap(this.#router.load(head.target.service), (load) =>
+      const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
+      return Effect.flatMap(this.#router.load(service), (load) =>
         this.#reply(wireId, { outcome: "refused", refusal }, load)
       )
     }

@@ -14,8 +14,17 @@ import * as Effect from "effect/Effect"
  * @since 0.1.0
  */
 export interface Request {
-  /** Repeats of one call carry the same key. Absent: the caller did not ask for exactly-once. */
+  /**
+   * Repeats of one call carry the same key. Where the cloud has a key, it begins with the caller, as in
+   * `client/web/KEY`, and a KEY of more than 64 bytes is its hash. Absent: the caller did not ask for
+   * exactly-once.
+   */
   readonly idempotencyKey: string | undefined
+  /**
+   * The key as the caller sent it, and whose it is: the database, which callers use directly, goes by these.
+   * Absent: callers are not told apart, and `idempotencyKey` is as it was sent.
+   */
+  readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */
   readonly seen: number
   /** The log that `seen` counts in: versions of two do not compare. `""`: of this node's. */

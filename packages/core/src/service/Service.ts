@@ -23,7 +23,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Schema from "effect/Schema"
 import type { Database } from "../database/Database.ts"
-import type { AccessKind, Concurrency, Repeat } from "./Access.ts"
+import type { AccessKind, Callers, Concurrency, Repeat } from "./Access.ts"
 import * as ServiceBytes from "./ServiceBytes.ts"
 
 /**
@@ -34,6 +34,8 @@ import * as ServiceBytes from "./ServiceBytes.ts"
  */
 export interface Traits {
   readonly access: AccessKind
+  /** Absent: as `access` says. */
+  readonly callers?: Callers
   readonly repeat: Repeat
   readonly concurrency: Concurrency
   /** Answered in every state and under any load, and not counted by Stats. */
@@ -109,7 +111,8 @@ export type Error<S extends Any> = S["errorSchema"]["Type"]
  * Makes a service.
  *
  * - `payload`, `success`, `error`: schemas; default `Void`, `Void`, `Never`.
- * - `access`: default `public`. `repeat`: default `once`, the careful one.
+ * - `callers`: who may call it; default `clients`. `access` is the older word for it, and gives way.
+ * - `repeat`: default `once`, the careful one.
  * - `concurrency`: handlers that run at once on one node; default 256. Use `cores` for work that
  *   keeps the processor busy.
  * - `always`: answered in every state and under any load, so it must be cheap. Default: only for
@@ -134,6 +137,7 @@ export const make = <
     readonly payload?: Payload
     readonly success?: Success
     readonly error?: Error
+    readonly callers?: Callers
     readonly access?: AccessKind
     readonly repeat?: Repeat
     readonly concurrency?: Concurrency
@@ -152,11 +156,13 @@ export const make = <
     throw new TypeError(
       `payload, success and error of ${tag} are schemas: Schema.String, and not String; Schema.Struct({ ... }), and not { ... }`
     )
+  const { access = "public", callers } = options
   const rpc = Rpc.make(tag, { payload, success, error }).annotate(ServiceTraits, {
-    access: options.access ?? "public",
+    access,
+    callers: callersOf({ access, callers }),
     repeat: options.repeat ?? "once",
     concurrency: options.concurrency ?? 256,
-    always: options.always ?? options.access === "internal",
+    always: options.always ?? access === "internal",
     waits: options.waits ?? false,
     bodyBytesMax: options.bodyBytesMax ?? Infinity,
     bytes: { ...ServiceBytes.fromSchemas(payload, success), ...options.bytes }
@@ -182,3 +188,16 @@ export const traits = (service: Any): Traits =>
     bodyBytesMax: Infinity,
     bytes: ServiceBytes.fromSchemas(service.payloadSchema, service.successSchema)
   }
+
+/**
+ * Who may call a service with these traits.
+ *
+ * @category getters
+ */
+export const callersOf = ({
+  access,
+  callers
+}: {
+  readonly access: AccessKind
+  readonly callers?: Callers | undefined
+}): Callers => callers ?? (access === "internal" ? "nodes" : "clients")

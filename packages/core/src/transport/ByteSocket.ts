@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Socket from "effect/socket/Socket"
+import type { Proof } from "./Proof.ts"
 
 /**
  * One open socket. It is let go with the scope that it was opened in.
@@ -18,6 +19,8 @@ import * as Socket from "effect/socket/Socket"
  * @since 0.1.0
  */
 export interface ByteSocket {
+  /** What is proved of the other end. Absent: as `Local`. */
+  readonly proof?: Proof
   /** Says where events go. Called once, before anything else. Nothing is read before `resume`. */
   readonly start: (events: Events) => void
   readonly resume: () => void

@@ -14,10 +14,12 @@ import * as Address from "./Address.ts"
 import * as ByteSocket from "./ByteSocket.ts"
 import * as FramedSocket from "./FramedSocket.ts"
 import * as MemorySocket from "./MemorySocket.ts"
+import { local, type Proof } from "./Proof.ts"
 import { DialFailed, ListenFailed, type Listener, Transport } from "./Transport.ts"
 import * as TransportLimits from "./TransportLimits.ts"
 
 interface Accepted {
+  readonly proof: Proof
   readonly socket: Socket.Socket
   readonly remote: string
 }
@@ -48,34 +50,40 @@ export class MemoryNetwork extends Context.Service<
       { readonly socket: Socket.Socket; readonly cut: Effect.Effect<void> },
       DialFailed
     >
+
+    /** The transport of a process of which this is proved to all that it dials. */
+    readonly as: (proof: Proof) => Transport["Service"]
   }
 >()("@distri/core/transport/MemoryTransport/MemoryNetwork") {}
 
 const make = Effect.gen(function* () {
   const limits = yield* TransportLimits.current
   const endpoints: Endpoints = new Map()
-  const connect = makeConnect(endpoints)
+  const listen = makeListen(endpoints, limits)
+  const connectAs = makeConnect(endpoints)
+  const as = (proof: Proof): Transport["Service"] =>
+    Transport.make({
+      dial: Effect.fnUntraced(function* (address) {
+        const { socket } = yield* connectAs(address, proof)
+        return yield* FramedSocket.make(ByteSocket.fromSocket(socket), {
+          remote: address,
+          limits
+        }).pipe(Effect.mapError((error) => new DialFailed({ address, reason: error.message })))
+      }),
+      listen
+    })
   const network = MemoryNetwork.of({
-    connect,
+    as,
+    connect: (address) => connectAs(address, local),
     cut: (address) =>
       Effect.suspend(() => Effect.all(endpoints.get(address)?.cuts ?? [], { discard: true }))
   })
-  const dial: Transport["Service"]["dial"] = Effect.fnUntraced(function* (address) {
-    const { socket } = yield* connect(address)
-    return yield* FramedSocket.make(ByteSocket.fromSocket(socket), {
-      remote: address,
-      limits
-    }).pipe(Effect.mapError((error) => new DialFailed({ address, reason: error.message })))
-  })
-  return Context.make(
-    Transport,
-    Transport.make({ dial, listen: makeListen(endpoints, limits) })
-  ).pipe(Context.add(MemoryNetwork, network))
+  return Context.make(Transport, as(local)).pipe(Context.add(MemoryNetwork, network))
 })
 
-const makeConnect = (endpoints: Endpoints): MemoryNetwork["Service"]["connect"] => {
+const makeConnect = (endpoints: Endpoints) => {
   let clients = 0
-  return Effect.fnUntraced(function* (address) {
+  return Effect.fnUntraced(function* (address: Address.Address, proof: Proof) {
     const endpoint = endpoints.get(address)
     if (endpoint === undefined) {
       return yield* new DialFailed({ address, reason: "nothing listens there", isRefused: true })
@@ -83,6 +91,7 @@ const makeConnect = (endpoints: Endpoints): MemoryNetwork["Service"]["connect"] 
     const pair = yield* MemorySocket.makePair
     endpoint.cuts.add(pair.cut)
     yield* Queue.offer(endpoint.arrivals, {
+      proof,
       socket: onClosed(pair.right, () => endpoint.cuts.delete(pair.cut)),
       remote: `memory:${++clients}`
     })
@@ -125,9 +134,10 @@ const makeListen = (
     )
     const run: Listener["run"] = (handler) =>
       Queue.take(arrivals).pipe(
-        Effect.flatMap(({ socket, remote }) =>
-          acceptor.accept(ByteSocket.fromSocket(socket), remote, handler)
-        ),
+        Effect.flatMap(({ proof, remote, socket }) => {
+          const open = Effect.map(ByteSocket.fromSocket(socket), (opened) => ({ ...opened, proof }))
+          return acceptor.accept(open, remote, handler)
+        }),
         Effect.forever,
         Effect.ensuring(acceptor.endAll)
       )
@@ -146,3 +156,16 @@ const onClosed = (socket: Socket.Socket, then: () => void): Socket.Socket =>
  * @since 0.1.0
  */
 export const layer: Layer.Layer<Transport | MemoryNetwork> = Layer.effectContext(make)
+
+/**
+ * The transport of one process in that network, of which `proof` is proved to all that it dials. Without it
+ * nothing is proved of anybody, as in a cloud without a key.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layerAs = (proof: Proof): Layer.Layer<Transport, never, MemoryNetwork> =>
+  Layer.effect(
+    Transport,
+    Effect.map(MemoryNetwork, ({ as }) => as(proof))
+  )

@@ -34,7 +34,8 @@ export const OutgoingMaxBytes = Context.Reference<number>(
 )
 
 /**
- * Open connections per listener. Default 4,096. One more is closed at once.
+ * Open connections per listener. Default 4,096. One more takes the place of one that has not said who it is
+ * yet, or is closed at once.
  *
  * @category configuration
  * @since 0.1.0

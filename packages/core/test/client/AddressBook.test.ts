@@ -25,11 +25,25 @@ it("[CL1] forgets an address that was only reported, a day after it was last hea
   const { book } = makeBook()
   book.forget(24 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
-  book.heard(reported, 24 * hourMs)
+  book.heard(book.entry(reported, 0), 24 * hourMs)
   book.forget(48 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
   book.forget(48 * hourMs + 1)
   assert.deepStrictEqual(addresses(book), [given, other])
+})
+
+it("[SE12] a node is first where it says that it is, and never where another one answers", () => {
+  const { book, entry } = makeBook()
+  const moved = NodeId.make("moved")
+  const placesOf = (node: string) => book.placesOf(node, 0).map(({ address }) => address)
+  assert.deepStrictEqual(placesOf(moved), [])
+  book.reported(given, moved, 0)
+  book.reported(reported, moved, 0)
+  assert.deepStrictEqual(placesOf(moved), [reported, given])
+  book.reported(entry.address, moved, 0)
+  assert.strictEqual(book.nodeAt(entry.address), "other")
+  // Without a name of its own a node has its address as name.
+  assert.deepStrictEqual(placesOf("127.0.0.1:7404"), [Address.make("127.0.0.1:7404")])
 })
 
 it("[CL1] keeps all addresses while it reaches nobody", () => {

@@ -50,7 +50,12 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
   return Layer.mergeAll(
     NodeTable.layer,
     SecureRandom.layerWebCrypto,
-    Layer.mock(Links, { connected: () => links, heard: () => {}, another: () => Effect.never }),
+    Layer.mock(Links, {
+      connected: () => links,
+      nodeAt: () => undefined,
+      heard: () => {},
+      another: () => Effect.never
+    }),
     Layer.mock(Placement, {
       pickNow: () => undefined,
       pick: (service, { exclude = new Set() }) => {

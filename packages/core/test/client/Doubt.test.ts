@@ -86,6 +86,7 @@ const nodes = (...connections: ReadonlyArray<ClientConnection>) =>
     SecureRandom.layerWebCrypto,
     Layer.mock(Links, {
       connected: () => new Map(connections.map((connection) => [connection.node, connection])),
+      nodeAt: () => undefined,
       heard: () => {}
     }),
     Layer.mock(Placement, {

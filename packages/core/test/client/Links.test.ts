@@ -1,12 +1,17 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import * as TestClock from "effect/testing/TestClock"
 import { Links } from "../../src/client/Links.ts"
 import { NodeTable } from "../../src/cloud/NodeTable.ts"
+import { NodeId } from "../../src/cloud/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
+import * as Handshake from "../../src/rpc/Handshake.ts"
 import { Address } from "../../src/transport/Address.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { reportOf } from "../cloud/support.ts"
 
 it.effect("[CL1] a node of which nothing was heard for long is still an address to try", () =>
@@ -24,6 +29,53 @@ it.effect("[CL1] a node of which nothing was heard for long is still an address 
     )
   }).pipe(Effect.scoped, Effect.provide(Client))
 )
+
+it.effect("a node that reports no address is not dialled", () =>
+  Effect.gen(function* () {
+    const links = yield* Links
+    const info = reportOf(2, { address: "somewhere" })
+    yield* (yield* NodeTable).report(info)
+    assert.deepStrictEqual(yield* Effect.flip(links.node(info.node)), [])
+  }).pipe(Effect.scoped, Effect.provide(Client))
+)
+
+it.effect("[CL1] an address where nothing answers holds up none of the others", () => {
+  const [here, silent] = [Address.make("127.0.0.1:7401"), Address.make("127.0.0.1:7402")]
+  const dialled: Array<Address> = []
+  const HalfSilent = Layer.effect(
+    Transport,
+    Effect.map(Transport, (transport) => ({
+      ...transport,
+      dial: (address: Address) => {
+        dialled.push(address)
+        return address === silent ? Effect.never : transport.dial(address)
+      }
+    }))
+  )
+  return Effect.gen(function* () {
+    const listener = yield* (yield* Transport).listen(here)
+    yield* Effect.forkScoped(listener.run(greet))
+    const links = yield* Links
+    const found = yield* Effect.forkChild(links.another(new Set()))
+    yield* TestClock.adjust("10 seconds")
+    assert.deepStrictEqual(dialled, [silent, here])
+    assert.strictEqual(found.pollUnsafe()?._tag, "Success")
+  }).pipe(
+    Random.withSeed("the silent one first"),
+    Effect.scoped,
+    Effect.provide(
+      Links.layer({ seeds: [here, silent], hello: {} }).pipe(
+        Layer.provide(NodeTable.layer),
+        Layer.provide(Halt.layer),
+        Layer.provideMerge(HalfSilent),
+        Layer.provide(MemoryTransport.layer)
+      )
+    )
+  )
+})
+
+const greet = (connection: Connection) =>
+  Effect.andThen(Handshake.exchange(connection, { node: NodeId.make("here") }), Effect.never)
 
 const Client = Links.layer({ seeds: [Address.make("127.0.0.1:7401")], hello: {} }).pipe(
   Layer.provideMerge(NodeTable.layer),

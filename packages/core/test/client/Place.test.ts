@@ -65,15 +65,13 @@ describe("a placed call", () => {
     }).pipe(Effect.provide(connectedTo([], [], why)))
   )
 
-  it.effect("does not dial a leader whose address is none", () => {
+  it.effect("dials the leader by its name, for the next write", () => {
     const dialled: Array<string> = []
     return Effect.gen(function* () {
       yield* reported(at("a", 7401), at("b", 7402, { role: "leader" }))
       yield* call({ timeoutMs: 100 })
-      yield* reported(reportOf("b", { seq: 1, role: "leader", address: "somewhere" }))
-      yield* call({ timeoutMs: 100 })
       yield* TestClock.adjust("1 millis")
-      assert.deepStrictEqual(dialled, [address(7402)])
+      assert.deepStrictEqual(dialled, [nodeId("b")])
     }).pipe(Effect.provide(connectedTo(["a"], dialled)))
   })
 })
@@ -117,10 +115,11 @@ const connectedTo = (
             dialled.push(gone.address)
             return Effect.fail([{ address: gone.address, why }])
           }),
+        nodeAt: () => undefined,
         heard: () => {},
-        to: (to) =>
+        node: (node) =>
           Effect.andThen(
-            Effect.sync(() => dialled.push(to)),
+            Effect.sync(() => dialled.push(node)),
             Effect.never
           )
       })

@@ -11,7 +11,7 @@ import type { Connection } from "../../src/transport/Transport.ts"
 import { nodeId, reportOf } from "./support.ts"
 
 /** A client that hears everything. */
-const listener = () => {
+const listener = (hears: (message: Wire.Message) => void = () => {}) => {
   const heard: Array<string> = []
   const connection: Connection = {
     remote: "a client",
@@ -19,6 +19,7 @@ const listener = () => {
       Effect.sync(() => {
         const frame = new Uint8Array([...head, ...body])
         const message = Effect.runSync(Effect.fromResult(Wire.decode(Wire.headsOf(2), frame)))
+        hears(message)
         heard.push(
           message._tag === "Node" ? `${message.info.node} ${message.info.seq}` : message._tag
         )
@@ -60,6 +61,24 @@ describe("Announcer", () => {
       yield* table.report(reportOf("other", { seq: 18 }))
       yield* TestClock.adjust("2 seconds")
       assert.strictEqual(client.heard.at(-1), "node-own 18")
+    }).pipe(Effect.provide(Table))
+  )
+
+  it.effect("[SE2] names collections to nodes, and to clients that may use the database", () =>
+    Effect.gen(function* () {
+      const table = yield* NodeTable
+      const collections = [{ name: "notes", documents: 1, bytes: 10, version: 1 }]
+      yield* table.report(reportOf("own", { collections }))
+      const heard: Array<unknown> = []
+      const hears = (message: Wire.Message) =>
+        message._tag === "Node" && heard.push(message.info.collections)
+      for (const mayCall of [true, false]) {
+        const announce = yield* Announcer.make(nodeId("own"), () => mayCall)
+        for (const identity of [{ _tag: "Cloud" }, { _tag: "Node", node: "node-b" }] as const)
+          yield* Effect.forkScoped(announce(listener(hears).connection, 2, { identity }))
+        yield* TestClock.adjust("1 millis")
+      }
+      assert.deepStrictEqual(heard, [collections, collections, undefined, collections])
     }).pipe(Effect.provide(Table))
   )
 

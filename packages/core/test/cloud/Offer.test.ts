@@ -23,7 +23,9 @@ it.each<readonly [options: object, problem: string | undefined]>([
   [{ repeat: "always" }, "one of read, pure, keyed, once"],
   [{ concurrency: 0 }, 'a number from 1, or "cores"'],
   [{ concurrency: Number.NaN }, 'a number from 1, or "cores"'],
-  [{ repeat: "keyed", concurrency: "cores" }, undefined]
+  [{ callers: "client" }, 'write "anyone", "clients", "nodes"'],
+  [{ access: "nodes" }, 'write callers: "anyone", "clients", "nodes"'],
+  [{ repeat: "keyed", concurrency: "cores", callers: () => undefined }, undefined]
 ])("a service with %o: %s", (options, problem) => {
   const own = RpcGroup.make(Service.make("Shout", options))
   const told = refused(own.requests, DatabaseServices.requests)

@@ -71,6 +71,7 @@ const start = Effect.gen(function* () {
   }
   const links = {
     connected: () => connected,
+    nodeAt: (address: string) => address,
     addresses: Effect.sync(() => new Set(connected.keys())),
     to: (address: string) => Effect.sync(() => connected.get(address))
   } as unknown as Links["Service"]

@@ -200,7 +200,11 @@ it.effect("[DB25] a read of what the node has waits for none that wait for the l
     const ask = (service: Service.Any, payload: object) => {
       const body = encode(service, payload)
       const taken = router.arrive(
-        { connection: Math.floor(sent++ / 256), identity: { _tag: "Anonymous" } },
+        {
+          connection: Math.floor(sent++ / 256),
+          identity: { _tag: "Anonymous" },
+          isLocal: true
+        },
         { ...head, target: { service: service._tag, mode: "typed" }, size: body.length },
         ({ outcome }) => Effect.sync(() => outcome === "failure" && failed.push(service._tag))
       )

@@ -40,6 +40,7 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
     router: {
       connectionLimits: { requests: 256, bytes: 1000 },
       load: () => Effect.succeed({ inFlight: 0, queued: 0, meanMs: 0, version: 0, log: "" }),
+      mayCall: () => true,
       arrive: () => ({ id: 1 }),
       start: (_: number, body: Uint8Array) => void started.push(body),
       progress: () => {},
@@ -49,6 +50,7 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
     onLog: () => undefined,
     onReport: (from: NodeId, report: UpdateInfo) =>
       Effect.sync(() => void reports.push([from, report.node])),
+    onEnd: () => {},
     onAlive: (from: NodeId) => Effect.sync(() => void alive.push(from)),
     announce: () => Effect.never
   }

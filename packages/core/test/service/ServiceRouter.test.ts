@@ -29,7 +29,8 @@ it.effect(
         yield* router.open
         const answered: Array<string> = []
         const ask = (name: string, size: number, then = () => {}) => {
-          const caller = { connection: 1, identity: { _tag: "Anonymous" } } as const
+          const identity = { _tag: "Anonymous" } as const
+          const caller = { connection: 1, identity, isLocal: true }
           const target = { service: "One", mode: "bytes" } as const
           const head = {
             target,

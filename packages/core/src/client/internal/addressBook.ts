@@ -3,7 +3,7 @@
  */
 import type * as Deferred from "effect/Deferred"
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
-import type { Address } from "../../transport/Address.ts"
+import { type Address, is } from "../../transport/Address.ts"
 import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
 
 export interface Entry {
@@ -27,6 +27,8 @@ const forgetAfterMs = 24 * 3600 * 1000
 export class AddressBook {
   readonly #entries = new Map<Address, Entry>()
   readonly #links = new Map<NodeId, ClientConnection>()
+  /** What each node said last of itself. */
+  readonly #homes = new Map<string, Address>()
 
   constructor(seeds: ReadonlyArray<Address>) {
     for (const seed of seeds) this.keep(seed)
@@ -41,16 +43,31 @@ export class AddressBook {
     return this.#links
   }
 
+  nodeAt(address: string): NodeId | undefined {
+    return this.#entries.get(address as Address)?.node
+  }
+
   /** An address that was given is never forgotten. */
   keep(address: Address): void {
     this.entry(address, Infinity).usedMs = Infinity
   }
 
-  /** Somebody says that `node` is there. */
+  /** A report says that `node` is there. Which node answered there is known better. */
   reported(address: Address, node: NodeId, nowMs: number): void {
     const entry = this.entry(address, nowMs)
-    entry.node = node
+    if (entry.link === undefined) entry.node = node
+    this.#homes.set(node, address)
     this.#use(entry, nowMs)
+  }
+
+  /** Where `node` may be: first the address that it reports. A name of which nothing was heard may be one. */
+  placesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
+    const home = this.#homes.get(node) ?? (is(node) ? node : undefined)
+    if (home === undefined) return []
+    const first = this.entry(home, nowMs)
+    first.node ??= node as NodeId
+    const others = this.entries.filter((entry) => entry !== first && entry.node === node)
+    return [first, ...others.toSorted((a, b) => a.failures - b.failures)]
   }
 
   /**
@@ -63,6 +80,7 @@ export class AddressBook {
       const isIdle = link === undefined && dialing === undefined
       if (isIdle && nowMs - usedMs > forgetAfterMs) this.#entries.delete(address)
     }
+    for (const [node, home] of this.#homes) if (!this.#entries.has(home)) this.#homes.delete(node)
   }
 
   /** The entry of `address`; a new one when it was not known. */
@@ -97,8 +115,7 @@ export class AddressBook {
   }
 
   /** Somebody is there: it may be dialled at once. */
-  heard(address: Address, nowMs: number): void {
-    const entry = this.entry(address, nowMs)
+  heard(entry: Entry, nowMs: number): void {
     this.#use(entry, nowMs)
     entry.failures = 0
     entry.nextDialMs = 0

@@ -4,12 +4,15 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import { Names } from "../../cloud/Names.ts"
 import { NodeTable } from "../../cloud/NodeTable.ts"
-import type { UpdateInfo } from "../../cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../../cloud/UpdateInfo.ts"
 import type { Hello } from "../../rpc/Handshake.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
 import * as ClientConnection from "../../rpc/ClientConnection.ts"
+import { CurrentRefusedNames, nodeName } from "../../rpc/RefusedNames.ts"
 import { type AddressBook, type Entry, pausing } from "./addressBook.ts"
 
 /** How long a new connection may keep silent about its node before it counts as useless. */
@@ -18,7 +21,7 @@ const greetingMax = "5 seconds"
 const provenAfter = "5 seconds"
 
 /** There is another cloud, another release or another kind of server. */
-const isOfNoUse: ReadonlySet<string> = new Set(["VersionMismatch", "FrameTooLarge"])
+const isOfNoUse: ReadonlySet<string> = new Set(["VersionMismatch", "FrameTooLarge", "HelloRefused"])
 
 export const make = Effect.fnUntraced(function* (
   hello: Pick<Hello, "cluster" | "node">,
@@ -26,6 +29,9 @@ export const make = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
+  const { told } = yield* CurrentRefusedNames
+  const isOwnName = (why: ClientConnection.OpenError) =>
+    why._tag === "HelloRefused" && hello.node !== undefined && why.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
   const start = (
@@ -37,6 +43,7 @@ export const make = Effect.fnUntraced(function* (
         Effect.suspend(() => {
           const isNews = entry.failures === 0
           book.failed(entry, why, nowMs())
+          if (isOwnName(why)) told.openUnsafe()
           // A client hears it from its calls.
           return isNews && hello.node !== undefined && isOfNoUse.has(why._tag)
             ? Effect.logWarning(`this node gets nothing from ${entry.address}: ${why.message}`)
@@ -75,7 +82,10 @@ const makeOpen = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const table = yield* NodeTable
+  /** Only of nodes. */
+  const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
   const transport = yield* Transport
+  const refusedNames = yield* CurrentRefusedNames
   const scope = yield* Effect.scope
 
   const lost = (entry: Entry, link: ClientConnection.ClientConnection, child: Scope.Closeable) =>
@@ -107,24 +117,39 @@ const makeOpen = Effect.fnUntraced(function* (
     const greeted = yield* Deferred.make<void>()
     let link: ClientConnection.ClientConnection | undefined
     let leaving = false
-    const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number) {
-      // A node knows itself better than the others do.
-      if (info.node !== hello.node) yield* table.report(info, ageMs)
+    let refused: DialFailed | undefined
+    const drop = Effect.suspend(() => {
+      leaving = true
+      return link === undefined ? Effect.void : leave(entry, link, child)
+    })
+    const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
+      const why = names?.refuses(info)
+      if (why !== undefined && info.node === from) {
+        refused = new DialFailed({ address: entry.address, reason: why })
+        yield* drop
+      }
       yield* Deferred.succeed(greeted, undefined)
+      if (why !== undefined) return
+      // A node knows itself better than the others do.
+      if (info.node === hello.node) return yield* names?.heardOfSelf(info, from) ?? Effect.void
+      yield* table.report(info, ageMs)
       // Nodes need each other to the end: a log goes on with who is leaving until it has left.
       if (hello.node !== undefined) return
-      // The node speaks of itself in its own address, and first of all.
-      if (info.address !== entry.address || info.state !== "draining") return
-      leaving = true
-      if (link !== undefined) yield* leave(entry, link, child)
+      // The node speaks of itself first of all.
+      if (info.node !== from || info.state !== "draining") return
+      yield* drop
     })
     link = yield* ClientConnection.open(entry.address, hello, onNode, table.heard).pipe(
       // Before its first report nothing can be placed on the node.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(greeted), greetingMax)),
       Scope.provide(child),
       Effect.provideService(Transport, transport),
+      Effect.provideService(CurrentRefusedNames, refusedNames),
       Effect.onError(() => Scope.close(child, Exit.void))
     )
+    if (refused !== undefined) return yield* Effect.andThen(Scope.close(child, Exit.void), refused)
+    // First of all it hears which process this is.
+    if (names !== undefined) yield* Effect.ignore(link.tell(names.self))
     book.connected(entry, link)
     yield* Effect.forkIn(Effect.delay(proven(entry, link), provenAfter), scope)
     yield* Effect.forkIn(Effect.andThen(link.lost, lost(entry, link, child)), scope)

@@ -12,7 +12,7 @@ import { NoNodeAvailable, Placement, type Ticket } from "../../cloud/Placement.t
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { isWrite } from "../../service/DatabaseServices.ts"
-import { ServiceNotFound, type VersionMismatch } from "../../service/Refusal.ts"
+import { NotAuthorized, ServiceNotFound, type VersionMismatch } from "../../service/Refusal.ts"
 import * as Address from "../../transport/Address.ts"
 import { type CallError, CloudUnreachable } from "../CallError.ts"
 import { Links, type Unreachable } from "../Links.ts"
@@ -46,7 +46,7 @@ export const make = Effect.gen(function* () {
   }
 
   const connectedLeader = () => {
-    const leader = leaderOf(table, nobody)?.node
+    const leader = leaderOf(table, nobody)
     return leader !== undefined && links.connected().has(leader) ? new Set([leader]) : undefined
   }
 
@@ -72,15 +72,17 @@ export const make = Effect.gen(function* () {
           const candidates = new Set(links.connected().keys())
           reached ||= candidates.size > 0
           const leader = isWrite(service) ? leaderOf(table, exclude) : undefined
-          if (leader !== undefined && candidates.has(leader.node)) {
-            const place = yield* among(new Set([leader.node]))
+          if (leader !== undefined && candidates.has(leader)) {
+            const place = yield* among(new Set([leader]))
             if (!(place instanceof NoNodeAvailable)) return place
-          } else if (leader !== undefined && Address.is(leader.address)) {
+          } else if (leader !== undefined) {
             // The next write goes there; this one does not wait for the connection.
-            yield* restore(Effect.forkIn(Effect.ignore(links.to(leader.address)), scope))
+            yield* restore(Effect.forkIn(Effect.ignore(links.node(leader)), scope))
           }
           const place = yield* among(candidates)
           if (!(place instanceof NoNodeAvailable)) return place
+          const teller = tellerOfPart(service, links, table, exclude)
+          if (teller !== undefined) return { to: teller, ticket: undefined }
           yield* Effect.mapError(restore(links.another(exclude)), (others) => {
             reached ||= others.some(({ why }) => !isNoNode.has(why._tag))
             for (const node of exclude) candidates.delete(node)
@@ -105,6 +107,9 @@ export type Places = Effect.Success<typeof make>
 /** Nothing listens there, or another kind of server does. */
 const isNoNode: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
 
+/** What leaves no hope for a process that one node refuses. */
+const refusesOrIsGone: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
+
 const nobody: ReadonlySet<NodeId> = new Set()
 
 /** Whether more than one node could take a request. */
@@ -115,12 +120,31 @@ const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
   return false
 }
 
+/**
+ * A node that keeps quiet about services which this client may not call, and says nothing of this one: it is
+ * asked, and says why, so that no other has to be tried.
+ */
+const tellerOfPart = (
+  service: string,
+  links: Links["Service"],
+  { nodes }: NodeTable["Service"],
+  exclude: ReadonlySet<NodeId>
+) => {
+  const views = SubscriptionRef.getUnsafe(nodes)
+  for (const [node, link] of links.connected()) {
+    const told = views.get(node)?.info.services
+    if (link.tellsPart && !exclude.has(node) && !told?.some(({ name }) => name === service))
+      return link
+  }
+  return undefined
+}
+
 /** A write goes to who leads the log, as far as anybody knows; any other node would forward it. */
 const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => {
   for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
-    const { address, node, role, state } = info
+    const { node, role, state } = info
     const leads = role === "leader" && state === "ready" && status === "up"
-    if (leads && !exclude.has(node)) return { node, address }
+    if (leads && !exclude.has(node)) return node
   }
   return undefined
 }
@@ -142,7 +166,7 @@ const nobodyLeft = (
     return missed(new ServiceNotFound({ service, offered }), { final: true })
   }
   const error = unreachable(service, others)
-  if (candidates.size === 0 && error._tag === "VersionMismatch")
+  if (candidates.size === 0 && error._tag !== "CloudUnreachable")
     return missed(error, { final: true })
   // What an address answered says more of its node than that it is not connected.
   const dialled = new Set<string>(others.map(({ address }) => address))
@@ -158,11 +182,17 @@ const missed = (
   outcome: { readonly final: boolean; readonly retryAfterMs?: number }
 ) => new Missed(undefined, { _tag: "NobodyLeft", ...outcome }, error)
 
-/** What each address answered; when all speak another version, just that. */
+/** What each address answered; when all speak another version, or refuse this process, just that. */
 const unreachable = (
   service: string,
   others: ReadonlyArray<Unreachable>
-): CloudUnreachable | VersionMismatch => {
+): CloudUnreachable | NotAuthorized | VersionMismatch => {
+  const refused = others.find(({ why }) => why._tag === "HelloRefused" && why.passes !== true)?.why
+  if (
+    refused?._tag === "HelloRefused" &&
+    others.every(({ why }) => why === refused || refusesOrIsGone.has(why._tag))
+  )
+    return new NotAuthorized({ service, reason: refused.reason })
   const mismatch = others.find(({ why }) => why._tag === "VersionMismatch")?.why
   return mismatch?._tag === "VersionMismatch" &&
     others.every(({ why }) => why._tag === "VersionMismatch")

@@ -1,6 +1,6 @@
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Fingerprint from "../../service/Fingerprint.ts"
-import type { Repeat } from "../../service/Access.ts"
+import { type AccessKind, isCallers, type Repeat } from "../../service/Access.ts"
 import type * as Service from "../../service/Service.ts"
 import { traits } from "../../service/Service.ts"
 import { reportMaxBytes } from "../UpdateInfo.ts"
@@ -10,6 +10,7 @@ const nameMaxLength = 128
 /** Of a report, beside the names of services: what a node says of itself and of its collections. */
 const otherBytes = 2048
 
+const accessKinds: ReadonlyArray<AccessKind> = ["internal", "public", "database"]
 const repeats: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
 
 type Services = ReadonlyMap<string, Rpc.Any>
@@ -23,7 +24,12 @@ export const refused = (own: Services | undefined, builtIn: Services): string | 
       return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
       return `every node has a service ${name} of its own, which would answer in the place of yours; give yours another name`
-    const { concurrency, repeat } = traits(service as Service.Any)
+    const { access, callers, concurrency, repeat } = traits(service as Service.Any)
+    // Or `access: "nodes"` would be for all clients.
+    if (!accessKinds.includes(access))
+      return `${name} has access "${String(access)}", which says nothing; write callers: "anyone", "clients", "nodes", or a function that says why not`
+    if (!isCallers(callers))
+      return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that says why not`
     if (!repeats.includes(repeat))
       return `${name} has repeat "${repeat}", and may have one of ${repeats.join(", ")}`
     if (concurrency !== "cores" && !(concurrency > 0))

@@ -12,10 +12,11 @@ export const layer: Layer.Layer<RaftPeers, never, Links> = Layer.effect(
   Effect.map(Links, (links) =>
     RaftPeers.of({
       known: Effect.map(links.addresses, (addresses) => Array.from(addresses)),
-      // Members are named by their address.
-      call: (node) => callNode(links, node as Address),
+      at: (address) => callNode(links.to(address as Address)),
+      nodeAt: links.nodeAt,
+      call: (node) => callNode(links.node(node)),
       post: (node, frame) =>
-        links.to(node as Address).pipe(
+        links.node(node).pipe(
           Effect.mapError(() => new LinkFailed({ started: false })),
           Effect.flatMap((link) =>
             Effect.mapError(link.post(frame), ({ started }) => new LinkFailed({ started }))
@@ -27,7 +28,7 @@ export const layer: Layer.Layer<RaftPeers, never, Links> = Layer.effect(
           .get(node as NodeId)
           ?.offer(frame) === true,
       isConnected: (node) => links.connected().has(node as NodeId),
-      heard: (node) => links.heard(node as Address)
+      heard: (node) => links.heard(node)
     })
   )
 )

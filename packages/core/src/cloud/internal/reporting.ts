@@ -8,10 +8,9 @@ import * as Layer from "effect/Layer"
 import { Links } from "../../client/Links.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { pause } from "../../sharedTimer.ts"
-import type { Address } from "../../transport/Address.ts"
 import type { NodeReport } from "../NodeReport.ts"
 import { NodeTable } from "../NodeTable.ts"
-import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
+import type { UpdateInfo } from "../UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
 
 /** A report is told anew after this long, whatever it says. */
@@ -28,17 +27,29 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
   let last: { readonly info: UpdateInfo; readonly atMs: number } | undefined
   let told = new WeakSet<ClientConnection>()
 
-  const tell = (address: Address, info: UpdateInfo) =>
-    Effect.ignore(
-      Effect.flatMap(links.to(address), (to) =>
-        Effect.tap(to.tell(info), () => Effect.sync(() => told.add(to)))
-      )
-    )
+  const tell = (to: ClientConnection, info: UpdateInfo) =>
+    Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => told.add(to))))
+
+  /** Each node that is connected once, and each address where another one may be. */
+  const forAll = (say: (to: ClientConnection) => Effect.Effect<void>) =>
+    Effect.map(links.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
+      const connected = links.connected()
+      const isElsewhere = (address: string) => {
+        const node = links.nodeAt(address)
+        return node === undefined || !connected.has(node)
+      }
+      const dialled = Array.from(addresses).filter(isElsewhere)
+      return [
+        ...Array.from(connected.values(), say),
+        ...dialled.map((address) => Effect.ignore(Effect.flatMap(links.to(address), say)))
+      ]
+    })
+
   const broadcast = Effect.fnUntraced(function* (info: UpdateInfo) {
     last = { info, atMs: nowMs() }
     told = new WeakSet()
     yield* table.report(info)
-    yield* Effect.forEach(yield* links.addresses, (address) => tell(address, info), {
+    yield* Effect.all(yield* forAll((to) => tell(to, info)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -47,17 +58,13 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
   const confirm = Effect.gen(function* () {
     if (last === undefined || nowMs() - last.atMs >= repeatAfterMs) return false
     const { info } = last
-    const connected = links.connected()
     // The first release takes only whole reports as a sign of life.
-    for (const { protocol } of connected.values()) if (protocol === 1) return false
+    for (const { protocol } of links.connected().values()) if (protocol === 1) return false
     if (!(yield* report.holds(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    for (const address of yield* links.addresses) {
-      const to = connected.get(address as string as NodeId)
-      const word = to !== undefined && told.has(to) ? Effect.ignore(to.alive) : tell(address, info)
-      // A slow node does not delay the others.
-      yield* Effect.forkChild(word, { startImmediately: true })
-    }
+    const words = yield* forAll((to) => (told.has(to) ? Effect.ignore(to.alive) : tell(to, info)))
+    // A slow node does not delay the others.
+    for (const word of words) yield* Effect.forkChild(word, { startImmediately: true })
     return true
   })
 

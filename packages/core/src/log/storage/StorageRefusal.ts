@@ -31,7 +31,11 @@ export class ForeignFolder extends Schema.TaggedError<ForeignFolder>()("ForeignF
   found: Schema.String
 }) {
   override get message() {
-    return `${this.directory} belongs to the ${this.of} "${this.found}", not to "${this.expected}"; choose another folder, or correct the name`
+    const cure =
+      this.of === "cloud"
+        ? "correct the name"
+        : `if it is that node, which has another address now, start it with name: "${this.found}" (DISTRI_NAME where the environment says it)`
+    return `${this.directory} belongs to the ${this.of} "${this.found}", not to "${this.expected}"; choose another folder, or ${cure}`
   }
 }
 

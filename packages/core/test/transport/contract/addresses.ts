@@ -41,12 +41,19 @@ export const addresses = (test: Test) => {
   )
 
   test(
-    "[TR11] listening where other machines could connect is refused and says what to do",
+    "[TR11] listening where other machines could connect is refused unless they prove what they are",
     Effect.gen(function* () {
       const transport = yield* Transport
-      for (const text of ["0.0.0.0:7400", "[::]:7400", "10.0.0.6:7400", "example.org:7400"]) {
+      if (transport.isProven === true) {
+        // An address for documentation: no machine has it, and that is all that is wrong with it.
+        const address = Address.Address.make("192.0.2.1:7400")
+        const error = yield* Effect.flip(transport.listen(address))
+        return assert.strictEqual(error.reason, "NotSupported")
+      }
+      for (const text of ["0.0.0.0:7400", "[::]:7400", "10.0.0.6:7400"]) {
         const error = yield* Effect.flip(transport.listen(Address.Address.make(text)))
         assert.strictEqual(error.reason, "NotLoopback")
+        assert.include(error.message, "set DISTRI_KEY")
         assert.include(error.message, "listen on 127.0.0.1:7400")
       }
     })

@@ -186,7 +186,8 @@ export const withoutConsume =
 
 const changed =
   (change: (connection: Connection) => Connection) =>
-  ({ dial, listen }: Transport["Service"]): Transport["Service"] => ({
+  ({ dial, listen, ...rest }: Transport["Service"]): Transport["Service"] => ({
+    ...rest,
     dial: (address) => Effect.map(dial(address), change),
     listen: (address) =>
       Effect.map(listen(address), (listener) => ({

@@ -50,6 +50,18 @@ export const ends = (test: Test) => {
   )
 
   test(
+    "[SE4] cut ends at once when the other side neither reads nor ends",
+    Effect.gen(function* () {
+      const [peer, server] = yield* rawTo
+      const sending = yield* start(Effect.forever(server.send(bulk)))
+      yield* turns(50)
+      yield* server.cut ?? server.close
+      assert.strictEqual((yield* Effect.flip(Fiber.join(sending))).reason, "Closed")
+      yield* peer.cut
+    })
+  )
+
+  test(
     "[TR5] both sides may close at the same time",
     Effect.gen(function* () {
       const [client, server] = yield* pair

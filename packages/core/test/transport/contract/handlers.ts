@@ -13,6 +13,7 @@ import {
   anyPort,
   assertSameFrames,
   start,
+  turns,
   echo,
   receiveCount,
   listen,
@@ -116,6 +117,14 @@ export const handlers = (test: Test) => {
       const transport = yield* Transport
       const scope = yield* Scope.make()
       const listener = yield* Scope.provide(transport.listen(anyPort), scope)
+      // Where both ends prove what they are, nothing is connected before a handler can be.
+      if (transport.isProven === true) {
+        const dialing = yield* start(Effect.flip(dial(listener)))
+        yield* turns(50)
+        assert.isUndefined(dialing.pollUnsafe())
+        yield* Scope.close(scope, Exit.void)
+        return assert.strictEqual((yield* Fiber.join(dialing))._tag, "DialFailed")
+      }
       const client = yield* dial(listener)
       yield* Scope.close(scope, Exit.void)
       assert.strictEqual((yield* Effect.flip(client.receive))._tag, "ConnectionLost")

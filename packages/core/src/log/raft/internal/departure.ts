@@ -3,7 +3,7 @@ import { members } from "@distri/raft/membership/Configuration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { JoinLog, type JoinQuestion, LeaveLog } from "../../../service/LogServices.ts"
-import type { RaftPeers } from "../../RaftPeers.ts"
+import { callAt, nodeAt, type RaftPeers } from "../../RaftPeers.ts"
 import { type ClusterId, LogId, Unavailable } from "../../ReplicatedLog.ts"
 import { nodeOf } from "../pure/Membership.ts"
 import type { Core } from "./core.ts"
@@ -147,7 +147,8 @@ const awaitHeir = (
   sinceMs: number
 ): Effect.Effect<void> =>
   Effect.flatMap(durability === "memory" ? peers.known : Effect.succeed([]), (awaited) => {
-    const allStop = () => awaited.every((node) => steward.stopsToo(node, sinceMs))
+    const allStop = () =>
+      awaited.every((address) => steward.stopsToo(nodeAt(peers, address) ?? address, sinceMs))
     return until(() => steward.hasHeir || isAlone() || allStop())
   })
 
@@ -159,13 +160,14 @@ const tellAll = (
   { cluster, durability, id, peers }: Options,
   leaves: boolean
 ): Effect.Effect<void> =>
-  Effect.flatMap(peers.known, (nodes) =>
+  Effect.flatMap(peers.known, (addresses) =>
     Effect.forEach(
-      nodes,
-      (node) =>
-        peers
-          .call(node)(JoinLog, { cluster, id, durability, leaves })
-          .pipe(Effect.timeoutOption(tellMax), Effect.ignore),
+      addresses,
+      (address) =>
+        callAt(peers, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
+          Effect.timeoutOption(tellMax),
+          Effect.ignore
+        ),
       { concurrency: "unbounded", discard: true }
     )
   )

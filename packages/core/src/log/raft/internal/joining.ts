@@ -52,7 +52,7 @@ interface Options {
  * Finds the log of the cloud, and lets the leader know of this node as long as it is no member. A member
  * asks too while it knows no leader, since nobody may be there.
  *
- * A cloud is founded by the node with the first address, once every node it was told of has answered
+ * A cloud is founded by the node with the first name, once every node it was told of has answered
  * and none has a log: so never because somebody could not be reached. Everybody else waits for it,
  * and joins a log when it hears from one that has something of it. So a founder in memory that is gone
  * before others have its log leaves nothing behind but its name, which all then give up for good.

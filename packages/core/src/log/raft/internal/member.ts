@@ -46,7 +46,9 @@ export const make = (options: Options): LogMember["Service"] => {
     alone: Departure.until(options.isAlone),
     settled: Departure.until(isSettled),
     handOver: Departure.handOver(departing),
-    remove: (node) => Departure.remove(departing, node),
+    // The leader itself goes once another one leads.
+    remove: (node) =>
+      node === nodeOf(id) ? Departure.leave(departing) : Departure.remove(departing, node),
     leave: Departure.leave(departing),
     end: Departure.end(departing)
   }

@@ -18,7 +18,7 @@ import {
   Unavailable,
   type WrongCluster
 } from "../../ReplicatedLog.ts"
-import { LinkFailed, type RaftPeers } from "../../RaftPeers.ts"
+import { callAt, type Caller, LinkFailed, type RaftPeers } from "../../RaftPeers.ts"
 
 /** Where a request goes, and which log it is about. */
 export interface Place {
@@ -54,12 +54,16 @@ export const make = (peers: RaftPeers["Service"], cluster: ClusterId) => {
       )
   }
 
-  const barrier = (place: Place): Effect.Effect<LogIndex, Unavailable> =>
-    answered(peers.call(place.node)(LogBarrier, origin(place)), answerMs).pipe(
+  const barrierBy = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
+    answered(call(LogBarrier, { cluster, log }), answerMs).pipe(
       Effect.map(({ index }) => index),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.catchTag(["LogRegressed", "WrongCluster"], refuse)
     )
+
+  const barrier = ({ log, node }: Place) => barrierBy(peers.call(node), log)
+  /** As `barrier`, of whichever node is at `address`. */
+  const barrierAt = (address: string, log: LogId) => barrierBy(callAt(peers, address), log)
 
   const entries = (
     place: Place,
@@ -97,7 +101,7 @@ export const make = (peers: RaftPeers["Service"], cluster: ClusterId) => {
       )
     })
 
-  return { append, barrier, entries, latest, snapshot }
+  return { append, barrier, barrierAt, entries, latest, snapshot }
 }
 
 export type Remote = ReturnType<typeof make>

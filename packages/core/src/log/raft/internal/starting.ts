@@ -169,11 +169,11 @@ const checkMax = "500 millis"
 const checkCopy = Effect.fnUntraced(function* (
   core: Core,
   { known }: RaftPeers["Service"],
-  { barrier }: Remote
+  { barrierAt }: Remote
 ) {
   if (core.isEmpty) return
-  const ask = (node: string) =>
-    barrier({ node, log: LogId.make(core.log) }).pipe(
+  const ask = (address: string) =>
+    barrierAt(address, LogId.make(core.log)).pipe(
       Effect.timeoutOption(checkMax),
       Effect.map(Option.getOrElse(() => 0)),
       Effect.orElseSucceed(() => 0)

@@ -2,7 +2,8 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import { type JoinAnswer, JoinLog, type JoinQuestion } from "../../../service/LogServices.ts"
-import { LinkFailed, type RaftPeers } from "../../RaftPeers.ts"
+import { callAt, LinkFailed, nodeAt, type RaftPeers } from "../../RaftPeers.ts"
+import { nodeOf } from "../pure/Membership.ts"
 
 /** How long an answer may take, and how long it counts. */
 const answerMaxMs = 3000
@@ -13,7 +14,7 @@ const roundMs = 150
 export interface Survey {
   /** Of each other node one, however many addresses lead to it. */
   readonly answers: ReadonlyArray<JoinAnswer>
-  /** Those of whom there is no answer. */
+  /** The addresses from which there is no answer, but for those that a node has left that answers elsewhere. */
   readonly silent: ReadonlyArray<string>
   /** Nothing is there at all. Who only does not answer may be cut off, and have all that there is. */
   readonly isRefused: boolean
@@ -41,47 +42,50 @@ export const make = Effect.fnUntraced(function* (
   const underWay = new Set<string>()
   const quiet = yield* Latch.make()
 
-  const ask = (node: string) =>
+  const ask = (address: string) =>
     Effect.suspend(() => {
       const askedMs = nowMs()
-      underWay.add(node)
+      underWay.add(address)
       quiet.closeUnsafe()
-      return peers
-        .call(node)(JoinLog, question())
-        .pipe(
-          Effect.timeoutOption(answerMaxMs),
-          Effect.flatMap((answer) => Effect.fromOption(answer)),
-          Effect.result,
-          Effect.map((answer) => {
-            asked.set(node, { answer, askedMs, atMs: nowMs() })
-            underWay.delete(node)
-            if (underWay.size === 0) quiet.openUnsafe()
-          })
-        )
+      return callAt(peers, address)(JoinLog, question()).pipe(
+        Effect.timeoutOption(answerMaxMs),
+        Effect.flatMap((answer) => Effect.fromOption(answer)),
+        Effect.result,
+        Effect.map((answer) => {
+          asked.set(address, { answer, askedMs, atMs: nowMs() })
+          underWay.delete(address)
+          if (underWay.size === 0) quiet.openUnsafe()
+        })
+      )
     })
 
-  return Effect.fnUntraced(function* (nodes: ReadonlyArray<string>) {
-    for (const node of asked.keys()) if (!nodes.includes(node)) asked.delete(node)
-    const free = nodes.filter((node) => !underWay.has(node))
-    yield* Effect.forEach(free, (node) => Effect.forkIn(ask(node), scope), { discard: true })
-    if (nodes.length > 0) {
+  return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
+    for (const address of asked.keys()) if (!addresses.includes(address)) asked.delete(address)
+    const free = addresses.filter((address) => !underWay.has(address))
+    yield* Effect.forEach(free, (address) => Effect.forkIn(ask(address), scope), { discard: true })
+    if (addresses.length > 0) {
       yield* Effect.yieldNow
       yield* Effect.timeoutOption(quiet.await, roundMs)
     }
-    const recent = nodes.flatMap((node) => {
-      const last = asked.get(node)
-      return last === undefined || nowMs() - last.atMs > answerMaxMs ? [] : [{ node, ...last }]
+    const recent = addresses.flatMap((address) => {
+      const last = asked.get(address)
+      return last === undefined || nowMs() - last.atMs > answerMaxMs ? [] : [{ address, ...last }]
     })
-    const answering = recent.flatMap(({ answer, node }) =>
-      Result.isSuccess(answer) ? [{ node, answer: answer.success }] : []
+    const answering = recent.flatMap(({ address, answer }) =>
+      Result.isSuccess(answer) ? [{ address, answer: answer.success }] : []
     )
     const byId = new Map(answering.map(({ answer }) => [answer.id, answer]))
+    const there = new Set(answering.map(({ answer }) => nodeOf(answer.id)))
+    const isSilent = (address: string) =>
+      !answering.some((other) => other.address === address) &&
+      !there.has(nodeAt(peers, address) ?? "")
     // It was told of itself, under another name of this machine.
     byId.delete(question().id)
     const survey: Survey = {
       answers: Array.from(byId.values()),
-      silent: nodes.filter((other) => !answering.some(({ node }) => node === other)),
-      isRefused: recent.length === nodes.length && recent.every(({ answer }) => isRefused(answer)),
+      silent: addresses.filter(isSilent),
+      isRefused:
+        recent.length === addresses.length && recent.every(({ answer }) => isRefused(answer)),
       askedMs: Math.min(...recent.map(({ askedMs }) => askedMs))
     }
     return survey

@@ -179,7 +179,8 @@ const consume = (options: Options): NonNullable<Log["consume"]> => {
         if (next > published.last && !isClosed()) return
         const isHere = next >= published.first && !isClosed()
         const left = isHere ? takeSome(published.from(next)) : Effect.void
-        if (left === undefined && next > published.last) return
+        // Who was just taken out of the members is sent nothing more.
+        if (left === undefined && next > published.last && found.follows) return
         published.listeners.delete(onNew)
         resume(left === undefined ? Effect.yieldNow : Effect.asVoid(left))
       }

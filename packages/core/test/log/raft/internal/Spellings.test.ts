@@ -36,7 +36,7 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
 }, Effect.provide(SecureRandom.layerWebCrypto))
 
 it.effect(
-  "[LM1] one of two nodes founds the cloud, whatever the other is called where it was told",
+  "[LM1] [SE11] one of two nodes founds the cloud, whatever the other is called where it was told",
   () =>
     Effect.gen(function* () {
       const one = "127.0.0.1:1/a"
@@ -48,11 +48,13 @@ it.effect(
     })
 )
 
-it.effect("[LM1] a node that is known by several addresses, or is this one, counts once", () =>
-  Effect.gen(function* () {
-    const [one, two] = ["127.0.0.1:1/a", "127.0.0.1:2/b"]
-    const told = { "localhost:1": one, "localhost:2": two, "127.0.0.1:2": two }
-    // Three would be three voters, of which one does not exist.
-    assert.deepStrictEqual(yield* founded(one, told), [one])
-  })
+it.effect(
+  "[LM1] [SE11] a node that is known by several addresses, or is this one, counts once",
+  () =>
+    Effect.gen(function* () {
+      const [one, two] = ["127.0.0.1:1/a", "127.0.0.1:2/b"]
+      const told = { "localhost:1": one, "localhost:2": two, "127.0.0.1:2": two }
+      // Three would be three voters, of which one does not exist.
+      assert.deepStrictEqual(yield* founded(one, told), [one])
+    })
 )

@@ -106,7 +106,7 @@ const offer: Snap = {
 const settle = Effect.repeat(Effect.yieldNow, { times: 50 })
 
 /** Only `b` hears a leader. */
-const barrier: Remote["barrier"] = ({ node }) =>
+const barrierAt: Remote["barrierAt"] = (node) =>
   node === "b"
     ? Effect.succeed(LogIndex.make(9))
     : Effect.fail(new Unavailable({ reason: "NoLeader" }))
@@ -130,7 +130,7 @@ const make = Effect.gen(function* () {
   const { giveUp, start } = yield* Starting.make({
     id: "a/1",
     own,
-    remote: { snapshot, barrier } as unknown as Remote,
+    remote: { snapshot, barrierAt } as unknown as Remote,
     nowMs: () => 0,
     retainedMaxBytes: 1024,
     tickMs: 100,

@@ -53,6 +53,25 @@ it.effect(
     })
 )
 
+it.effect(
+  "[LM16] a node that was just taken out reads on at once from those that have the log",
+  () =>
+    Effect.gen(function* () {
+      const { log, member, theirs } = yield* make
+      const published = member()
+      const read: Array<string> = []
+      const take = (entries: ReadonlyArray<LogEntry>) =>
+        void read.push(...entries.map(({ data }) => new TextDecoder().decode(data)))
+      yield* Effect.forkChild(log.consume!(at, take))
+      yield* settle
+      // With the entry that takes it out it hears the last of its leader.
+      published("out")
+      yield* Deferred.succeed(theirs, [entry("theirs")])
+      yield* settle
+      assert.deepStrictEqual(read.slice(0, 3), ["first", "out", "theirs"])
+    })
+)
+
 const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
 
 const entry = (word: string) =>
@@ -102,5 +121,24 @@ const make = Effect.gen(function* () {
   /** It was led by that one, and hears of no other by itself. */
   const remembers = (leader: string) =>
     void (core = { ...old, view: { leader }, leaderChanged: Effect.void })
-  return { appended, latest, log, next: () => void (core = next), old, remembers, theirs }
+  /** It is a member, and has one entry. Returns what publishes the one that ends that. */
+  const member = () => {
+    const entries = [entry("first")]
+    const published = {
+      first: 1,
+      last: 1,
+      from: (index: number) => entries.slice(index - 1),
+      changed: Effect.never,
+      listeners: new Set<() => void>()
+    }
+    const found = { ...old, follows: true, published }
+    core = found
+    return (word: string) => {
+      found.follows = false
+      entries.push(entry(word))
+      published.last++
+      for (const listener of published.listeners) listener()
+    }
+  }
+  return { appended, latest, member, log, next: () => void (core = next), old, remembers, theirs }
 })

@@ -1,0 +1,35 @@
+/** Whose a key, a session or a collection is: a caller from outside touches only its own. */
+import type { Operation } from "@distri/store/command/Command"
+import type { Refused } from "@distri/store/command/Refusal"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Request } from "../../service/RequestContext.ts"
+import { isOfCloud, ofCloudPrefix } from "./ofCloud.ts"
+
+/** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */
+export const anyone = "anyone"
+
+/** A caller has keys and sessions of its own, so that nobody can guess those of another. */
+export const ownerOf = ({ sent }: Request): string => sent?.owner ?? anyone
+
+/** Whether `owner` has opened the session. One that is not known here is the log's to judge. */
+export const owns = ({ sessions }: State, owner: string, session: string): boolean => {
+  const known = Tree.get(sessions, session)
+  return known === undefined || known.owner === owner
+}
+
+export const expired = (session: string): Refused => ({ _tag: "SessionExpired", session })
+
+/** Why nobody outside may do that: it concerns a collection of the cloud itself. */
+export const ofCloud = (operation: Operation): Refused | undefined => {
+  if (operation._tag === "Batch") return operation.operations.map(ofCloud).find(isDefined)
+  return "collection" in operation && isOfCloud(operation.collection)
+    ? {
+        _tag: "InvalidCommand",
+        path: "collection",
+        issue: `collections named ${ofCloudPrefix}* are the cloud's own; choose another name`
+      }
+    : undefined
+}
+
+const isDefined = <A>(value: A | undefined): value is A => value !== undefined

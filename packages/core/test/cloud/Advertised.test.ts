@@ -1,0 +1,61 @@
+/** A node that clients reach at another address than the one that it tells. */
+import { assert, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { Links } from "../../src/client/Links.ts"
+import { NodeTable } from "../../src/cloud/NodeTable.ts"
+import { Halt } from "../../src/Halt.ts"
+import { address, Base, Gate, Held, startClient, startNode } from "./cloud.ts"
+
+const elsewhere = { name: "a", advertise: "127.0.0.1:7499" }
+
+it.live("collectStats has one entry for each node, under the address that answers", () =>
+  Effect.gen(function* () {
+    yield* startNode(7401, [], elsewhere)
+    const { collectStats, nodes } = yield* startClient([7401])
+    // From here on it knows both addresses.
+    yield* Stream.runDrain(Stream.takeUntil(nodes, ({ size }) => size > 0))
+    const stats = yield* collectStats
+    assert.deepStrictEqual([...stats.keys()], [address(7401)])
+    assert.strictEqual(stats.get(address(7401))?._tag, "Success")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+it.live("[CL17] a client leaves a node that stops, whatever address it was told", () =>
+  Effect.gen(function* () {
+    const own = yield* Scope.make()
+    yield* Scope.provide(startNode(7401, [], elsewhere), own)
+    const { call } = yield* startClient([7401])
+    const running = yield* Effect.forkChild(call(Held, undefined))
+    const gate = yield* Gate
+    const soon = Schedule.spaced("5 millis")
+    yield* Effect.repeat(
+      Effect.sync(() => gate.started),
+      { until: (started) => started > 0, schedule: soon }
+    )
+    const links = Context.get(yield* Layer.build(Client), Links)
+    yield* links.to(address(7401))
+    const stopping = yield* Effect.forkChild(Scope.close(own, Exit.void))
+    // The handler runs on, so the node is still there.
+    yield* Effect.repeat(
+      Effect.sync(() => links.connected().size),
+      { until: (size) => size === 0, schedule: soon }
+    )
+    assert.isUndefined(stopping.pollUnsafe())
+    yield* Deferred.succeed(gate.open, undefined)
+    assert.strictEqual(yield* Fiber.join(running), "done")
+    yield* Fiber.join(stopping)
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+const Client = Links.layer({ seeds: [], hello: {} }).pipe(
+  Layer.provide(NodeTable.layer),
+  Layer.provide(Halt.layer)
+)

@@ -1,0 +1,296 @@
+/** Who may call what, in a cloud with a key and in one without. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Option from "effect/Option"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Client } from "../../src/client/Client.ts"
+import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
+import * as Collection from "../../src/database/Collection.ts"
+import * as ClientConnection from "../../src/rpc/ClientConnection.ts"
+import { Refuse } from "../../src/service/AccessServices.ts"
+import { type Identity, PeerIdentity } from "../../src/service/Access.ts"
+import { StatsService } from "../../src/service/PublicServices.ts"
+import * as Service from "../../src/service/Service.ts"
+import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import type { Proof } from "../../src/transport/Proof.ts"
+import {
+  ask,
+  asked,
+  clientAs,
+  cloudKey,
+  connect,
+  keyOf,
+  type Kind,
+  local,
+  nothing,
+  other,
+  type Question,
+  read
+} from "./callers.ts"
+import { address, Base } from "./cloud.ts"
+import { reportOf } from "./support.ts"
+
+const forShop = (caller: Identity) =>
+  caller._tag === "Client" && caller.name === "shop" ? undefined : "for the shop"
+
+class Open extends Service.make("Open", { callers: "anyone" }) {}
+class Usual extends Service.make("Usual", {}) {}
+class Ruled extends Service.make("Ruled", { callers: forShop }) {}
+class ForNodes extends Service.make("ForNodes", { callers: "nodes" }) {}
+class ForCloud extends Service.make("ForCloud", {
+  callers: ({ _tag }) => (_tag === "Cloud" ? undefined : "for the cloud")
+}) {}
+class Throws extends Service.make("Throws", {
+  callers: () => {
+    throw new Error("a secret")
+  }
+}) {}
+/** What a program without types may write. */
+class Promises extends Service.make("Promises", {
+  callers: (async () => undefined) as never
+}) {}
+class WhoAmI extends Service.make("WhoAmI", { success: Schema.String, callers: "anyone" }) {}
+
+class Notes extends Collection.make("notes", {
+  document: Schema.Struct({ _id: Schema.String })
+}) {}
+
+const services = RpcGroup.make(Open, Usual, Ruled, ForNodes, ForCloud, Throws, Promises, WhoAmI)
+const done = () => Effect.void
+const Handlers = Layer.mergeAll(
+  Open.toLayer(done),
+  Usual.toLayer(done),
+  Ruled.toLayer(done),
+  ForNodes.toLayer(done),
+  ForCloud.toLayer(done),
+  Throws.toLayer(done),
+  Promises.toLayer(done),
+  WhoAmI.toLayer(() => Effect.map(PeerIdentity, (identity) => JSON.stringify(identity)))
+)
+
+/** A node that has the key of the cloud. */
+const start = (options: Partial<CloudNodeOptions> = {}) =>
+  Effect.map(
+    Layer.build(
+      CloudNode.layer(services, { listen: address(7401), ...options }).pipe(
+        Layer.provide(Handlers),
+        Layer.provide(MemoryTransport.layerAs(cloudKey))
+      )
+    ),
+    Context.get(CloudNode)
+  )
+
+const kinds = {
+  node: { proof: cloudKey, node: other },
+  "holder of the cloud key": { proof: cloudKey },
+  "client shop": { proof: keyOf("shop") },
+  "client cloud": { proof: keyOf("cloud") },
+  "no certificate": { proof: nothing },
+  "client that says it is a node": { proof: keyOf("shop"), node: other },
+  "no certificate, and says it is a node": { proof: nothing, node: other },
+  local: { proof: local },
+  "local node": { proof: local, node: other },
+  "refused client": { proof: keyOf("gone") }
+} satisfies Record<string, Kind>
+
+const questions = {
+  open: { service: "Open" },
+  usual: { service: "Usual" },
+  ruled: { service: "Ruled" },
+  nodes: { service: "ForNodes" },
+  internal: { service: "LogBarrier", data: { cluster: "distri" } },
+  database: { service: "GetDocument", params: ["a", "1", "local"] }
+} satisfies Record<string, Question>
+
+/** The reports that it has heard, once they are so many. */
+const told = (client: Client["Service"], size: number) =>
+  client.nodes.pipe(
+    Stream.filter((views) => views.size >= size),
+    Stream.runHead,
+    Effect.map((views) => Array.from(Option.getOrThrow(views).values(), ({ info }) => info))
+  )
+
+const nameIn = (text: string) => (JSON.parse(JSON.parse(text)) as { name?: string }).name ?? ""
+
+/** Whether a node tells this caller how long the calls of `Usual` take: with an answer, and when it is asked. */
+const times = Effect.fnUntraced(function* (proof: Proof) {
+  const connection = yield* connect({ proof })
+  const { head } = yield* ClientConnection.ask(connection, {
+    target: { service: "Usual", mode: "bytes", params: [] },
+    body: new Uint8Array(),
+    remainingMs: 10_000
+  })
+  const { meanMs } = yield* connection.probe("Usual")
+  return [head.load.meanMs > 0, meanMs > 0]
+})
+
+const yes = "answered"
+const no = "NotAuthorized"
+const away = "HelloRefused"
+
+describe("callers", { timeout: 60_000 }, () => {
+  it.live("[SE1] [SE2] [SE3] each caller gets a typed answer of each service", () =>
+    Effect.gen(function* () {
+      yield* start()
+      yield* (yield* clientAs(cloudKey)).call(Refuse, { name: "client/gone" })
+      const answers = yield* Effect.forEach(Object.entries(kinds), ([name, kind]) =>
+        Effect.map(
+          Effect.forEach(Object.values(questions), (question) => asked(kind, question)),
+          (row) => [name, row.join(" ")]
+        )
+      )
+      //                      open usual ruled nodes internal database
+      assert.deepStrictEqual(Object.fromEntries(answers), {
+        node: [yes, yes, no, yes, yes, yes].join(" "),
+        "holder of the cloud key": [yes, yes, no, no, no, yes].join(" "),
+        "client shop": [yes, yes, yes, no, no, yes].join(" "),
+        "client cloud": [yes, yes, no, no, no, yes].join(" "),
+        "no certificate": [yes, no, no, no, no, no].join(" "),
+        "client that says it is a node": [away, away, away, away, away, away].join(" "),
+        "no certificate, and says it is a node": [away, away, away, away, away, away].join(" "),
+        local: [yes, yes, yes, no, no, yes].join(" "),
+        "local node": [yes, yes, yes, yes, yes, yes].join(" "),
+        "refused client": [away, away, away, away, away, away].join(" ")
+      })
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live.each([
+    ["nodes", no, no, no, yes],
+    ["anyone", yes, yes, yes, yes],
+    [forShop, no, no, yes, no]
+  ] as const)("[SE2] the database is for %s, as the node says", ([database, ...expected]) =>
+    Effect.gen(function* () {
+      yield* start({ database })
+      const asking = ["no certificate", "holder of the cloud key", "client shop", "node"] as const
+      const answers = yield* Effect.forEach(asking, (name) =>
+        asked(kinds[name], questions.database)
+      )
+      assert.deepStrictEqual(answers, [...expected])
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live.each([
+    [undefined, ["notes"]],
+    ["nodes", []]
+  ] as const)("[SE2] with the database for %s Stats names %j to clients", ([database, expected]) =>
+    Effect.gen(function* () {
+      const { stats } = yield* start({ database, collections: [Notes] })
+      const names = Effect.map(stats, ({ collections }) => collections.map(({ name }) => name))
+      yield* Effect.repeat(Effect.delay(names, "10 millis"), { until: ({ length }) => length > 0 })
+      for (const proof of [keyOf("shop"), local]) {
+        const { collections } = yield* (yield* clientAs(proof)).call(StatsService, undefined)
+        assert.deepStrictEqual(
+          collections.map(({ name }) => name),
+          [...expected]
+        )
+      }
+      assert.deepStrictEqual(yield* names, ["notes"])
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE2] a rule that throws, or answers anything but a text, refuses", () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const logger = Logger.make(({ message }) => void lines.push(String(message)))
+      yield* start().pipe(Effect.provide(Logger.layer([logger])))
+      const client = yield* clientAs(keyOf("shop"))
+      for (const service of [Throws, Promises]) {
+        const error = yield* Effect.flip(client.call(service, undefined))
+        assert.strictEqual(error._tag, "NotAuthorized")
+        assert.notInclude(error.message, "secret")
+        assert.include(lines.join("\n"), `the rule for the callers of ${service._tag} is broken`)
+      }
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE2] who may not call a service does not hear how long its calls take", () =>
+    Effect.gen(function* () {
+      yield* start()
+      assert.deepStrictEqual(yield* times(keyOf("shop")), [true, true])
+      assert.deepStrictEqual(yield* times(nothing), [false, false])
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE5] of 60 connections at once each has its own identity", () =>
+    Effect.gen(function* () {
+      yield* start()
+      const names = Array.from({ length: 60 }, (_, at) => (at % 3 === 0 ? "" : `c${at}`))
+      const connections = yield* Effect.forEach(
+        names,
+        (name) => connect(name === "" ? { proof: nothing } : { proof: keyOf(name) }),
+        { concurrency: "unbounded" }
+      )
+      const heard = yield* Effect.forEach(
+        [...connections, ...connections.toReversed(), ...connections],
+        (connection) => read(connection, { service: "WhoAmI" }),
+        { concurrency: "unbounded" }
+      )
+      assert.deepStrictEqual(heard.map(nameIn), [...names, ...names.toReversed(), ...names])
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE3] what only nodes send ends the connection of anybody else", () =>
+    Effect.gen(function* () {
+      yield* start()
+      const info = reportOf("other")
+      const frames = (to: ClientConnection.ClientConnection) => [
+        to.post(new Uint8Array([1])),
+        to.tell(info),
+        to.alive
+      ]
+      for (const name of [
+        "holder of the cloud key",
+        "client shop",
+        "no certificate",
+        "local"
+      ] as const)
+        for (const at of [0, 1, 2]) {
+          const connection = yield* connect(kinds[name])
+          yield* frames(connection)[at]!
+          yield* connection.lost
+        }
+      const node = yield* connect(kinds.node)
+      yield* node.alive
+      assert.strictEqual(yield* ask(node, questions.usual), yes)
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE2] who has shown no key hears of one node, and of what it may call there", () =>
+    Effect.gen(function* () {
+      const nodes = yield* Effect.forEach(
+        [7401, 7402],
+        (port) => start({ listen: address(port), seeds: [address(7401), address(7402)] }),
+        { concurrency: 2 }
+      )
+      const client = yield* clientAs(keyOf("shop"))
+      assert.lengthOf(yield* told(client, 2), 2)
+      const stranger = yield* clientAs(nothing)
+      // What a node tells a client that has just come arrives before its answers.
+      yield* stranger.call(Open, undefined)
+      const [info, ...others] = yield* told(stranger, 1)
+      assert.deepStrictEqual(others, [])
+      assert.deepStrictEqual(
+        info!.services.map(({ name }) => name),
+        ["Open", "WhoAmI"]
+      )
+      assert.isUndefined(info!.collections)
+
+      // Asked once, and not at one node after the other.
+      for (const [caller, service] of [
+        [yield* clientAs(nothing, [7401, 7402]), Usual],
+        [client, ForCloud]
+      ] as const)
+        assert.strictEqual((yield* Effect.flip(caller.call(service, undefined)))._tag, no)
+      const refused = yield* Effect.forEach(nodes, ({ stats }) =>
+        Effect.map(stats, ({ refused }) => refused.NotAuthorized ?? 0)
+      )
+      assert.strictEqual(refused[0]! + refused[1]!, 2)
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+})

@@ -1,0 +1,121 @@
+/** What callers may touch of each other's, and of the cloud's, in the database. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import type { UserOperation } from "@distri/store/command/Command"
+import { Refuse } from "../../src/service/AccessServices.ts"
+import { StatsService } from "../../src/service/PublicServices.ts"
+import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { asked, clientAs, cloudKey, keyOf, local, nothing, type Question, read } from "./callers.ts"
+import { connect } from "./callers.ts"
+import { Base, startNode } from "./cloud.ts"
+
+const own = "distri--refused"
+const put = (id: string, n: number, collection = "a"): UserOperation => ({
+  _tag: "UpdateDocument",
+  collection,
+  id,
+  replace: { _id: id, n },
+  upsert: true
+})
+const create = { _tag: "CreateCollection", collection: "a" } as const
+
+const start = startNode(7401, [], { database: "anyone" }).pipe(
+  Effect.provide(MemoryTransport.layerAs(cloudKey))
+)
+
+describe("ownership", { timeout: 60_000 }, () => {
+  it.live("[SE5] a guessed key neither reads nor blocks the write of another caller", () =>
+    Effect.gen(function* () {
+      yield* start
+      const proofs = [keyOf("web"), keyOf("shop"), keyOf("cloud"), cloudKey, nothing]
+      const clients = yield* Effect.forEach(proofs, (proof) => clientAs(proof))
+      yield* clients[0]!.documents.execute(create)
+      const idempotencyKey = "payment-1"
+      for (const [n, { documents }] of clients.entries()) {
+        const first = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
+        const again = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
+        assert.deepStrictEqual(again, first)
+      }
+      assert.strictEqual(yield* clients[0]!.documents.count("a"), proofs.length)
+      // A client of the same name is the same caller.
+      const { documents } = yield* clientAs(keyOf("web"))
+      const other = yield* Effect.flip(documents.execute(put("x", 1), { idempotencyKey }))
+      assert.strictEqual(other._tag, "IdempotencyKeyReused")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE5] nobody writes in the session of another caller", () =>
+    Effect.gen(function* () {
+      yield* start
+      const web = yield* connect({ proof: keyOf("web") })
+      const session = JSON.parse(yield* read(web, { service: "OpenSession" })) as string
+      const client = yield* clientAs(keyOf("web"))
+      const other = yield* clientAs(keyOf("shop"))
+      yield* client.documents.execute(create)
+      const idempotencyKey = `session/${session}/1`
+      const error = yield* Effect.flip(other.documents.execute(put("1", 1), { idempotencyKey }))
+      assert.strictEqual(error._tag, "SessionExpired")
+      const first = yield* client.documents.execute(put("1", 2), { idempotencyKey })
+      assert.deepStrictEqual(
+        yield* client.documents.execute(put("1", 2), { idempotencyKey }),
+        first
+      )
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE3] the collections of the cloud itself are closed to all callers", () =>
+    Effect.gen(function* () {
+      yield* startNode(7401)
+      const { call, documents } = yield* clientAs(local)
+      yield* call(Refuse, { name: "client/web" })
+      yield* documents.execute(create)
+      const remove: UserOperation = { _tag: "DeleteDocuments", collection: own, filter: {} }
+      const operations: ReadonlyArray<UserOperation> = [
+        { _tag: "DeleteCollection", collection: own },
+        { _tag: "CreateCollection", collection: "distri--mine" },
+        remove,
+        put("client/shop", 1, own),
+        { _tag: "Batch", operations: [put("1", 1) as never, remove as never] }
+      ]
+      for (const operation of operations)
+        // With a key it travels by itself, without one together with others.
+        for (const options of [{}, { idempotencyKey: "1" }]) {
+          const error = yield* Effect.flip(documents.execute(operation, options))
+          assert.strictEqual(error._tag, "InvalidCommand")
+        }
+      const bytes: ReadonlyArray<Question> = [
+        { service: "DeleteDocument", data: {}, params: [own] },
+        { service: "AddDocument", data: {}, params: [own] },
+        { service: "ReadCollection", params: [own] },
+        { service: "GetDocument", params: [own, "client/web", "local"] },
+        { service: "GetDocument", params: [own, "client/web"] },
+        { service: "distri/GetDocuments", data: { collection: own, ids: ["client/web"] } },
+        { service: "Watch", params: [own] }
+      ]
+      const connection = yield* connect({ proof: local })
+      const answers = yield* Effect.forEach(bytes, (question) =>
+        Effect.map(
+          read(connection, question),
+          (text) => (JSON.parse(text) as { _tag: string })._tag
+        )
+      )
+      assert.deepStrictEqual(answers, [
+        "InvalidCommand",
+        "InvalidCommand",
+        ...bytes.slice(2).map(() => "CollectionNotFound")
+      ])
+      for (const read of [documents.count(own), documents.explain({ collection: own })])
+        assert.strictEqual(
+          (yield* Effect.flip<unknown, { _tag: string }, never>(read))._tag,
+          "CollectionNotFound"
+        )
+      assert.strictEqual(yield* documents.count("a"), 0)
+      const { collections } = yield* call(StatsService, undefined)
+      assert.deepStrictEqual(
+        collections.map(({ name }) => name),
+        ["a"]
+      )
+      assert.strictEqual(yield* asked({ proof: keyOf("web") }, { service: "Echo" }), "HelloRefused")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+})

@@ -1,0 +1,175 @@
+/** Names that a cloud refuses, and what becomes of their connections, calls and votes. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Schema from "effect/Schema"
+import { Load } from "../../src/cloud/Load.ts"
+import { Allow, ListRefused, RefusableName, Refuse } from "../../src/service/AccessServices.ts"
+import { VersionMismatch } from "../../src/service/Refusal.ts"
+import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { Transport } from "../../src/transport/Transport.ts"
+import { ask, asked, clientAs, cloudKey, connect, keyOf, nothing } from "./callers.ts"
+import { address, Base, Echo, Gate, HeldPure, startNode } from "./cloud.ts"
+import { makeNetwork, until } from "./network.ts"
+
+const three = [7401, 7402, 7403]
+const web = { proof: keyOf("web") }
+const bytes = new Uint8Array([1])
+const echo = { service: "Echo" }
+
+/** Nodes that have the key of the cloud. */
+const startWithKey = (port: number) =>
+  startNode(port).pipe(Effect.provide(MemoryTransport.layerAs(cloudKey)))
+const network = makeNetwork.pipe(Effect.provide(MemoryTransport.layerAs(cloudKey)))
+
+describe("a refused client", { timeout: 60_000 }, () => {
+  it.live("[SE4] [SE6] loses its connections, and gets a typed answer until it is allowed", () =>
+    Effect.gen(function* () {
+      yield* startWithKey(7401)
+      const operator = yield* clientAs(cloudKey)
+      const client = yield* clientAs(web.proof)
+      const connection = yield* connect(web)
+      const bystander = yield* connect({ proof: keyOf("shop") })
+      assert.strictEqual(yield* ask(connection, echo), "answered")
+      yield* client.call(Echo, bytes)
+
+      yield* operator.call(Refuse, { name: "client/web" })
+      yield* connection.lost
+      assert.strictEqual(yield* ask(connection, echo), "RequestLost")
+      assert.strictEqual(yield* asked(web, echo), "HelloRefused")
+      const error = yield* Effect.flip(client.call(Echo, bytes))
+      assert.deepInclude(error, { _tag: "NotAuthorized", service: "Echo" })
+      assert.include(error.message, "distri allow client/web")
+      assert.strictEqual(yield* ask(bystander, echo), "answered")
+      assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), ["client/web"])
+
+      yield* operator.call(Allow, { name: "client/web" })
+      assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), [])
+      assert.strictEqual(yield* asked(web, echo), "answered")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE4] cannot keep that from happening: not with collections, nor with load", () =>
+    Effect.gen(function* () {
+      const isProven = Effect.map(Transport, (transport) =>
+        Transport.of({ ...transport, isProven: true })
+      )
+      const load = { eventLoopP99Ms: 0, heapRatio: 0 }
+      yield* startNode(7401).pipe(
+        Effect.provideServiceEffect(Transport, isProven),
+        Effect.provide(MemoryTransport.layerAs(cloudKey)),
+        Effect.provideService(Load, Load.of({ sample: Effect.sync(() => load), cores: 1 }))
+      )
+      const { documents } = yield* clientAs(web.proof)
+      const error = yield* Effect.forEach(
+        Array.from({ length: 1001 }),
+        (_, n) => documents.execute({ _tag: "CreateCollection", collection: `c${n}` }),
+        { concurrency: 100 }
+      ).pipe(Effect.flip)
+      assert.strictEqual(error._tag, "LimitReached")
+
+      load.eventLoopP99Ms = 10_000
+      yield* Effect.repeat(asked(web, echo), { until: (answer) => answer === "Overloaded" })
+      const refuse = { service: "distri/Refuse", data: { name: "client/web" } }
+      assert.strictEqual(yield* asked({ proof: cloudKey }, refuse), "answered")
+      assert.strictEqual(yield* asked(web, echo), "HelloRefused")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE3] only the holder of the cloud key refuses, whatever a client is called", () =>
+    Effect.gen(function* () {
+      yield* startWithKey(7401)
+      const refuse = { service: "distri/Refuse", data: { name: "client/web" } }
+      const answers = yield* Effect.forEach([keyOf("cloud"), nothing, cloudKey], (proof) =>
+        asked({ proof }, refuse)
+      )
+      assert.deepStrictEqual(answers, ["NotAuthorized", "NotAuthorized", "answered"])
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+})
+
+it("[SE4] a name that nobody can have is not refused: it would only look so", () => {
+  const names = ["client/web", "client/a-1", "node/b", "node/[::1]:7400", `node/${"b".repeat(123)}`]
+  assert.deepStrictEqual(names.filter(Schema.is(RefusableName)), names)
+  const none = [
+    "web",
+    "client/",
+    "client/Web",
+    "client/web ",
+    "client/cloud",
+    "node/a b",
+    "other/a"
+  ]
+  assert.deepStrictEqual(none.filter(Schema.is(RefusableName)), [])
+})
+
+describe("a refused node", { timeout: 60_000 }, () => {
+  it.live.each(["leader", "follower"] as const)(
+    "[SE4] loses its vote and its connections, and its calls are answered elsewhere: the %s",
+    (role) =>
+      Effect.gen(function* () {
+        const { start, startAll } = yield* network
+        const nodes = yield* startAll(three, { drainTimeout: "1 second" })
+        const gate = yield* Gate
+        const operator = yield* clientAs(cloudKey, three, 3)
+        const { leader } = yield* until(nodes[0]!, ({ leader }) => leader !== undefined)
+        const gone = nodes.find(({ port }) => (address(port) === leader) === (role === "leader"))!
+        const others = nodes.filter((node) => node !== gone)
+        // Of a client that knows no other node yet.
+        const client = yield* clientAs(web.proof, [gone.port])
+        const call = yield* Effect.forkChild(client.call(HeldPure, undefined))
+        yield* Effect.repeat(Effect.yieldNow, { until: () => gate.started === 1 })
+
+        yield* operator.call(Refuse, { name: `node/${gone.node.node}` })
+        const halted = yield* Effect.exit(gone.node.halted)
+        assert.include(
+          String(Exit.isFailure(halted) && halted.cause),
+          "the cloud refuses this node"
+        )
+        for (const node of others) {
+          const { voters } = yield* until(node, ({ voters }) => !voters.includes(gone.node.node))
+          assert.strictEqual(voters.length, 2)
+        }
+        // As its program does then.
+        const stopped = yield* Effect.forkChild(gone.stop)
+        yield* Effect.repeat(Effect.yieldNow, { until: () => gate.started === 2 })
+        yield* Deferred.succeed(gate.open, undefined)
+        assert.strictEqual(yield* Fiber.join(call), "done")
+        const again = { proof: cloudKey, node: gone.node.node }
+        for (const { port } of others)
+          assert.strictEqual(yield* asked(again, echo, port), "HelloRefused")
+        yield* Fiber.join(stopped)
+        const ports = others.map(({ port }) => port)
+        const restarted = yield* Effect.exit(start(gone.port, ports, { drainTimeout: 0 }))
+        assert.include(String(Exit.isFailure(restarted) && restarted.cause), "distri allow")
+        yield* operator.call(Allow, { name: `node/${gone.node.node}` })
+        yield* Effect.repeat(asked(again, echo, others[0]!.port), {
+          until: (answer) => answer === "answered"
+        })
+        const back = yield* start(gone.port, ports, { drainTimeout: 0 })
+        assert.strictEqual(yield* back.node.state, "ready")
+        yield* until(others[0]!, ({ voters }) => voters.includes(back.node.node))
+      }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it.live("[SE6] of the first release reads the refusal as a mismatch with its cause", () =>
+    Effect.gen(function* () {
+      yield* startNode(7401)
+      const operator = yield* clientAs({ _tag: "Local" })
+      yield* operator.call(Refuse, { name: "node/b" })
+      const { dial } = yield* Transport
+      const connection = yield* dial(address(7401))
+      const hello = { distri: 1, protocol: { min: 1, max: 1 }, release: "0.0.0", node: "b" }
+      yield* connection.send(new TextEncoder().encode(JSON.stringify(hello)))
+      const [frame] = yield* connection.receive
+      // As that release reads the first frame.
+      const First = Schema.fromJsonString(
+        Schema.toCodecJson(Schema.Struct({ refused: VersionMismatch }))
+      )
+      const { refused } = yield* Schema.decodeEffect(First)(new TextDecoder().decode(frame))
+      assert.include(refused.message, "this cloud refuses node/b")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+})

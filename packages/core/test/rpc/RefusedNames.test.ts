@@ -1,0 +1,48 @@
+import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { RefusedNames } from "../../src/rpc/RefusedNames.ts"
+
+const at = (version: number, log = "log") => ({ log, version })
+
+describe("RefusedNames", () => {
+  it("[SE4] a node with an old copy takes one that was allowed since, and no other", () => {
+    const names = new RefusedNames()
+    names.own = () => at(7)
+    names.set(new Map([["node/b", 5]]))
+    assert.isTrue(names.has("node/b"))
+    assert.isTrue(names.has("node/b", at(4)))
+    assert.isTrue(names.has("node/b", at(9, "another log")))
+    assert.isFalse(names.has("node/b", at(5)))
+    assert.isFalse(names.has("node/c"))
+  })
+
+  it("[SE4] a node says what it has seen only while its own copy does not refuse it", () => {
+    const names = new RefusedNames()
+    assert.isUndefined(names.seenBy("b"))
+    names.own = () => at(0, "")
+    assert.isUndefined(names.seenBy("b"))
+    names.own = () => at(7)
+    assert.deepStrictEqual(names.seenBy("b"), at(7))
+    names.set(new Map([["node/b", 7]]))
+    assert.isUndefined(names.seenBy("b"))
+  })
+
+  it.effect(
+    "[SE4] who waits for a refusal hears of the one that is later than what it has seen",
+    () =>
+      Effect.gen(function* () {
+        const names = new RefusedNames()
+        names.own = () => at(7)
+        const waiting = yield* Effect.forkChild(names.until("node/b", at(6)), {
+          startImmediately: true
+        })
+        // An old entry, which a node applies again when it starts.
+        names.set(new Map([["node/b", 5]]))
+        yield* Effect.yieldNow
+        assert.isUndefined(waiting.pollUnsafe())
+        names.set(new Map([["node/b", 7]]))
+        yield* Effect.yieldNow
+        assert.isDefined(waiting.pollUnsafe())
+      })
+  )
+})

@@ -1,0 +1,76 @@
+/** What a node holds for callers before it knows them, and how many of them it takes. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
+import * as Socket from "effect/socket/Socket"
+import { ConnectionRoom } from "../../src/rpc/internal/ConnectionRoom.ts"
+import { MemoryNetwork } from "../../src/transport/MemoryTransport.ts"
+import { Decoder } from "../../src/transport/pure/Framing.ts"
+import { ConnectionsMax } from "../../src/transport/TransportLimits.ts"
+import { cloudKey, connect, keyOf, local, nothing, other } from "../cloud/callers.ts"
+import { address, Base, startNode } from "../cloud/cloud.ts"
+
+const frame = (length: number) => Uint8Array.from([0, 0, 0, length, ...Array(length).fill(1)])
+
+describe("callers that nobody knows yet", { timeout: 60_000 }, () => {
+  it.live("[SE9] a first frame over 4 KiB ends the connection before a byte of it is held", () =>
+    Effect.gen(function* () {
+      yield* startNode(7401)
+      const network = yield* MemoryNetwork
+      for (const length of [4097, 1024 * 1024]) {
+        const { socket } = yield* network.connect(address(7401))
+        const pull = yield* Socket.readerBytes(socket)
+        const writeScope = yield* Scope.make()
+        const { write } = yield* Scope.provide(socket.writer, writeScope)
+        yield* write(new Uint8Array([0, length >>> 16, length >>> 8, length]))
+        // It ends without a word, though the rest of the frame never comes.
+        const error = yield* Effect.flip(Effect.forever(pull))
+        assert.strictEqual(error.reason._tag, "SocketCloseError")
+        yield* Scope.close(writeScope, Exit.void)
+      }
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  it("[SE9] the small limit is that of one frame", () => {
+    const decoder = new Decoder(100)
+    decoder.limitNext(10)
+    assert.strictEqual(decoder.push(frame(11)).violation, 11)
+    const next = new Decoder(100)
+    next.limitNext(10)
+    assert.lengthOf(next.push(Uint8Array.from([...frame(10), ...frame(100)])).frames, 2)
+    assert.strictEqual(next.push(frame(101)).violation, 101)
+  })
+
+  it("[CL10] with a key 256 have shown none, and the last 64 places are for nodes", () => {
+    const room = new ConnectionRoom(4096)
+    const shop = keyOf("shop")
+    const enter = (proof: typeof shop, times: number) =>
+      Array.from({ length: times }, () => room.enter(proof)).filter((why) => why === undefined)
+        .length
+    assert.strictEqual(enter(nothing, 300), 256)
+    assert.strictEqual(enter(shop, 5000), 4096 - 64 - 256)
+    assert.strictEqual(enter(cloudKey, 100), 100)
+    assert.strictEqual(enter(local, 100), 100)
+    room.leave(nothing)
+    assert.strictEqual(enter(shop, 2), 1)
+    room.leave(shop)
+    assert.strictEqual(enter(nothing, 2), 1)
+  })
+
+  it.live("[CL10] [SE6] one too many hears why, and nodes still get in", () =>
+    Effect.gen(function* () {
+      yield* startNode(7401).pipe(Effect.provide(Layer.succeed(ConnectionsMax, 66)))
+      const shop = { proof: keyOf("shop") }
+      const scope = yield* Scope.make()
+      yield* Scope.provide(connect(shop), scope)
+      yield* connect(shop)
+      const error = yield* Effect.flip(connect(shop))
+      assert.deepInclude(error, { _tag: "HelloRefused", passes: true })
+      yield* connect({ proof: cloudKey, node: other })
+      yield* Scope.close(scope, Exit.void)
+      yield* Effect.retry(connect(shop), { while: ({ _tag }) => _tag === "HelloRefused" })
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+})
