@@ -21,6 +21,7 @@ export class SimNet {
   readonly listening = new Map<Address.Address, Listening>()
   private readonly seed: number
   private readonly profile: NetProfile
+  /** By the part of an address before the port. */
   private readonly hosts = new Map<string, Host>()
   private readonly links = new Map<string, Link>()
   private readonly connections = new Set<SimConnection>()
@@ -37,9 +38,14 @@ export class SimNet {
   }
 
   addHost(name: string, ip: string): Host {
-    const host: Host = { name, ip, isDark: false }
+    const host: Host = { name, isDark: false }
     this.hosts.set(ip, host)
     return host
+  }
+
+  /** From now on `host` has this address, beside those that it had; without one, nothing answers there. */
+  settle(ip: string, host: Host = { name: ip, isDark: true }): void {
+    this.hosts.set(ip, host)
   }
 
   hostAt(ip: string): Host | undefined {

@@ -101,6 +101,26 @@ export const Restart = Schema.Struct({
 /** @category models */
 export type Restart = typeof Restart.Type
 
+/**
+ * Nodes get other addresses, for good. There are twice as many addresses as nodes, and each of `nodes` goes
+ * `by` of them on; nothing happens where one of those is not free. All start again after `downMs`.
+ *
+ * - `isKilled`: the power of their machines goes. Else they are asked to end.
+ *
+ * @category schemas
+ * @since 0.1.0
+ */
+export const Move = Schema.Struct({
+  kind: Schema.Literal("move"),
+  ...at,
+  nodes: Schema.NonEmptyArray(name),
+  by: Schema.Natural,
+  downMs: ms,
+  isKilled: Schema.Boolean
+})
+/** @category models */
+export type Move = typeof Move.Type
+
 /** The process stands still. @category schemas @since 0.1.0 */
 export const Pause = Schema.Struct({ kind: Schema.Literal("pause"), ...lasting, node: name })
 /** @category models */
@@ -124,6 +144,7 @@ export const Fault = Schema.Union([
   Reset,
   Crash,
   Restart,
+  Move,
   Pause,
   ClockJump
 ])
@@ -134,6 +155,7 @@ export type Fault = typeof Fault.Type
 export const machinesOf = (fault: Fault): ReadonlyArray<string> => {
   switch (fault.kind) {
     case "partition":
+    case "move":
       return fault.nodes
     case "slowLink":
     case "reset":

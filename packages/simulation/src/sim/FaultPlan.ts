@@ -27,6 +27,8 @@ export interface FaultPlan {
   readonly lostDisks?: boolean
   /** Polite restarts, one node after the other. */
   readonly restarts?: boolean
+  /** Nodes come back at other addresses: one, or, where `blackouts` are allowed, all at once. */
+  readonly moves?: boolean
   readonly pauses?: boolean
   /** Wall clocks that jump, forward and back. */
   readonly clocks?: boolean
@@ -149,6 +151,28 @@ const rolling: Draw = (random, at, { nodes }) => {
   }))
 }
 
+const move: Draw = (random, at, { nodes }) => ({
+  kind: "move",
+  at,
+  nodes: [random.pick(nodes)],
+  by: random.whole(1, 2 * nodes.length - 1),
+  downMs: random.whole(0, random.pick([100, 4_000])),
+  isKilled: random.chance(0.3)
+})
+
+/** All at once: to addresses that are new, or that others of them had. */
+const moveAll: Draw = (random, at, { nodes }) => {
+  const [first, ...rest] = nodes
+  return {
+    kind: "move",
+    at,
+    nodes: [first!, ...rest],
+    by: random.whole(1, 2 * nodes.length - 1),
+    downMs: random.whole(10, random.pick([200, 3_000])),
+    isKilled: true
+  }
+}
+
 const pause: Draw = (random, at, { all, nodes }) => ({
   kind: "pause",
   at,
@@ -172,7 +196,8 @@ const allowed = (plan: FaultPlan, nodes: number): ReadonlyArray<Draw> => [
   ...(plan.lostDisks === true ? [crash(true)] : []),
   ...(plan.restarts === true ? [restart, rolling] : []),
   ...(plan.pauses === true ? [pause] : []),
-  ...(plan.clocks === true ? [clockJump] : [])
+  ...(plan.clocks === true ? [clockJump] : []),
+  ...(plan.moves === true ? [move, ...(plan.blackouts === true ? [moveAll] : [])] : [])
 ]
 
 /** Faults from the plan's beginning to the end. The same seed gives the same list for the same names. */

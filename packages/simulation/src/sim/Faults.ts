@@ -3,10 +3,11 @@ import type * as Context from "effect/Context"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 import type { SimNet } from "../net/SimNet.ts"
 import { isCut } from "../fault/isCut.ts"
-import type { Fault, Partition, SlowLink, Storm } from "./Fault.ts"
+import type { Fault, Move, Partition, SlowLink, Storm } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Machine } from "./Machine.ts"
 import type { AnyOptions } from "./Options.ts"
+import type { Places } from "./Places.ts"
 
 type Lasting = Extract<Fault, { readonly forMs: number }>
 
@@ -14,6 +15,7 @@ export class Faults {
   private readonly net: SimNet
   private readonly journal: Journal
   private readonly machines: ReadonlyMap<string, Machine>
+  private readonly places: Places
   private readonly canLose: AnyOptions["canLose"]
   private readonly lasting = new Set<Lasting>()
   private isOver = false
@@ -24,9 +26,11 @@ export class Faults {
     net: SimNet,
     journal: Journal,
     machines: ReadonlyMap<string, Machine>,
+    places: Places,
     faults: ReadonlyArray<Fault>,
     canLose: AnyOptions["canLose"]
   ) {
+    this.places = places
     this.canLose = canLose
     this.net = net
     this.journal = journal
@@ -70,6 +74,8 @@ export class Faults {
       case "restart":
         this.ended += 1
         return this.machine(fault.node).stop(fault.downMs)
+      case "move":
+        return this.move(fault)
       case "pause":
         return this.machine(fault.node).pause(fault)
       case "clockJump":
@@ -79,18 +85,31 @@ export class Faults {
 
   private isTooMuch(fault: Fault): boolean {
     if (this.canLose === undefined) return false
-    if (fault.kind !== "crash" && fault.kind !== "restart") return false
+    if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
     const running = new Map<string, Context.Context<any>>()
     for (const { name, services, isDoomed } of this.machines.values()) {
       if (services !== undefined && !isDoomed) running.set(name, services)
     }
-    return !this.canLose(fault.node, running, this.ended)
+    const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
+    return !nodes.every((node) => this.canLose!(node, running, this.ended))
   }
 
   private end(fault: Lasting): void {
     if (!this.lasting.delete(fault)) return
     if (fault.kind === "pause") this.machine(fault.node).resume(fault)
     else this.change(fault, -1)
+  }
+
+  private move({ by, downMs, isKilled, nodes }: Move): void {
+    const machines = nodes.map((node) => this.machine(node))
+    if (machines.some(({ isDoomed, process }) => isDoomed || process === undefined)) return
+    const hosts = new Map(machines.map(({ host, name }) => [name, host]))
+    if (!this.places.move(hosts, by, isKilled)) return
+    this.ended += nodes.length
+    for (const machine of machines) {
+      if (isKilled) machine.crash({ afterTasks: 0, downMs, isSilent: true, losesDisk: false })
+      else machine.stop(downMs)
+    }
   }
 
   private machine(name: string): Machine {

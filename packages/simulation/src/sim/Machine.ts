@@ -33,6 +33,9 @@ interface Options {
   readonly onExit: (machine: Machine, exit: Exit.Exit<unknown, unknown>) => void
 }
 
+/** How a process dies. */
+type End = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
+
 /** More lives than any machine has. */
 const livesMax = 10_000
 
@@ -53,8 +56,12 @@ export class Machine {
     this.options = options
   }
 
+  get host(): Host {
+    return this.options.host
+  }
+
   get name(): string {
-    return this.options.host.name
+    return this.host.name
   }
 
   /** Its program has run to its end, or will not run again. */
@@ -89,7 +96,7 @@ export class Machine {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
 
-  crash(fault: Crash): void {
+  crash(fault: End): void {
     const { process } = this
     this.isDoomed = true
     process?.after(fault.afterTasks, () => this.die(process, fault))
@@ -152,7 +159,7 @@ export class Machine {
     )
   }
 
-  private die(process: SimProcess, fault: Crash): void {
+  private die(process: SimProcess, fault: End): void {
     if (!process.isAlive || this.process !== process) return
     const { host, hardware } = this.options
     host.isDark = fault.isSilent

@@ -109,6 +109,11 @@ export const problemOf = (options: AnyOptions): string | undefined => {
   return isList(faults) ? faultsProblem(faults, namesOf(options).all) : undefined
 }
 
+const startedAgain = (fault: Fault): ReadonlyArray<string> =>
+  fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
+    ? machinesOf(fault)
+    : []
+
 const decodeFault = Schema.decodeUnknownResult(Fault)
 
 /** What is wrong with the first bad fault of a list that came from outside. */
@@ -124,10 +129,8 @@ export const faultsProblem = (
     if (unknown !== undefined) {
       return `${where} names ${unknown}, and there are ${names.join(", ")}`
     }
-    if (decoded.success.kind === "crash" || decoded.success.kind === "restart") {
-      const { node } = decoded.success
-      if (!node.startsWith("n")) return `${where}: ${node} is a client, and only nodes start again`
-    }
+    const client = startedAgain(decoded.success).find((name) => !name.startsWith("n"))
+    if (client !== undefined) return `${where}: ${client} is a client, and only nodes start again`
   }
   return undefined
 }

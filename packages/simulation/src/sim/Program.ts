@@ -29,7 +29,7 @@ export type Services = Transport | Load | SecureRandom.SecureRandom
 export interface SimNode {
   /** n1, n2, ... */
   readonly name: string
-  /** Where it listens; the same in every life. */
+  /** Where it listens: the same in every life, but for the fault `move`. */
   readonly address: string
   /** The addresses of the other nodes. */
   readonly others: ReadonlyArray<string>

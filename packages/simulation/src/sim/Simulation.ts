@@ -72,11 +72,11 @@ const live = (
   check: ReadonlyArray<Check<any, any>>,
   world: World<any, any>
 ): void => {
-  const { net, journal, recorder, nodes, clients } = stage
+  const { net, journal, recorder, nodes, clients, places } = stage
   // Where there are none, nodes have the world for themselves as long as was asked for.
   const areDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const faults = new Faults(net, journal, machines, faultList, options.canLose)
+  const faults = new Faults(net, journal, machines, places, faultList, options.canLose)
   watch(
     stage,
     check.filter(({ when }) => when === "always"),

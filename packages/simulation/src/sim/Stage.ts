@@ -11,17 +11,10 @@ import { SimNet } from "../net/SimNet.ts"
 import { Random } from "../random/Random.ts"
 import { Journal } from "./Journal.ts"
 import { Machine } from "./Machine.ts"
-import { type AnyOptions, numbered } from "./Options.ts"
+import { type AnyOptions, faultsOf, numbered } from "./Options.ts"
+import { ipOf, Places } from "./Places.ts"
 import { Recorder } from "./Recorder.ts"
 import type { Broken } from "./Report.ts"
-
-const port = 7400
-
-/** 127.0.0.1 is n1; clients live in a subnet of their own. */
-const ipOf = (name: string): string =>
-  `127.0.${name.startsWith("n") ? 0 : 1}.${Number(name.slice(1))}`
-
-const addressOf = (name: string): string => `${ipOf(name)}:${port}`
 
 /** That of the machine, whatever clock the test stands under that asks for a run. */
 const realClock = Clock.Clock.defaultValue()
@@ -34,7 +27,9 @@ export class Stage {
   readonly nodes: ReadonlyArray<Machine>
   readonly clients: ReadonlyArray<Machine>
   readonly broken: Array<Broken> = []
+  readonly places: Places
   private readonly options: AnyOptions
+  /** What clients are told. */
   private readonly addresses: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
@@ -49,8 +44,11 @@ export class Stage {
     this.net = new SimNet(this.kernel, seed, { ...profile, ...options.network })
     this.journal = new Journal(this.kernel)
     this.recorder = new Recorder(this.kernel, this.journal, rounds)
-    this.addresses = numbered("n", options.nodes).map(addressOf)
-    this.nodes = numbered("n", options.nodes).map((name) => this.makeNode(name))
+    const names = numbered("n", options.nodes)
+    this.places = new Places(this.net, names)
+    const isMoved = faultsOf(options).some(({ kind }) => kind === "move")
+    this.addresses = isMoved ? this.places.all : names.map((name) => this.places.of(name))
+    this.nodes = names.map((name, number) => this.makeNode(name, number))
     this.clients = numbered("c", options.clients).map((name, number) =>
       this.makeClient(name, number, options.client)
     )
@@ -86,13 +84,13 @@ export class Stage {
     })
   }
 
-  private makeNode(name: string): Machine {
+  private makeNode(name: string, number: number): Machine {
     const { node } = this.options
-    const address = addressOf(name)
-    return this.makeMachine(name, this.addresses.indexOf(address), {
+    return this.makeMachine(name, number, {
       program: (machine) =>
         Effect.suspend(() => {
-          const others = this.addresses.filter((other) => other !== address)
+          const address = this.places.of(name)
+          const others = this.places.others(name)
           const { life } = machine
           return Layer.build(node({ name, address, others, life }) as Layer.Layer<unknown, unknown>)
         }).pipe(

@@ -62,8 +62,9 @@ describe("the simulated cloud finds", () => {
       Effect.gen(function* () {
         const run = blackedOut({ acknowledgeBeforeSync: true })
         const { broken, seed } = yield* firstBroken(run, 10)
-        // A writer finds another count than it was told, while it writes or in the end.
-        assert.include(["Verify", "ClientFailed"], broken[0]!.rule)
+        // A writer finds another count than it was told, while it writes or in the end; or a node does not find
+        // what had been committed, and ends.
+        assert.include(["Verify", "ClientFailed", "NodeEnded"], broken[0]!.rule)
         assert.deepStrictEqual((yield* blackedOut({})(seed)).broken, [])
       }),
     300_000

@@ -42,6 +42,7 @@ export const faultKinds = {
   blackouts: { blackouts: true },
   lostDisks: { lostDisks: true },
   restarts: { restarts: true },
+  moves: { moves: true },
   pauses: { pauses: true },
   clocks: { clocks: true },
   /** Also while the cloud is founded. */
@@ -86,7 +87,7 @@ export const breakNames: ReadonlyArray<string> = [
   ...Object.keys(raftBreaks)
 ]
 
-const defaultKinds = "partitions,slowness,resets,crashes,restarts,pauses,clocks"
+const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks"
 
 /** What is only in memory promises nothing where the power fails for all. */
 export const defaultKindsOf = (hasDisk: boolean): string =>
@@ -102,8 +103,9 @@ const segmentBytes = 256 * 1024
 
 const node =
   (hasDisk: boolean, breaks: CloudBreaks) =>
-  ({ address, others }: Sim.Node) =>
+  ({ address, name, others }: Sim.Node) =>
     CloudNode.layer(Services, {
+      name,
       listen: address,
       seeds: others,
       log: { raft: { breaks }, ...(hasDisk && { segmentBytes }) },
@@ -145,7 +147,7 @@ const canLose: NonNullable<Sim.Options<Input, Output>["canLose"]> = (_node, runn
     Effect.runSync(Context.get(services, CloudNode).stats)
   )
   const leader = standings.find(({ role }) => role === "leader")
-  const present = new Set(standings.map(({ address }) => address))
+  const present = new Set<string>(standings.map(({ node }) => node))
   return (
     leader !== undefined &&
     leader.survives > 0 &&

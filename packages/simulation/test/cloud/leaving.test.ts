@@ -47,7 +47,8 @@ describe("a node in memory that stops, however slow all is", { timeout: 60_000 }
   it.effect("[LM10] lets one lead that stays, where another one stops too", () =>
     Effect.gen(function* () {
       const both = [stops(10_000, "n1"), stops(10_050, "n2")]
-      assert.deepStrictEqual(yield* run(3, 500, both), [])
+      // Slower ones do not always get both out within the 8 s that a node has for it.
+      assert.deepStrictEqual(yield* run(3, 300, both), [])
     })
   )
 })

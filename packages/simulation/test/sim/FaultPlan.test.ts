@@ -11,6 +11,7 @@ const all: FaultPlan = {
   blackouts: true,
   lostDisks: true,
   restarts: true,
+  moves: true,
   pauses: true,
   clocks: true
 }
@@ -29,6 +30,7 @@ describe("drawFaults", () => {
     assert.deepStrictEqual([...new Set(faults.map(({ kind }) => kind))].toSorted(), [
       "clockJump",
       "crash",
+      "move",
       "partition",
       "pause",
       "reset",

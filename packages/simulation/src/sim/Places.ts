@@ -1,0 +1,61 @@
+/** Where the nodes of a run are: at first n1 at the first address, and so on. Half of the addresses are free. */
+import { type Address, parse } from "@distri/core/transport/Address"
+import * as Result from "effect/Result"
+import type { Host } from "../net/Host.ts"
+import type { SimNet } from "../net/SimNet.ts"
+
+const port = 7400
+
+/** Clients live in a subnet of their own. */
+export const ipOf = (name: string): string =>
+  `127.0.${name.startsWith("n") ? 0 : 1}.${Number(name.slice(1))}`
+
+export class Places {
+  private readonly net: SimNet
+  /** By node, the number of its address. */
+  private readonly numbers: Map<string, number>
+
+  constructor(net: SimNet, nodes: ReadonlyArray<string>) {
+    this.net = net
+    this.numbers = new Map(nodes.map((name, number) => [name, number]))
+  }
+
+  /** All that nodes may have. */
+  get all(): ReadonlyArray<string> {
+    return Array.from({ length: 2 * this.numbers.size }, (_, number) => addressAt(number))
+  }
+
+  of(node: string): string {
+    return addressAt(this.numbers.get(node)!)
+  }
+
+  /** Where all but `node` are, or will be. */
+  others(node: string): ReadonlyArray<string> {
+    return [...this.numbers.keys()].filter((name) => name !== node).map((name) => this.of(name))
+  }
+
+  /** Gives nodes other addresses, if these are free. `isKilled`: nothing answers where they were. */
+  move(nodes: ReadonlyMap<string, Host>, by: number, isKilled: boolean): boolean {
+    const { net, numbers } = this
+    const staying = [...numbers.keys()].filter((name) => !nodes.has(name))
+    const taken = new Set(staying.map((name) => numbers.get(name)))
+    const moved = Array.from(nodes, ([name, host]) => {
+      const from = numbers.get(name)!
+      return { name, host, from, to: (from + by) % (2 * numbers.size) }
+    })
+    const left = new Set(isKilled ? moved.map(({ from }) => from) : [])
+    const isFree = (number: number) =>
+      !taken.has(number) && (left.has(number) || !net.listening.has(addressAt(number)))
+    if (!moved.every(({ to }) => isFree(to))) return false
+    for (const number of left) net.settle(ipAt(number))
+    for (const { host, name, to } of moved) {
+      numbers.set(name, to)
+      net.settle(ipAt(to), host)
+    }
+    return true
+  }
+}
+
+const ipAt = (number: number): string => `127.0.0.${number + 1}`
+
+const addressAt = (number: number): Address => Result.getOrThrow(parse(`${ipAt(number)}:${port}`))

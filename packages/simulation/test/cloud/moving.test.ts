@@ -1,0 +1,43 @@
+/** Nodes that come back at other addresses, while clients write. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import type { Move } from "../../src/sim/Fault.ts"
+import * as Sim from "../../src/sim/Sim.ts"
+import { type CloudRun, cloudOptions } from "./cloud.ts"
+
+const move = (
+  at: number,
+  by: number,
+  nodes: Move["nodes"] = ["n1", "n2", "n3"],
+  isKilled = true
+): Move => ({ kind: "move", at, nodes, by, downMs: 200, isKilled })
+
+/** Of six addresses the first three are taken at first. */
+const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: CloudRun["faults"]]> = [
+  ["all at once", true, [move(8_000, 3), move(16_000, 3)]],
+  // Each but one has the address that another one had.
+  ["swapped among them", true, [move(8_000, 1), move(16_000, 5)]],
+  [
+    "one after the other",
+    true,
+    [
+      move(8_000, 3, ["n1"], false),
+      move(12_000, 3, ["n2"], false),
+      move(16_000, 3, ["n3"]),
+      move(20_000, 3, ["n1"], false)
+    ]
+  ],
+  ["in memory", false, [move(8_000, 3, ["n1"], false), move(16_000, 4, ["n2"])]]
+]
+
+describe("nodes that come back at other addresses", { timeout: 60_000 }, () => {
+  it.effect.each(moves)("[SE12] are the same nodes, and have all: %s", ([, hasDisk, faults]) =>
+    Effect.gen(function* () {
+      const run = { seed: 3, nodes: 3, seconds: 26, clients: 2, hasDisk, faults }
+      const { broken, history } = yield* Sim.run(cloudOptions(run))
+      assert.deepStrictEqual(broken, [])
+      // Until the first of them moves there are 60.
+      assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 200)
+    })
+  )
+})
