@@ -19,26 +19,89 @@ import * as os from "node:os"
 import * as NodeDisk from "./NodeDisk.ts"
 import * as NodeLoad from "./NodeLoad.ts"
 import * as Ending from "./internal/ending.ts"
+import { Environment } from "./internal/machine.ts"
 import * as Rejections from "./internal/rejections.ts"
+import { ofClient, ofNode, type Settings } from "./internal/settings.ts"
+import * as KeyFile from "./KeyFile.ts"
 import * as TcpTransport from "./TcpTransport.ts"
+import * as TlsTransport from "./TlsTransport.ts"
+
+export { SettingRefused, type Settings } from "./internal/settings.ts"
+
+/** The cure is in the message, so the error is shown without its stack. */
+const alone = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.mapError(effect, (error) => Object.assign(error, { stack: error.message }))
+
+type Platform = Transport | Disk | Load | Aead.Aead | Digest.Digest | SecureRandom.SecureRandom
+
+const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Platform, E> =>
+  Layer.mergeAll(
+    transport,
+    NodeDisk.layer,
+    NodeLoad.layer,
+    Aead.layerWebCrypto.pipe(Layer.provideMerge(SecureRandom.layerWebCrypto)),
+    Digest.layerWebCrypto,
+    Rejections.layer,
+    Layer.succeed(Uptime, () => os.uptime() * 1000)
+  )
 
 /**
- * Plain TCP, the disk, the load of this process, and WebCrypto.
+ * The network, the disk, the load of this process, and WebCrypto.
+ *
+ * The environment variable `DISTRI_KEY` is read when the layer is built: the path of a key file, or its
+ * text. With it all connections are encrypted and prove what the other end is. Without it they are plain
+ * TCP, and reach this machine only. A variable that holds no key ends the program.
  *
  * @category layers
  * @since 0.1.0
  */
-export const layer: Layer.Layer<
-  Transport | Disk | Load | Aead.Aead | Digest.Digest | SecureRandom.SecureRandom
-> = Layer.mergeAll(
-  TcpTransport.layer,
-  NodeDisk.layer,
-  NodeLoad.layer,
-  Aead.layerWebCrypto.pipe(Layer.provideMerge(SecureRandom.layerWebCrypto)),
-  Digest.layerWebCrypto,
-  Rejections.layer,
-  Layer.succeed(Uptime, () => os.uptime() * 1000)
+export const layer: Layer.Layer<Platform> = withTransport(
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const { DISTRI_KEY } = yield* Environment
+      return DISTRI_KEY === undefined
+        ? TcpTransport.layer
+        : yield* withKey(DISTRI_KEY, "DISTRI_KEY")
+    }).pipe(alone, Effect.orDie)
+  )
 )
+
+/**
+ * The same with a key that the program names: the path of a key file, or its text. `DISTRI_KEY` is not
+ * read.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDamaged> =>
+  withTransport(Layer.unwrap(withKey(key, "the option key")))
+
+const withKey = (key: string, source: string) =>
+  Effect.map(KeyFile.read(key, source), TlsTransport.layer)
+
+/**
+ * What `CloudNode.layer` needs to know, from the environment:
+ *
+ * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
+ *   machine is found in it by its name or its addresses. Default: `127.0.0.1:7400` alone.
+ * - `DISTRI_SELF`: where others reach this node, if it cannot be found or is not in the list.
+ * - `DISTRI_NAME`: which node this is, if it is not named by its address: after it has moved.
+ * - `DISTRI_DATA`: the folder for its data. Default: memory.
+ *
+ * The node listens on all interfaces, unless its entry is of this machine only. Fails with `SettingRefused`.
+ *
+ * @category configuration
+ * @since 0.1.0
+ */
+export const settings = (): Promise<Settings> => Effect.runPromise(alone(ofNode))
+
+/**
+ * What `Client.layer` needs to know: the nodes in `DISTRI_NODES`. Throws `SettingRefused`.
+ *
+ * @category configuration
+ * @since 0.1.0
+ */
+export const clientSettings = (): Pick<Settings, "seeds"> => Effect.runSync(alone(ofClient))
 
 /**
  * Runs a node, or a client, as the main program: SIGTERM and Ctrl-C interrupt it, so that it drains, and a clean

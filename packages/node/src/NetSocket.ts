@@ -2,6 +2,7 @@
  * A socket of Node.js as a `ByteSocket`: its events are plain calls all the way.
  */
 import type { ByteSocket } from "@distri/core/transport/ByteSocket"
+import { local, type Proof } from "@distri/core/transport/Proof"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
@@ -68,17 +69,19 @@ export class ReadBuffer {
 
 /**
  * Takes over a connected socket, which is paused or has not begun to read. `reads`: what it was opened
- * with, if anything.
+ * with, if anything. `proof`: what is proved of the other end.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const fromNet = (
   socket: net.Socket,
-  reads?: ReadBuffer
+  reads?: ReadBuffer,
+  proof: Proof = local
 ): Effect.Effect<ByteSocket, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.succeed<ByteSocket>({
+      proof,
       start: ({ onBroken, onBytes, onDrain, onEnd }) => {
         socket.pause()
         if (reads === undefined) socket.on("data", onBytes)

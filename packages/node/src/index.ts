@@ -1,4 +1,6 @@
 export * as DistriNode from "./DistriNode.ts"
+export * as KeyFile from "./KeyFile.ts"
 export * as NodeDisk from "./NodeDisk.ts"
 export * as NodeLoad from "./NodeLoad.ts"
 export * as TcpTransport from "./TcpTransport.ts"
+export * as TlsTransport from "./TlsTransport.ts"

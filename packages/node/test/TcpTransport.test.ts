@@ -7,9 +7,11 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import { TestClock } from "effect/testing"
 import * as net from "node:net"
-import { RawNetwork, bulk, echo, turns } from "../../core/test/transport/contract/harness.ts"
+import { bulk, echo, turns } from "../../core/test/transport/contract/harness.ts"
 import { transportContract } from "../../core/test/transport/TransportContract.ts"
 import * as TcpTransport from "../src/TcpTransport.ts"
+import { knowing } from "./names.ts"
+import { rawNetworkBy } from "./rawNetwork.ts"
 
 const connect = (address: Address.Address) =>
   Effect.acquireRelease(
@@ -21,27 +23,7 @@ const connect = (address: Address.Address) =>
     (socket) => Effect.sync(() => socket.destroy())
   )
 
-const rawNetwork = Layer.succeed(
-  RawNetwork,
-  RawNetwork.of({
-    connect: (address) =>
-      Effect.map(connect(address), (socket) => ({
-        write: (bytes) =>
-          Effect.callback<void>((resume) => {
-            socket.write(bytes, () => resume(Effect.void))
-          }),
-        end: Effect.sync(() => socket.end()),
-        cut: Effect.sync(() => socket.resetAndDestroy()),
-        rest: Effect.callback<Uint8Array>((resume) => {
-          const chunks: Array<Buffer> = []
-          const done = () => resume(Effect.succeed(Buffer.concat(chunks)))
-          socket.on("data", (chunk) => chunks.push(chunk))
-          socket.once("end", done)
-          socket.once("close", done)
-        })
-      }))
-  })
-)
+const rawNetwork = rawNetworkBy(connect, (socket) => void socket.resetAndDestroy())
 
 transportContract("TCP", Layer.merge(TcpTransport.layer, rawNetwork))
 
@@ -92,19 +74,50 @@ it.effect("[TR8] a connection whose other side never reads leaves no socket open
   }).pipe(withTcp)
 )
 
-it.effect("[TR10] a machine that cannot be reached is given up after the dial timeout", () =>
+const withNames = (names: Readonly<Record<string, ReadonlyArray<string>>>) =>
+  Effect.provide(Layer.provide(TcpTransport.layer, knowing(names)))
+
+it.effect("[TR10] a dial without an answer is given up after the dial timeout", () =>
   Effect.gen(function* () {
     const transport = yield* Transport
-    // An address for documentation: nobody has it. Some networks say so at once, others never.
-    const address = Address.Address.make("192.0.2.1:7400")
+    const address = Address.Address.make("silent.test:7400")
     const dialing = yield* Effect.forkScoped(Effect.flip(transport.dial(address)), {
       startImmediately: true
     })
     yield* TestClock.adjust("5 seconds")
     const error = yield* Fiber.join(dialing)
-    assert.strictEqual(error._tag, "DialFailed")
-    assert.match(error.message, /^cannot connect to 192\.0\.2\.1:7400: [^\n]+$/)
-  }).pipe(withTcp)
+    assert.strictEqual(error.message, "cannot connect to silent.test:7400: no answer within 5s")
+  }).pipe(withNames({ "silent.test": [] }))
+)
+
+it.effect(
+  "[SE8] without a key a name that leads to this machine is good to listen on and to dial",
+  () =>
+    Effect.gen(function* () {
+      const transport = yield* Transport
+      const listener = yield* transport.listen(Address.Address.make("here.test:0"))
+      yield* Effect.forkScoped(listener.run(echo))
+      assert.match(listener.address, /^here\.test:[1-9]\d*$/)
+      yield* Effect.flatMap(transport.dial(listener.address), once)
+    }).pipe(withNames({ "here.test": ["0.0.0.0", "127.0.0.1"] }))
+)
+
+// 0.0.0.0 is no loopback address, and yet a connection to it stays on this machine.
+it.effect("[SE8] without a key a process neither listens on nor dials what is elsewhere", () =>
+  Effect.gen(function* () {
+    const transport = yield* Transport
+    const here = yield* transport.listen(Address.Address.make("127.0.0.1:0"))
+    const { port } = Address.parts(here.address)
+    for (const host of ["elsewhere.test", "0.0.0.0"]) {
+      const address = Address.Address.make(`${host}:${port}`)
+      const notDialled = yield* Effect.flip(transport.dial(address))
+      assert.strictEqual(notDialled._tag, "DialFailed")
+      assert.match(notDialled.message, /is not on this machine.* set DISTRI_KEY/)
+      const notHeard = yield* Effect.flip(transport.listen(address))
+      assert.strictEqual(notHeard.reason, "NotLoopback")
+      assert.match(notHeard.message, /set DISTRI_KEY/)
+    }
+  }).pipe(withNames({ "elsewhere.test": ["0.0.0.0"] }))
 )
 
 const once = (connection: Connection) =>

@@ -71,6 +71,7 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
     onLog: Context.get(log, LogMember).receive,
     onAlive: () => undefined,
     onReport: () => Effect.void,
+    onEnd: () => {},
     announce: yield* announcing(listen)
   }
   const { guard, stopped } = Context.get(around, Halt)

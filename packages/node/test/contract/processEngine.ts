@@ -120,7 +120,7 @@ const start = Effect.fnUntraced(function* (
   const logAt = (address: Address) =>
     RemoteLog.make({
       info: { engine: "RaftLog", cluster: LogProcess.cluster, durability },
-      call: callNode(links, address),
+      call: callNode(links.to(address)),
       isClosed: () => isClosed
     })
   const leader = yield* leaderOf(
@@ -142,7 +142,7 @@ const Network = Links.layer({ seeds: [], hello }).pipe(
 
 /** The one that leads, once all know it. */
 const leaderOf = (links: Links["Service"], addresses: ReadonlyArray<Address>) =>
-  Effect.forEach(addresses, (address) => callNode(links, address)(Standing, undefined), {
+  Effect.forEach(addresses, (address) => callNode(links.to(address))(Standing, undefined), {
     concurrency: "unbounded"
   }).pipe(
     Effect.map((all) => {

@@ -1,0 +1,222 @@
+/**
+ * Reads and makes the key files of a cloud.
+ *
+ * - The cloud key makes a process a node: one or two lines, each 32 random bytes in base64, as
+ *   `openssl rand -base64 32` prints them. The first line signs, both are accepted: so a new key takes
+ *   the place of an old one while the cloud runs.
+ * - A client key makes a process a client with a name: its private key, its certificate, and the
+ *   certificates of the cloud, as PEM.
+ *
+ * **Gotchas**: no error says what a key file contains, nor a text that might be a key.
+ */
+import { isClientName } from "@distri/core/transport/Proof"
+import type * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as crypto from "node:crypto"
+import * as fs from "node:fs/promises"
+import * as path from "node:path"
+import * as Certificate from "./internal/certificate.ts"
+
+/**
+ * There is no key where one was named. `source` says where that was, `issue` what is wrong with it.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class KeyFileDamaged extends Schema.TaggedError<KeyFileDamaged>()("KeyFileDamaged", {
+  source: Schema.String,
+  issue: Schema.String
+}) {
+  override get message() {
+    return `${this.source} has no key: ${this.issue}. A cloud key is made by "openssl rand -base64 32 > cloud.key" and copied to all machines, a client key by "distri client NAME"`
+  }
+}
+
+/**
+ * No client can have this name.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
+  "ClientNameRefused",
+  { name: Schema.String }
+) {
+  override get message() {
+    return this.name === "cloud"
+      ? "a client cannot be called cloud: that is the holder of the cloud key"
+      : `"${this.name}" cannot be the name of a client; take 1 to 32 lower-case letters, digits, - and _, such as web`
+  }
+}
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export interface CloudKey {
+  readonly _tag: "Cloud"
+  /** The private key of each line. The first one signs. */
+  readonly signers: Arr.NonEmptyReadonlyArray<crypto.KeyObject>
+}
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export interface ClientKey {
+  readonly _tag: "Client"
+  readonly name: string
+  readonly privateKey: crypto.KeyObject
+  /** As PEM, like `authorities`: one for each line of the cloud key. */
+  readonly certificate: string
+  readonly authorities: Arr.NonEmptyReadonlyArray<string>
+}
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export type Key = CloudKey | ClientKey
+
+/**
+ * Reads a key: `given` is the path of a file, or the text itself where there are no files. `source` says
+ * in errors where `given` comes from, such as `DISTRI_KEY`. Warns of a file that other users can read.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const read = Effect.fnUntraced(function* (
+  given: string,
+  source: string
+): Effect.fn.Return<Key, KeyFileDamaged> {
+  const text = given.trim()
+  const damaged = (issue: string) => new KeyFileDamaged({ source, issue })
+  if (text === "") return yield* damaged("it is empty")
+  const direct = parse(text)
+  if (Result.isSuccess(direct)) return direct.success
+  // No path has several lines.
+  if (text.includes("\n")) return yield* damaged(direct.failure)
+
+  const file = path.resolve(text)
+  const { bytes, mode } = yield* Effect.tryPromise({
+    try: async () => ({ bytes: await fs.readFile(file), mode: (await fs.stat(file)).mode }),
+    catch: (cause) => damaged(unread((cause as NodeJS.ErrnoException).code))
+  })
+  // Windows has no such rights.
+  if ((mode & 0o004) !== 0 && process.platform !== "win32")
+    yield* Effect.logWarning(
+      `every user of this machine can read the key file ${file}; change that with chmod 600`
+    )
+  // What PowerShell writes into a file is UTF-16.
+  const decoder = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8")
+  return yield* Effect.mapError(
+    Effect.fromResult(parse(decoder.decode(bytes))),
+    (issue) => new KeyFileDamaged({ source: `${source}, the file ${file},`, issue })
+  )
+})
+
+/** The text may be a secret with one wrong letter, so it is not repeated. */
+const unread = (code: string | undefined): string => {
+  switch (code) {
+    case "EACCES":
+    case "EPERM":
+      return "this process may not read the file"
+    case "EISDIR":
+      return "it names a folder; name the file in it"
+    default:
+      return `it is neither a key nor the name of a file, as seen from ${process.cwd()}`
+  }
+}
+
+/**
+ * Makes the text of a client key, signed by the first line of the cloud key.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const makeClient = (
+  name: string,
+  { signers }: CloudKey
+): Effect.Effect<string, ClientNameRefused> =>
+  Effect.suspend(() => {
+    if (!isClientName(name)) return Effect.fail(new ClientNameRefused({ name }))
+    const { privateKey } = crypto.generateKeyPairSync("ed25519")
+    const certificate = Certificate.make({
+      subject: privateKey,
+      signer: signers[0],
+      uri: clientUri + name,
+      isAuthority: false
+    })
+    const secret = privateKey.export({ type: "pkcs8", format: "pem" })
+    return Effect.succeed([secret, certificate, ...signers.map(authority)].join(""))
+  })
+
+/** The certificate of the cloud for one line of its key. */
+export const authority = (signer: crypto.KeyObject): string =>
+  Certificate.make({ subject: signer, signer, uri: "distri:cloud", isAuthority: true })
+
+const clientUri = "distri:client/"
+
+/** Whose certificate it is, if it is a client's. */
+export const clientNameIn = ({
+  subjectAltName = ""
+}: crypto.X509Certificate): string | undefined => {
+  const start = `URI:${clientUri}`
+  const name = subjectAltName.slice(start.length)
+  return subjectAltName.startsWith(start) && isClientName(name) ? name : undefined
+}
+
+/** Fails with what is wrong. */
+const parse = (text: string): Result.Result<Key, string> =>
+  text.includes("-----BEGIN") ? parseClient(text) : parseCloud(text)
+
+const parseCloud = (text: string): Result.Result<CloudKey, string> => {
+  const lines = text.split(/\s+/).filter((line) => line !== "")
+  const wrong = lines.findIndex((line) => !isSecret(line))
+  if (wrong !== -1) return Result.fail(`line ${wrong + 1} is not 32 bytes in base64`)
+  const [first, ...others] = lines.map(signerOf)
+  if (first === undefined) return Result.fail("it is empty")
+  return others.length > 1
+    ? Result.fail(`it has ${lines.length} lines, and at most 2 are possible`)
+    : Result.succeed({ _tag: "Cloud", signers: [first, ...others] })
+}
+
+/** 32 bytes, of which no letter is lost: Node.js reads any text as base64. */
+const isSecret = (line: string) => {
+  const bytes = Buffer.from(line, "base64")
+  return bytes.length === 32 && bytes.toString("base64").startsWith(line)
+}
+
+/** The same on every machine that has the secret. */
+const signerOf = (line: string): crypto.KeyObject => {
+  const secret = Buffer.from(line, "base64")
+  const seed = Buffer.from(crypto.hkdfSync("sha256", secret, "", "distri/sign/1", 32))
+  const key = Buffer.concat([Buffer.from("302e020100300506032b657004220420", "hex"), seed])
+  return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
+}
+
+const parseClient = (text: string): Result.Result<ClientKey, string> => {
+  // A variable may have lost the ends of its lines, or have them as \n.
+  const parts = Array.from(
+    text.matchAll(/-----BEGIN ([A-Z ]+)-----([^-]*)-----END \1-----/g),
+    ([, label = "", body = ""]) =>
+      Certificate.pem(label, Buffer.from(body.replaceAll("\\n", ""), "base64"))
+  )
+  return Result.mapError(
+    Result.try(() => {
+      const [secret = "", certificate = "", first = "", ...others] = parts
+      const privateKey = crypto.createPrivateKey(secret)
+      const own = new crypto.X509Certificate(certificate)
+      const name = clientNameIn(own)
+      const authorities = [first, ...others] as const
+      const isSigned = authorities.some((cloud) =>
+        own.verify(new crypto.X509Certificate(cloud).publicKey)
+      )
+      if (name === undefined || !isSigned || !own.checkPrivateKey(privateKey)) throw new Error()
+      return { _tag: "Client" as const, name, privateKey, certificate, authorities }
+    }),
+    () => "it begins like a client key, and is none or only a part"
+  )
+}

@@ -1,0 +1,63 @@
+/**
+ * What a process shows of itself in a TLS handshake, and what it makes of the certificate of the other end.
+ *
+ * A node makes a key and a certificate when it starts, and keeps them in memory only.
+ */
+import { PeerId } from "@distri/core/peer/PeerId"
+import type { Proof } from "@distri/core/transport/Proof"
+import * as crypto from "node:crypto"
+import * as tls from "node:tls"
+import * as KeyFile from "../KeyFile.ts"
+import * as Certificate from "./certificate.ts"
+
+export interface Credentials {
+  readonly context: tls.SecureContext
+  /** The public key of each line of the cloud key. */
+  readonly authorities: ReadonlyArray<crypto.KeyObject>
+}
+
+export const nodeUri = "distri:node"
+
+export const make = (key: KeyFile.Key): Credentials => {
+  const { authorities, certificate, privateKey } = key._tag === "Cloud" ? ofNode(key) : key
+  return {
+    authorities: authorities.map((text) => new crypto.X509Certificate(text).publicKey),
+    context: tls.createSecureContext({
+      key: privateKey.export({ type: "pkcs8", format: "pem" }),
+      cert: certificate,
+      ca: [...authorities],
+      minVersion: "TLSv1.3",
+      // A resumed session shows no certificate.
+      secureOptions: crypto.constants.SSL_OP_NO_TICKET
+    })
+  }
+}
+
+const ofNode = ({ signers }: KeyFile.CloudKey) => {
+  const { privateKey } = crypto.generateKeyPairSync("ed25519")
+  const [signer, ...others] = signers
+  const own = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
+  // A client key that was made before the cloud key changed contains only the second line.
+  const across = others.map((other) =>
+    Certificate.make({ subject: signer, signer: other, uri: "distri:cloud", isAuthority: true })
+  )
+  return {
+    privateKey,
+    certificate: [Certificate.make(own), ...across].join(""),
+    authorities: signers.map(KeyFile.authority)
+  }
+}
+
+/** What the certificate of the other end proves. The handshake has shown that its key is there. */
+export const proofOf = (
+  { authorities }: Credentials,
+  certificate: crypto.X509Certificate | undefined
+): Proof => {
+  if (certificate === undefined || !authorities.some((key) => certificate.verify(key)))
+    return { _tag: "Nothing" }
+  if (certificate.subjectAltName === `URI:${nodeUri}`) return { _tag: "Node" }
+  const name = KeyFile.clientNameIn(certificate)
+  if (name === undefined) return { _tag: "Nothing" }
+  const id = Certificate.sha256(Certificate.publicBytes(certificate.publicKey))
+  return { _tag: "Client", id: PeerId.make(id.toString("base64url")), name }
+}

@@ -1,0 +1,144 @@
+/**
+ * What TCP and TLS share: the dialler and the listener around their sockets, and the words for their errors.
+ */
+import * as Acceptor from "@distri/core/transport/Acceptor"
+import * as Address from "@distri/core/transport/Address"
+import type { ByteSocket } from "@distri/core/transport/ByteSocket"
+import * as FramedSocket from "@distri/core/transport/FramedSocket"
+import {
+  DialFailed,
+  ListenFailed,
+  type Listener,
+  type Transport
+} from "@distri/core/transport/Transport"
+import type { TransportLimits } from "@distri/core/transport/TransportLimits"
+import * as NodeSocket from "@effect/platform-node/NodeSocket"
+import * as NodeSocketServer from "@effect/platform-node/NodeSocketServer"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as NetAddress from "effect/net/NetAddress"
+import * as Predicate from "effect/Predicate"
+import type * as Scope from "effect/Scope"
+import type * as net from "node:net"
+
+/** Takes over a socket that has come. */
+export type Accept = (socket: net.Socket) => Effect.Effect<ByteSocket, unknown, Scope.Scope>
+
+/** Dials with the sockets that `open` opens, within the dial timeout. */
+export const dial =
+  (
+    limits: TransportLimits,
+    open: (address: Address.Address) => Effect.Effect<ByteSocket, DialFailed, Scope.Scope>
+  ): Transport["Service"]["dial"] =>
+  (address) =>
+    FramedSocket.make(
+      open(address).pipe(
+        Effect.timeoutOrElse({
+          duration: limits.dialTimeout,
+          orElse: () => {
+            const reason = `no answer within ${Duration.format(limits.dialTimeout)}`
+            return Effect.fail(new DialFailed({ address, reason, isRefused: false }))
+          }
+        })
+      ),
+      { remote: address, limits }
+    )
+
+/** Listens on `wanted`; `host` is where that leads, if it was looked up. */
+export const listen = Effect.fnUntraced(function* (
+  limits: TransportLimits,
+  accept: Accept,
+  wanted: Address.Address,
+  host: string = Address.parts(wanted).host
+): Effect.fn.Return<Listener, ListenFailed, Scope.Scope> {
+  const { port } = Address.parts(wanted)
+  const server = yield* NodeSocketServer.make({ host, port, noDelay: true }).pipe(
+    Effect.mapError((error) => listenFailed(wanted, error.reason.cause))
+  )
+  const acceptor = yield* Acceptor.make(limits)
+  const run: Listener["run"] = (handler) =>
+    server
+      .run(() =>
+        Effect.flatMap(accepted, (socket) =>
+          acceptor.accept(accept(socket), remoteName(socket), handler)
+        )
+      )
+      .pipe(Effect.orDie, Effect.ensuring(acceptor.endAll))
+  return { address: boundAddress(wanted, server.address), run }
+})
+
+// The server provides the socket to each handler, which its type does not say.
+const accepted = NodeSocket.NetSocket as unknown as Effect.Effect<net.Socket>
+
+const remoteName = ({ remoteAddress, remotePort }: net.Socket) =>
+  remoteAddress === undefined ? "a client that is gone" : `${remoteAddress}:${remotePort}`
+
+// The name that was asked for stays: a client of `localhost` need not know which family it got.
+const boundAddress = (wanted: Address.Address, bound: NetAddress.SocketAddress) =>
+  bound._tag === "UnixPathAddress" ? wanted : Address.withPort(wanted, bound.port)
+
+/** Waits until a socket is connected: `event` says so. */
+export const connected = (
+  socket: net.Socket,
+  event: "connect" | "secureConnect",
+  address: Address.Address,
+  reasonOf: (error: Error) => string = dialReason
+): Effect.Effect<void, DialFailed> =>
+  Effect.callback((resume) => {
+    socket.once(event, () => resume(Effect.void))
+    // Stays: an error that nobody listens to would end the process.
+    socket.on("error", (error) => {
+      const isRefused = codeOf(error) === "ECONNREFUSED"
+      resume(Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused })))
+    })
+  })
+
+export const codeOf = (cause: unknown): string =>
+  Predicate.hasProperty(cause, "code") && typeof cause.code === "string" ? cause.code : ""
+
+export const dialReason = (error: Error): string => {
+  switch (codeOf(error)) {
+    case "ECONNREFUSED":
+      return "nothing listens there"
+    case "ENOTFOUND":
+    case "EAI_AGAIN":
+      return "no machine of this name is known"
+    case "EHOSTUNREACH":
+    case "ENETUNREACH":
+      return "there is no way to this machine"
+    case "ETIMEDOUT":
+      return "the machine did not answer"
+    default:
+      return messageOf(error)
+  }
+}
+
+export const listenFailed = (address: Address.Address, cause: unknown): ListenFailed => {
+  const { host, port } = Address.parts(address)
+  switch (codeOf(cause)) {
+    case "EADDRINUSE":
+      return new ListenFailed({
+        address,
+        reason: "AddressInUse",
+        detail: `port ${port} of ${host} is in use; stop the other process or choose another port`
+      })
+    case "EADDRNOTAVAIL":
+    case "EAFNOSUPPORT":
+    case "ENOTFOUND":
+      return new ListenFailed({
+        address,
+        reason: "NotSupported",
+        detail: `this machine has no address ${host}; listen on 127.0.0.1:${port}`
+      })
+    case "EACCES":
+      return new ListenFailed({
+        address,
+        reason: "Other",
+        detail: `port ${port} needs special rights; choose a port from 1024 up`
+      })
+    default:
+      return new ListenFailed({ address, reason: "Other", detail: messageOf(cause) })
+  }
+}
+
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : `${cause}`)

@@ -1,0 +1,108 @@
+/** Folders that a cloud of December 2026 wrote, under other addresses than then. */
+import * as childProcess from "node:child_process"
+import * as fs from "node:fs"
+import * as os from "node:os"
+import * as path from "node:path"
+import { Client } from "@distri/core/client/Client"
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Load } from "@distri/core/cloud/Load"
+import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
+import { assert, it } from "@effect/vitest"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as NodeDisk from "../src/NodeDisk.ts"
+
+const release = path.join(import.meta.dirname, "../../../releases/2026-12/format")
+/** Without names the nodes had their addresses. */
+const old = [17464, 17465, 17466]
+const at = (port: number) => `127.0.0.1:${port}`
+
+const Platform = Layer.mergeAll(
+  MemoryTransport.layer,
+  Load.layerNoop,
+  SecureRandom.layerWebCrypto,
+  NodeDisk.layer,
+  Logger.layer([])
+).pipe(Layer.fresh)
+
+const unpacked = Effect.acquireRelease(
+  Effect.sync(() => {
+    const root = fs.mkdtempSync(path.join(os.tmpdir(), "distri-folders-"))
+    childProcess.execFileSync("tar", ["-xzf", path.join(release, "three.tar.gz"), "-C", root])
+    return path.join(root, "three")
+  }),
+  (root) => Effect.sync(() => fs.rmSync(path.dirname(root), { recursive: true, force: true }))
+)
+
+/** The node that had the address `was`, now at `port` and with this folder. */
+const open = (was: number, port: number, data: string, others: ReadonlyArray<number>) =>
+  Layer.build(
+    CloudNode.layer(RpcGroup.make(), {
+      name: at(was),
+      listen: at(port),
+      seeds: others.map(at),
+      cluster: "fixture",
+      data,
+      log: { segmentBytes: 1024 * 1024 }
+    })
+  )
+
+const openAll = (root: string, ports: ReadonlyArray<number>) =>
+  Effect.forEach(
+    old,
+    (was, n) =>
+      open(
+        was,
+        ports[n]!,
+        `${root}/${was}`,
+        ports.filter((port) => port !== ports[n])
+      ),
+    { concurrency: "unbounded" }
+  )
+
+/** How many documents there are, after one more was written. */
+const counted = (ports: ReadonlyArray<number>, id: string) =>
+  Effect.gen(function* () {
+    const { documents } = yield* Client
+    const add = { _tag: "UpdateDocument", collection: "empty", set: { id }, upsert: true } as const
+    yield* documents.execute({ ...add, id })
+    return [yield* documents.count("people"), yield* documents.count("empty")]
+  }).pipe(Effect.provide(Client.layer({ seeds: ports.map(at), cluster: "fixture" })))
+
+const { collections } = JSON.parse(
+  fs.readFileSync(path.join(release, "expected.json"), "utf8")
+).three
+const people = collections.people.length
+
+it.live(
+  "[SE12] folders of the first release open at other addresses, and with their addresses swapped",
+  () =>
+    Effect.gen(function* () {
+      const root = yield* unpacked
+      for (const [n, ports] of [
+        [7401, 7402, 7403],
+        [17465, 17466, 17464]
+      ].entries()) {
+        const opened = Effect.andThen(openAll(root, ports), counted(ports, `new-${n}`))
+        assert.deepStrictEqual(yield* Effect.scoped(opened), [people, n + 1])
+      }
+    }).pipe(Effect.scoped, Effect.provide(Platform)),
+  60_000
+)
+
+it.live(
+  "[SE10] a copied folder does not vote beside the one that it was copied from",
+  () =>
+    Effect.gen(function* () {
+      const root = yield* unpacked
+      fs.cpSync(`${root}/17466`, `${root}/copy`, { recursive: true })
+      yield* openAll(root, old)
+      const why = yield* Effect.flip(Effect.scoped(open(17466, 7404, `${root}/copy`, [17464])))
+      assert.strictEqual(why._tag, "NameTaken")
+      assert.deepStrictEqual(yield* counted(old, "new"), [people, 1])
+    }).pipe(Effect.scoped, Effect.provide(Platform)),
+  60_000
+)

@@ -1,0 +1,64 @@
+/** Names that a cloud refuses, when its nodes start again with their disks. */
+import { Allow, Refuse } from "@distri/core/service/AccessServices"
+import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as fs from "node:fs"
+import * as os from "node:os"
+import * as path from "node:path"
+import { asked, clientAs, cloudKey, keyOf } from "../../core/test/cloud/callers.ts"
+import { Base } from "../../core/test/cloud/cloud.ts"
+import { makeNetwork, until } from "../../core/test/cloud/network.ts"
+import * as NodeDisk from "../src/NodeDisk.ts"
+
+const folder = Effect.acquireRelease(
+  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
+  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true }))
+)
+const three = [7401, 7402, 7403]
+const echo = { service: "Echo" }
+const web = { proof: keyOf("web") }
+const shop = { proof: keyOf("shop") }
+
+const stopAll = (nodes: ReadonlyArray<{ readonly stop: Effect.Effect<void> }>) =>
+  Effect.forEach(nodes, ({ stop }) => stop, { concurrency: "unbounded" })
+
+it.live(
+  "[SE4] a name that was refused stays so when all start again, also for a node that is alone",
+  () =>
+    Effect.gen(function* () {
+      const root = yield* folder
+      const { start } = yield* makeNetwork
+      const begin = (port: number) =>
+        start(
+          port,
+          three.filter((other) => other !== port),
+          { data: path.join(root, String(port)), drainTimeout: 0 }
+        )
+      const beginAll = (ports: ReadonlyArray<number>) =>
+        Effect.forEach(ports, begin, { concurrency: "unbounded" })
+
+      const nodes = yield* beginAll(three)
+      const operator = yield* clientAs(cloudKey, three)
+      yield* operator.call(Refuse, { name: "client/web" })
+      const versions = yield* Effect.forEach(nodes, ({ node: { stats } }) => stats)
+      const last = Math.max(...versions.map(({ version }) => version))
+      for (const node of nodes) yield* until(node, ({ version }) => version >= last)
+      yield* stopAll(nodes)
+
+      const alone = yield* begin(7402)
+      assert.strictEqual(yield* asked(shop, echo, 7402), "answered")
+      assert.strictEqual(yield* asked(web, echo, 7402), "HelloRefused")
+
+      const others = yield* beginAll([7401, 7403])
+      for (const port of three) assert.strictEqual(yield* asked(web, echo, port), "HelloRefused")
+      yield* operator.call(Allow, { name: "client/web" })
+      assert.include(yield* Effect.forEach(three, (port) => asked(web, echo, port)), "answered")
+      yield* stopAll([alone, ...others])
+    }).pipe(
+      Effect.scoped,
+      Effect.provide(MemoryTransport.layerAs(cloudKey)),
+      Effect.provide(Layer.merge(Base, NodeDisk.layer))
+    )
+)

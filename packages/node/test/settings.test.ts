@@ -1,0 +1,123 @@
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { Environment, Self } from "../src/internal/machine.ts"
+import * as Settings from "../src/internal/settings.ts"
+import { knowing } from "./names.ts"
+
+/** On every machine. */
+const names = knowing({
+  a: ["10.0.0.1"],
+  b: ["10.0.0.2"],
+  c: ["10.0.0.3"],
+  "me.lan": ["10.0.0.2"]
+})
+
+const on =
+  (
+    environment: Readonly<Record<string, string>>,
+    { addresses = ["127.0.0.1", "10.0.0.2"], hostname = "machine-b" } = {}
+  ) =>
+  <A, E>(effect: Effect.Effect<A, E>) =>
+    effect.pipe(
+      Effect.provideService(Environment, environment),
+      Effect.provideService(Self, { hostname, addresses }),
+      Effect.provide(names)
+    )
+
+const listed = "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"
+const self = (name: string, listen: string, ...seeds: ReadonlyArray<string>) => ({
+  name,
+  advertise: name,
+  listen,
+  seeds,
+  data: undefined
+})
+
+it.effect("without variables a node is alone on its machine", () =>
+  Effect.gen(function* () {
+    const alone = self("127.0.0.1:7400", "127.0.0.1:7400")
+    assert.deepStrictEqual(yield* on({})(Settings.ofNode), alone)
+    assert.deepStrictEqual(yield* on({ DISTRI_NODES: alone.name })(Settings.ofNode), alone)
+    assert.deepStrictEqual(yield* on({})(Settings.ofClient), { seeds: [alone.name] })
+    const { data } = yield* on({ DISTRI_DATA: " data " })(Settings.ofNode)
+    assert.strictEqual(data, "data")
+  })
+)
+
+it.effect("a node that has another address now keeps its name", () =>
+  Effect.gen(function* () {
+    const moved = { DISTRI_NODES: listed, DISTRI_NAME: "10.9.9.9:7400\n" }
+    const { advertise, name } = yield* on(moved)(Settings.ofNode)
+    assert.deepStrictEqual([name, advertise], ["10.9.9.9:7400", "10.0.0.2:7400"])
+    const wrong = yield* Effect.flip(on({ ...moved, DISTRI_NAME: "two words" })(Settings.ofNode))
+    assert.match(wrong.message, /^DISTRI_NAME: "two words" is no name/)
+  })
+)
+
+it.effect("a node finds itself in the list by its addresses or its name", () =>
+  Effect.gen(function* () {
+    const others = ["10.0.0.1:7400", "10.0.0.3:7400"]
+    const second = self("10.0.0.2:7400", "0.0.0.0:7400", ...others)
+    for (const spelling of [listed, ` ${listed.replaceAll(",", " ,\r\n")},\n`])
+      assert.deepStrictEqual(yield* on({ DISTRI_NODES: spelling })(Settings.ofNode), second)
+    const named = { DISTRI_NODES: "A:1,B:2,C:3" }
+    assert.deepStrictEqual(
+      yield* on(named)(Settings.ofNode),
+      self("b:2", "0.0.0.0:2", "a:1", "c:3")
+    )
+    assert.deepStrictEqual(yield* on(named)(Settings.ofClient), { seeds: ["a:1", "b:2", "c:3"] })
+
+    // Its own name counts also where no name is known yet, as in a pod that has just begun.
+    const pods = { DISTRI_NODES: "distri-0.distri:7400,distri-1.distri:7400" }
+    const pod = { hostname: "distri-1", addresses: ["127.0.0.1", "10.0.0.9"] }
+    assert.strictEqual((yield* on(pods, pod)(Settings.ofNode)).name, "distri-1.distri:7400")
+    const whole = { ...pod, hostname: "Distri-0.distri.default.svc.cluster.local" }
+    assert.strictEqual((yield* on(pods, whole)(Settings.ofNode)).name, "distri-0.distri:7400")
+  })
+)
+
+it.effect("a node with IPv6 listens on both kinds of addresses", () =>
+  Effect.gen(function* () {
+    const machine = { addresses: ["::1", "fd00::2"] }
+    const nodes = { DISTRI_NODES: "[FD00::1]:7400,[fd00:0::2]:7400" }
+    assert.deepStrictEqual(
+      yield* on(nodes, machine)(Settings.ofNode),
+      self("[fd00::2]:7400", "[::]:7400", "[fd00::1]:7400")
+    )
+  })
+)
+
+it.effect("DISTRI_SELF says which node it is, in the list or beside it", () =>
+  Effect.gen(function* () {
+    const local = "127.0.0.1:1,127.0.0.1:2"
+    assert.deepStrictEqual(
+      yield* on({ DISTRI_NODES: local, DISTRI_SELF: "127.0.0.1:2 " })(Settings.ofNode),
+      self("127.0.0.1:2", "127.0.0.1:2", "127.0.0.1:1")
+    )
+    assert.deepStrictEqual(
+      yield* on({ DISTRI_NODES: listed, DISTRI_SELF: "D:7400" })(Settings.ofNode),
+      self("d:7400", "0.0.0.0:7400", ...listed.split(","))
+    )
+  })
+)
+
+it.effect("a value that cannot be used is refused with its variable and the cure", () =>
+  Effect.gen(function* () {
+    const cases: ReadonlyArray<readonly [Record<string, string>, RegExp]> = [
+      [{ DISTRI_NODES: "" }, /^DISTRI_NODES: .*write it like/],
+      [{ DISTRI_NODES: "10.0.0.1,10.0.0.2" }, /^DISTRI_NODES: .*the port is missing/],
+      [{ DISTRI_NODES: "b:1,b:1" }, /^DISTRI_NODES: .*b:1 comes twice/],
+      [
+        { DISTRI_NODES: "0.0.0.0:7400" },
+        /^DISTRI_NODES: other machines cannot connect to 0\.0\.0\.0:7400; write/
+      ],
+      [{ DISTRI_NODES: "a:1,c:1,x:1" }, /^DISTRI_NODES: none of a:1, c:1, x:1 .* DISTRI_SELF/],
+      [{ DISTRI_NODES: "b:1,me.lan:2" }, /^DISTRI_NODES: b:1 and me\.lan:2 .* DISTRI_SELF=b:1$/],
+      [{ DISTRI_SELF: "$(POD).distri:7400" }, /^DISTRI_SELF: .*is not an address/],
+      [{ DISTRI_SELF: "b:0" }, /^DISTRI_SELF: other machines cannot connect to b:0/],
+      [{ DISTRI_DATA: " " }, /^DISTRI_DATA: it is empty; name a folder/]
+    ]
+    for (const [environment, message] of cases)
+      assert.match((yield* Effect.flip(on(environment)(Settings.ofNode))).message, message)
+  })
+)
