@@ -1,13 +1,13 @@
 /**
  * The flags of the commands, checked: what a handler gets is usable.
  */
+import { type Unusable, unusable } from "@distri/cli/Program"
 import { Address } from "@distri/core"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import { resolve } from "node:path"
-import { type Unusable, unusable } from "./Program.ts"
 
 export type Addresses = readonly [Address.Address, ...ReadonlyArray<Address.Address>]
 
@@ -41,7 +41,21 @@ export const json = Flag.Boolean("json").pipe(
   Flag.withDescription("Print one JSON object as the last line of stdout; all else goes to stderr")
 )
 
-/** Reads `--ips`. Clouds listen on loopback only, so no other address can be right. */
+export const key = path("key").pipe(
+  Flag.optional,
+  Flag.withMetavar("FILE"),
+  Flag.withDescription(
+    "The cloud key, or for a client its own key; then servers may be on other machines. Default: DISTRI_KEY"
+  )
+)
+
+/** Every process of this program reads the variable, also those that a test starts. */
+export const useKey = (file: Option.Option<string>) =>
+  Effect.sync(() => {
+    if (Option.isSome(file)) process.env["DISTRI_KEY"] = file.value
+  })
+
+/** Reads `--ips`. Without a key no address of another machine can be right. */
 export const addresses = Effect.fnUntraced(function* (
   ips: Option.Option<string>
 ): Effect.fn.Return<Option.Option<Addresses>, Unusable> {
@@ -49,9 +63,9 @@ export const addresses = Effect.fnUntraced(function* (
   const list = Address.list(ips.value)
   if (Result.isFailure(list)) return yield* unusable(`--ips: ${list.failure.message}`)
   for (const address of list.success) {
-    if (!Address.isLoopback(address)) {
+    if (!Address.isLoopback(address) && process.env["DISTRI_KEY"] === undefined) {
       return yield* unusable(
-        `--ips: ${address} is not on this machine; nodes cannot prove who they are yet, so a cloud listens on loopback only: use addresses like 127.0.0.1:7400`
+        `--ips: ${address} is not on this machine; that takes a key: make one with "openssl rand -base64 32 > cloud.key", and name it with --key`
       )
     }
     if (Address.parts(address).port === 0) {

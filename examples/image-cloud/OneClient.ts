@@ -1,6 +1,7 @@
 /**
  * One client of a running cloud: encrypts a picture, opens it again, writes and reads a document.
  */
+import { unusable } from "@distri/cli/Program"
 import { Client } from "@distri/core"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -12,7 +13,6 @@ import * as Encryption from "./Encryption.ts"
 import type { Addresses } from "./Flags.ts"
 import * as Nodes from "./Nodes.ts"
 import * as Picture from "./Picture.ts"
-import { unusable } from "./Program.ts"
 import { Screen } from "./Screen.ts"
 
 export interface Options {

@@ -1,13 +1,13 @@
 /**
  * The pictures that are encrypted: the user's own, or one that is painted.
  */
+import { unusable } from "@distri/cli/Program"
 import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "@distri/image"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import type { PlatformError } from "effect/PlatformError"
 import * as path from "node:path"
-import { unusable } from "./Program.ts"
 
 export interface Picture {
   /** For people, and for names of files. */

@@ -4,7 +4,9 @@
  *
  *   node demo.ts --image photo.jpg --nodes 3
  */
+import * as Program from "@distri/cli/Program"
 import { type Address, Client, Stats } from "@distri/core"
+import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
@@ -15,7 +17,6 @@ import * as Encryption from "./Encryption.ts"
 import * as Flags from "./Flags.ts"
 import * as Nodes from "./Nodes.ts"
 import * as Picture from "./Picture.ts"
-import * as Program from "./Program.ts"
 import * as Report from "./Report.ts"
 import { Screen } from "./Screen.ts"
 import * as Servers from "./Servers.ts"
@@ -141,6 +142,6 @@ const flags = {
 
 Program.run(
   Command.make("demo", flags, ({ image, json, nodes }) =>
-    Effect.provide(run(image, nodes), Screen.layer(json))
+    Effect.provide(run(image, nodes), [Screen.layer(json), DistriNode.layer])
   ).pipe(Command.withDescription("Starts a cloud, uses all it offers, reports, and stops it"))
 )

@@ -5,13 +5,14 @@
  *   node main.ts --mode client --ips 127.0.0.1:7400,127.0.0.1:7401 --image photo.jpg --report
  *   node main.ts --mode test-client-encrypt --n 100 --n-servers 3
  */
+import * as Program from "@distri/cli/Program"
+import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Flags from "./Flags.ts"
 import * as OneClient from "./OneClient.ts"
-import * as Program from "./Program.ts"
 import { Screen } from "./Screen.ts"
 import * as Server from "./Server.ts"
 import * as Tests from "./Tests.ts"
@@ -69,6 +70,7 @@ const flags = {
     Flag.withDefault(false),
     Flag.withDescription("Print what every node says about its work")
   ),
+  key: Flags.key,
   json: Flags.json,
   attached: Flag.Boolean("attached").pipe(
     Flag.withDefault(false),
@@ -79,8 +81,11 @@ const flags = {
 
 let serving = false
 
-const command = Command.make("image-cloud", flags, ({ json, ...given }) =>
-  Effect.provide(runMode(given), Screen.layer(json))
+const command = Command.make("image-cloud", flags, ({ json, key, ...given }) =>
+  Effect.andThen(
+    Flags.useKey(key),
+    Effect.provide(runMode(given), [Screen.layer(json), DistriNode.layer])
+  )
 ).pipe(
   Command.withDescription(
     "A cloud that encrypts pictures and keeps documents: servers, a client, load tests"
@@ -88,7 +93,7 @@ const command = Command.make("image-cloud", flags, ({ json, ...given }) =>
 )
 
 const runMode = Effect.fnUntraced(function* (
-  given: Omit<Command.Command.Config.Infer<typeof flags>, "json">
+  given: Omit<Command.Command.Config.Infer<typeof flags>, "json" | "key">
 ) {
   const { image, mode, n, out, report, servers } = given
   const data = Option.getOrUndefined(given.data)

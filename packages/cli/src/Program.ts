@@ -5,7 +5,7 @@
  * printed with its stack.
  */
 import { release } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { KeyFileDamaged } from "@distri/node/KeyFile"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import * as Cause from "effect/Cause"
@@ -42,7 +42,7 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
   // `pnpm run x -- --flag` hands the dashes on.
   const args = first === undefined || first === "--" ? rest : [first, ...rest]
   const main = Command.runWith(command, { version: release })(args).pipe(
-    Effect.provide(Layer.mergeAll(NodeServices.layer, DistriNode.layer, presenter, fewGlobalFlags)),
+    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
     Effect.tapCause(explain)
   )
   stopWhenNobodyReads()
@@ -63,14 +63,16 @@ const stopWhenNobodyReads = () => {
 }
 
 /** What a command may require. */
-type Available = Layer.Success<typeof NodeServices.layer> | Layer.Success<typeof DistriNode.layer>
+type Available = Layer.Success<typeof NodeServices.layer>
 
 const print = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
 
 const explain = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   if (Cause.hasInterruptsOnly(cause)) return Effect.void
-  if (Cause.hasDies(cause)) return print(`a bug of this program:\n${Cause.pretty(cause)}`)
   const error = Cause.squash(cause)
+  // The layer of a program has no other way to say that its key is none.
+  if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
+    return print(`a bug of this program:\n${Cause.pretty(cause)}`)
   // What was wrong with the command line has been printed by the presenter.
   const told = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
   return told ? Effect.void : print(`error: ${error instanceof Error ? error.message : error}`)

@@ -1,0 +1,15 @@
+/** Services that say who may call them. */
+import { Service } from "@distri/core"
+import { Schema } from "effect"
+
+export class Price extends Service.make("Price", {
+  payload: Schema.String,
+  success: Schema.Number,
+  callers: "anyone"
+}) {}
+
+export class Bill extends Service.make("Bill", {
+  payload: Schema.String,
+  callers: (caller) =>
+    caller._tag === "Client" && caller.name === "shop" ? undefined : "it is for the shop"
+}) {}

@@ -1,0 +1,42 @@
+/** `distri client NAME`: the key of a client. */
+import * as KeyFile from "@distri/node/KeyFile"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import { unusable } from "./Program.ts"
+
+const name = Argument.String("NAME").pipe(
+  Argument.withDescription("Who uses the key. Handlers read it, and it can be refused")
+)
+
+export const client = Command.make(
+  "client",
+  { name },
+  Effect.fnUntraced(function* ({ name }) {
+    const key = yield* cloudKey
+    const text = yield* KeyFile.makeClient(name, key)
+    process.stdout.write(text)
+  })
+).pipe(
+  Command.withDescription(
+    "Prints a key for a client, signed by the cloud key that DISTRI_KEY names. It needs no running cloud"
+  ),
+  Command.withExamples([
+    {
+      command: "DISTRI_KEY=cloud.key distri client web > web.key",
+      description: "The program of this client then runs with DISTRI_KEY=web.key"
+    }
+  ])
+)
+
+const cloudKey = Effect.gen(function* () {
+  const { DISTRI_KEY } = process.env
+  if (DISTRI_KEY === undefined)
+    return yield* unusable("DISTRI_KEY is not set; it names the file of the cloud key")
+  const key = yield* KeyFile.read(DISTRI_KEY, "DISTRI_KEY")
+  return key._tag === "Cloud"
+    ? key
+    : yield* unusable(
+        `DISTRI_KEY is the key of the client ${key.name}; only the cloud key can sign others`
+      )
+})

@@ -1,0 +1,41 @@
+/** `distri ready`: whether a node serves, for what starts and watches it. */
+import { Address, Client, StatsService } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { unusable } from "./Program.ts"
+
+const address = Argument.String("ADDRESS").pipe(
+  Argument.optional,
+  Argument.withDescription(
+    "Where the node listens. Default: the node of this machine in DISTRI_NODES"
+  )
+)
+
+const ofThisMachine = Effect.tryPromise({
+  try: DistriNode.settings,
+  catch: (error) => error as Error
+}).pipe(Effect.flatMap(({ advertise }) => Effect.fromResult(Address.parse(advertise))))
+
+export const ready = Command.make(
+  "ready",
+  { address },
+  Effect.fnUntraced(function* ({ address }) {
+    const own = yield* Option.match(address, {
+      onSome: (given) => Effect.fromResult(Address.parse(given)),
+      onNone: () => ofThisMachine
+    })
+    const { state } = yield* Effect.flatMap(Client, ({ call }) =>
+      call(StatsService, undefined, { node: own, timeout: "4 seconds" })
+    ).pipe(Effect.provide(Client.layer({ seeds: [own] })))
+    if (state !== "ready") return yield* unusable(`the node at ${own} is ${state}`)
+    process.stdout.write(`the node at ${own} is ready\n`)
+  })
+).pipe(
+  Command.withDescription(
+    "Asks one node whether it serves. Exit status 0: it does; 1: it does not, or does not answer"
+  ),
+  Command.provide(DistriNode.layer)
+)

@@ -1,0 +1,70 @@
+/** `distri refuse`, `allow` and `refused`: the names that a cloud keeps out. */
+import { Allow, Client, ListRefused, RefusableName, Refuse } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+
+const name = Argument.String("NAME").pipe(
+  Argument.filter(
+    Schema.is(RefusableName),
+    () =>
+      "no client and no node can have this name; write client/web for the client web, node/b for the node b"
+  ),
+  Argument.withDescription("client/web for the client web, node/b for the node b")
+)
+
+/** A client of the cloud that DISTRI_NODES names. */
+const Cloud = Layer.unwrap(
+  Effect.map(
+    Effect.try({ try: DistriNode.clientSettings, catch: (error) => error as Error }),
+    Client.layer
+  )
+).pipe(Layer.provide(DistriNode.layer))
+
+const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
+const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
+
+export const refuse = Command.make(
+  "refuse",
+  { name },
+  Effect.fnUntraced(function* ({ name }) {
+    const { call, nodes } = yield* Client
+    yield* call(Refuse, { name })
+    yield* print(`${name} is refused, until "distri allow ${name}"`)
+    if (!name.startsWith("node/")) return
+    // The node that answers has told of all nodes before. No node tells of clients.
+    const views = Option.getOrThrow(yield* Stream.runHead(nodes))
+    const connected = Array.from(views.keys(), (node) => `node/${node}`)
+    if (!connected.includes(name))
+      yield* warn(`${name} is not connected; connected are ${connected.join(", ")}`)
+  })
+).pipe(
+  Command.withDescription(
+    "Cuts the connections of a client or a node, and takes no new ones. A node also loses its part of the log. With the cloud key it could come back under another name: if that was stolen, replace it"
+  ),
+  Command.provide(Cloud)
+)
+
+export const allow = Command.make(
+  "allow",
+  { name },
+  Effect.fnUntraced(function* ({ name }) {
+    const { call } = yield* Client
+    yield* call(Allow, { name })
+    yield* print(`${name} is allowed`)
+  })
+).pipe(Command.withDescription("Takes back a refusal"), Command.provide(Cloud))
+
+export const refused = Command.make(
+  "refused",
+  {},
+  Effect.fnUntraced(function* () {
+    const { call } = yield* Client
+    for (const name of yield* call(ListRefused, undefined)) yield* print(name)
+  })
+).pipe(Command.withDescription("Lists the names that are refused"), Command.provide(Cloud))

@@ -1,0 +1,124 @@
+/**
+ * Machines for tests: network namespaces, each with an address of its own, joined by one bridge.
+ *
+ * They need root and `ip` of iproute2. Nothing of them touches the network of this machine.
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import * as fs from "node:fs"
+import { text } from "node:stream/consumers"
+
+const ip = (...args: ReadonlyArray<string>) => execFileSync("ip", args, { stdio: "pipe" })
+
+/** Why there can be no machines here; undefined: there can. */
+export const unavailable = ((): string | undefined => {
+  const name = `distri-${process.pid}`
+  try {
+    ip("netns", "add", name)
+    ip("-n", name, "link", "add", "bridge", "type", "bridge")
+    ip("netns", "del", name)
+    return undefined
+  } catch (error) {
+    const { message, stderr } = error as { readonly stderr?: Buffer; readonly message: string }
+    return `network namespaces cannot be made here: ${String(stderr ?? message).trim()}`
+  }
+})()
+
+export interface Ended {
+  readonly status: number | null
+  readonly stdout: string
+  readonly stderr: string
+}
+
+export interface Running {
+  readonly process: ChildProcess
+  readonly ended: Promise<Ended>
+}
+
+export interface Host {
+  /** Runs Node.js with these arguments there. */
+  readonly node: (
+    args: ReadonlyArray<string>,
+    options: { readonly cwd: string; readonly env: Readonly<Record<string, string>> }
+  ) => Running
+  /** Gives the machine another address, in the place of the one it has. */
+  readonly move: (address: string) => void
+  /** Pulls its cable, or puts it back. */
+  readonly link: (state: "up" | "down") => void
+}
+
+export interface Network {
+  readonly hosts: ReadonlyArray<Host>
+  /** What all of them know by name from now on. */
+  readonly name: (names: Readonly<Record<string, string>>) => void
+}
+
+/** Not the settings of the tests themselves. */
+const inherited = Object.fromEntries(
+  ["PATH", "NODE_COMPILE_CACHE"].map((name) => [name, process.env[name]])
+)
+
+let made = 0
+
+/** A machine for each address. They and their processes end with the scope. */
+export const make = (
+  addresses: ReadonlyArray<string>
+): Effect.Effect<Network, never, Scope.Scope> => {
+  const id = `distri-${process.pid}-${++made}`
+  const processes: Array<Running> = []
+  const namespaces = addresses.map((_, at) => `${id}-${at}`)
+  const start = Effect.sync(() => {
+    ip("netns", "add", id)
+    ip("-n", id, "link", "add", "bridge", "type", "bridge")
+    ip("-n", id, "link", "set", "bridge", "up")
+    const name = (names: Readonly<Record<string, string>>) => {
+      const lines = Object.entries(names).map(([name, address]) => `${address} ${name}\n`)
+      // `ip netns exec` puts this in the place of /etc/hosts.
+      for (const own of namespaces)
+        fs.writeFileSync(`/etc/netns/${own}/hosts`, ["127.0.0.1 localhost\n", ...lines].join(""))
+    }
+    const hosts = namespaces.map((own, at): Host => {
+      let address = `${addresses[at]}/24`
+      const port = `port${at}`
+      ip("netns", "add", own)
+      ip("-n", own, "link", "add", "eth0", "type", "veth", "peer", "name", port, "netns", id)
+      ip("-n", id, "link", "set", port, "master", "bridge", "up")
+      ip("-n", own, "addr", "add", address, "dev", "eth0")
+      ip("-n", own, "link", "set", "eth0", "up")
+      ip("-n", own, "link", "set", "lo", "up")
+      fs.mkdirSync(`/etc/netns/${own}`, { recursive: true })
+      return {
+        node: (args, { cwd, env }) => {
+          const child = spawn("ip", ["netns", "exec", own, process.execPath, ...args], {
+            cwd,
+            env: { ...inherited, ...env }
+          })
+          const output = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")])
+          const ended = output.then(([stdout, stderr, [status]]) => ({ status, stdout, stderr }))
+          processes.push({ process: child, ended })
+          return { process: child, ended }
+        },
+        move: (next) => {
+          ip("-n", own, "addr", "del", address, "dev", "eth0")
+          address = `${next}/24`
+          ip("-n", own, "addr", "add", address, "dev", "eth0")
+        },
+        link: (state) => void ip("-n", id, "link", "set", port, state)
+      }
+    })
+    name({})
+    return { hosts, name }
+  })
+  return Effect.acquireRelease(start, () =>
+    Effect.promise(async () => {
+      for (const { process } of processes) process.kill()
+      await Promise.all(processes.map(({ ended }) => ended))
+      for (const name of [id, ...namespaces]) {
+        ip("netns", "del", name)
+        fs.rmSync(`/etc/netns/${name}`, { recursive: true, force: true })
+      }
+    })
+  )
+}
