@@ -39,6 +39,8 @@ const usage = (): Usage => {
 }
 
 const [module, role, port] = process.argv.slice(2)
+const key = new URL(module!).searchParams.get("key")
+if (key !== null) process.env["DISTRI_KEY"] = key
 try {
   const { connect, serve }: Contender = await import(module!)
   const isServer = role === "serve"

@@ -9,6 +9,7 @@ import { log } from "./log/log.ts"
 import { raft } from "./raft/raft.ts"
 import { checked, request } from "./request/request.ts"
 import * as Summary from "./summary.ts"
+import { tlsBulk, tlsRequest } from "./tls/tls.ts"
 
 const help = `Measures Distri against its peers and against the machine.
 
@@ -89,6 +90,8 @@ const benchmarks = [
   idle({ clients: numberOf("clients"), windowMs }),
   idleCloud({ windowMs }),
   bulk,
+  tlsRequest,
+  tlsBulk,
   ...database,
   ...raft,
   ...log

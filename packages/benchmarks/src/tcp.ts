@@ -1,4 +1,6 @@
-/** Sockets on loopback for the contenders that speak plain TCP. */
+/** Sockets on loopback for the contenders that speak plain TCP; with a cloud key, mutual TLS. */
+import * as KeyFile from "@distri/node/KeyFile"
+import * as Effect from "effect/Effect"
 import { once } from "node:events"
 import {
   createConnection,
@@ -7,13 +9,30 @@ import {
   type Socket,
   type TcpNetConnectOpts
 } from "node:net"
+import * as tls from "node:tls"
+
+/** A key and a certificate, and who signed it. */
+const credentials = async (key: string) => {
+  const cloud = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
+  const own = await Effect.runPromise(KeyFile.makeClient("peer", cloud))
+  return { key: own, cert: own, ca: KeyFile.authority(cloud.signers[0]) }
+}
 
 /** Resolves with the port. */
 export const listen = async (accept: (socket: Socket) => void): Promise<number> => {
-  const server = createServer({ noDelay: true }, (socket) => {
+  const { DISTRI_KEY } = process.env
+  const onSocket = (socket: Socket) => {
     socket.on("error", () => socket.destroy())
     accept(socket)
-  }).listen(0, "127.0.0.1")
+  }
+  const server =
+    DISTRI_KEY === undefined
+      ? createServer({ noDelay: true }, onSocket)
+      : tls.createServer(
+          { ...(await credentials(DISTRI_KEY)), noDelay: true, requestCert: true },
+          onSocket
+        )
+  server.listen(0, "127.0.0.1")
   await once(server, "listening")
   return (server.address() as AddressInfo).port
 }
@@ -22,7 +41,15 @@ export const dial = async (
   port: number,
   options: Partial<TcpNetConnectOpts> = {}
 ): Promise<Socket> => {
-  const socket = createConnection({ host: "127.0.0.1", noDelay: true, ...options, port })
-  await once(socket, "connect")
+  const { DISTRI_KEY } = process.env
+  const to = { host: "127.0.0.1", noDelay: true, ...options, port }
+  if (DISTRI_KEY === undefined) {
+    const socket = createConnection(to)
+    await once(socket, "connect")
+    return socket
+  }
+  const { ca, cert, key } = await credentials(DISTRI_KEY)
+  const socket = tls.connect({ ...to, ca, cert, key, checkServerIdentity: () => undefined })
+  await once(socket, "secureConnect")
   return socket
 }

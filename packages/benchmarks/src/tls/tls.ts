@@ -1,0 +1,30 @@
+/** What encryption costs: the same programs with a cloud key and without one. */
+import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { bulk } from "../bulk/bulk.ts"
+import { request } from "../request/request.ts"
+
+/** Any key will do. */
+const key = Buffer.alloc(32, 7).toString("base64")
+
+export const tlsRequest: Benchmark = {
+  ...request,
+  name: "tls-request",
+  title: "Request and response over mutual TLS, 100 bytes",
+  contenders: [
+    ["distri, TLS", moduleOf(import.meta.url, "../request/distri", { key })],
+    ["distri, TCP", moduleOf(import.meta.url, "../request/distri")],
+    ["raw JSON over TLS", moduleOf(import.meta.url, "../request/rawJson", { key })]
+  ]
+}
+
+export const tlsBulk: Benchmark = {
+  ...bulk,
+  name: "tls-bulk",
+  title: "Echo of 1 MB over mutual TLS",
+  contenders: [
+    ["distri, TLS", moduleOf(import.meta.url, "../bulk/distri", { key })],
+    ["distri, TCP", moduleOf(import.meta.url, "../bulk/distri")],
+    ["whole bodies over TLS", moduleOf(import.meta.url, "../bulk/wholeBodies", { key })],
+    ["raw TLS", moduleOf(import.meta.url, "../bulk/rawTcp", { key })]
+  ]
+}
