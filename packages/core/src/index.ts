@@ -40,7 +40,22 @@ export { Ambiguous, LogIndex, LogTime, TooLarge, Unavailable } from "./log/Repli
 export { Halt } from "./Halt.ts"
 export { InvariantViolation } from "./invariant.ts"
 export * as Envelope from "./peer/Envelope.ts"
+export type * from "./peer/Operations.ts"
+export { directoryOf, Peer, type PeerStartError } from "./peer/Peer.ts"
+export * from "./peer/PeerError.ts"
 export { PeerId } from "./peer/PeerId.ts"
+export { defaultPeerLimits, PeerLimits } from "./peer/PeerLimits.ts"
+export { PeerServices } from "./peer/PeerServices.ts"
+export type { CloudError } from "./peer/Protocol.ts"
+export {
+  CatalogEntry,
+  GrantId,
+  GrantStatus,
+  type ListChange,
+  PeerInfo,
+  ResourceName,
+  ResourceRequest
+} from "./peer/Records.ts"
 export {
   type AccessKind,
   type Callers,

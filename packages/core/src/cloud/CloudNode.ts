@@ -63,6 +63,7 @@ import {
   transportOf
 } from "../transport/Transport.ts"
 import { drain } from "./Drain.ts"
+import { Extension } from "./Extension.ts"
 import type { Load } from "./Load.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import * as Collections from "./internal/collections.ts"
@@ -229,7 +230,8 @@ const assemble = Effect.fnUntraced(function* (
     DatabaseServices.layer,
     LogServices.layer,
     Layer.provide(AccessServices.layer(node), RaftPeers.layer),
-    NodeReport.layerStats
+    NodeReport.layerStats,
+    yield* Extension
   )
   const { database } = options
   const callers = new Map(

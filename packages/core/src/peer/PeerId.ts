@@ -7,9 +7,9 @@ import * as Schema from "effect/Schema"
  * @category schemas
  * @since 0.1.0
  */
-export const PeerId = Schema.String.check(Schema.isPattern(/^[\w-]{43}$/)).pipe(
-  Schema.brand("@distri/core/peer/PeerId")
-)
+export const PeerId = Schema.String.check(
+  Schema.isPattern(/^[\w-]{43}$/, { expected: "the id of a peer, which findPeer(name) gives" })
+).pipe(Schema.brand("@distri/core/peer/PeerId"))
 
 /**
  * @category models

@@ -155,6 +155,26 @@ export const open = Effect.fnUntraced(function* (
   return yield* serve(connection, node, greeting, { onNode, onAlive })
 })
 
+/**
+ * Greets the peer `name` on a connection that is open, and serves it until the scope closes or it breaks.
+ * A peer is not trusted as a node is: a reply above `replyMaxBytes` ends the connection.
+ *
+ * @category constructors
+ */
+export const toPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
+  Effect.flatMap(Handshake.exchange(connection, {}), (greeting) =>
+    serve(connection, name as NodeId, greeting, {
+      onNode: () => connection.close,
+      onAlive: () => undefined,
+      replyMaxBytes
+    })
+  )
+
+interface Options {
+  readonly onNode: OnNode
+  readonly onAlive: OnAlive
+  readonly replyMaxBytes?: number
+}
 type OnNode = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
 type OnAlive = (node: NodeId) => Effect.Effect<void> | undefined
 /** Sends a frame, now or later. Who does not read must not hold up who sends. */
@@ -165,7 +185,7 @@ const serve = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
   { limits, protocol, rest, theirs }: Handshake.Greeting,
-  { onAlive, onNode }: { readonly onNode: OnNode; readonly onAlive: OnAlive }
+  { onAlive, onNode, replyMaxBytes = Infinity }: Options
 ) {
   const clock = yield* Clock.Clock
   const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -178,6 +198,7 @@ const serve = Effect.fnUntraced(function* (
   const pending = new PendingRequests({
     heads,
     limits,
+    replyMaxBytes,
     onNode: (info, ageMs) => onNode(info, ageMs, node),
     onAlive: () => onAlive(node),
     lost: (started) => new RequestLost({ node, started }),
@@ -301,14 +322,15 @@ export const ask = (
     readonly target: Wire.Target
     readonly body: Uint8Array
     readonly remainingMs: number
+    readonly isLoad?: boolean
     readonly mayLeave?: () => boolean
   }
 ): Effect.Effect<Reply, RequestLost> =>
   Effect.callback((resume) => {
-    const { body, mayLeave, remainingMs, target } = request
+    const { body, isLoad = false, mayLeave, remainingMs, target } = request
     const id = to.send({
       body,
-      isLoad: false,
+      isLoad,
       mayLeave,
       head: () => ({
         target,

@@ -35,7 +35,7 @@ const limitsUnsaid: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 
  * `cluster`: the name of the cloud. A caller without one takes any; a node always has one. `node`:
  * present when the caller is itself a node. `limits`: what a node takes; a client waits with more.
  * `tellsPart`: the node tells this caller only of the services that it may call. `seen`: see
- * `RefusedNames`.
+ * `RefusedNames`. `relay`: the caller is a peer, and wants its frames passed to the other peer of this session.
  *
  * @category schemas
  * @since 0.1.0
@@ -48,7 +48,8 @@ export const Hello = Schema.Struct({
   node: Schema.optionalKey(NodeId),
   limits: Schema.optionalKey(ConnectionLimits),
   tellsPart: Schema.optionalKey(Schema.Boolean),
-  seen: Schema.optionalKey(Schema.Struct({ log: Schema.String, version: Schema.Number }))
+  seen: Schema.optionalKey(Schema.Struct({ log: Schema.String, version: Schema.Number })),
+  relay: Schema.optionalKey(Schema.String)
 })
 /** @category models */
 export type Hello = typeof Hello.Type
@@ -126,7 +127,7 @@ export interface Greeting {
   readonly rest: ReadonlyArray<Uint8Array>
 }
 
-type Ours = Pick<Hello, "cluster" | "limits" | "node" | "seen" | "tellsPart">
+type Ours = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
 
 const helloOf = (ours: Ours): Hello => ({ distri: 1, protocol, release, ...ours })
 

@@ -5,9 +5,11 @@
  * has ended. When the connection ends, everything it asked for is cancelled (CL13).
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { Received } from "../log/LogMember.ts"
+import type { PeerId } from "../peer/PeerId.ts"
 import type { Answer } from "../service/Endpoint.ts"
 import * as Handshake from "./Handshake.ts"
 import { type Asking, identify, type Identity } from "../service/Access.ts"
@@ -46,6 +48,15 @@ export interface SessionContext {
     caller: Asking
   ) => Effect.Effect<never>
 }
+
+/**
+ * Takes over the connection of a peer whose hello names a session. Default: the connection is closed.
+ *
+ * @category references
+ */
+export const Relay = Context.Reference<
+  (connection: Connection, peer: PeerId, session: string) => Effect.Effect<void>
+>("@distri/core/rpc/Relay", { defaultValue: () => () => Effect.void })
 
 /** A connection that sends nothing, not even a ping, for this long is closed. */
 const idleMaxMs = 60_000
@@ -105,7 +116,11 @@ const greet = Effect.fnUntraced(function* (
   if (typeof identity === "string") return
   const name = nameOf(identity)
   const caller = { connection: number, identity, isLocal: proof._tag === "Local" }
-  const session = run(context, connection, greeting, caller)
+  const { relay } = greeting.theirs
+  const session =
+    relay !== undefined && identity._tag === "Client"
+      ? (yield* Relay)(connection, identity.id, relay)
+      : run(context, connection, greeting, caller)
   if (name === undefined) return yield* session
   const refused = names.until(name, seenOf(identity, greeting.theirs.seen))
   yield* Effect.raceFirst(session, Effect.andThen(refused, connection.cut ?? connection.close))

@@ -3,10 +3,10 @@ import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 
-/** Creates what is missing, as soon as the log has a leader. */
+/** Creates what is missing, as soon as the log has a leader. Returns the fiber that does it. */
 export const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
   const { documents } = yield* Database
-  yield* Effect.forEach(
+  return yield* Effect.forEach(
     collections,
     (collection) =>
       Effect.suspend(() => Collection.over(documents, collection).create).pipe(

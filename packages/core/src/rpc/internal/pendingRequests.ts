@@ -22,6 +22,7 @@ interface Entry {
   readonly bytes: number
   /** False while it waits for room. */
   hasLeft: boolean
+  isUploading?: true
   reply: { readonly head: Wire.ReplyHead; readonly assembly: Body.Assembly } | undefined
 }
 
@@ -31,6 +32,8 @@ type Taken = Effect.Effect<void, Wire.MalformedFrame> | undefined
 export interface Options {
   readonly heads: Wire.Heads
   readonly limits: ConnectionLimits
+  /** Default: no limit. */
+  readonly replyMaxBytes?: number
   /** Sends the request. */
   readonly leave: (id: number, request: Request) => void
   /** The node has taken a large request and wants its body. */
@@ -126,7 +129,10 @@ export class PendingRequests {
         return this.#chunk(message.id, message.body)
       case "Proceed": {
         const entry = this.#entries.get(message.id)
-        if (entry !== undefined) this.#options.upload(message.id, entry.request.body)
+        if (entry === undefined) return
+        if (entry.isUploading) return malformed("a body is asked for twice")
+        entry.isUploading = true
+        this.#options.upload(message.id, entry.request.body)
         return
       }
       case "Load": {
@@ -166,6 +172,8 @@ export class PendingRequests {
       this.#answer(id, entry, { head, body })
       return
     }
+    if (head.size > (this.#options.replyMaxBytes ?? Infinity))
+      return malformed(`a reply of ${head.size} bytes`)
     entry.reply = { head, assembly: new Body.Assembly(head.size) }
     return body.length === 0 ? undefined : this.#chunk(id, body)
   }

@@ -1,0 +1,112 @@
+/**
+ * The cryptography of a grant: wraps the key of a resource for one viewer.
+ *
+ * ```
+ *   wrapping key = HKDF-SHA256(X25519(ephemeral key, viewer's key) || share,
+ *                              salt: grant id, info: "distri/grant/1" || owner || viewer || content id)
+ * ```
+ *
+ * The cloud keeps the share, and releases it once for each view. The cloud alone lacks the viewer's key
+ * (PE10), the viewer alone lacks the share, and the owner may be offline.
+ *
+ * **Gotchas**: after one view a changed program can keep the share, the key and the resource.
+ */
+import { concat } from "effect/Bytes"
+import * as Kdf from "effect/crypto/Kdf"
+import * as KeyAgreement from "effect/crypto/KeyAgreement"
+import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import * as Envelope from "./Envelope.ts"
+import { randomBytes, seal, unseal, utf8 } from "./internal/bytes.ts"
+import { PeerId } from "./PeerId.ts"
+import type { PeerKeys, Secret } from "./PeerPlatform.ts"
+import { Content, GrantId, PeerName, Views } from "./Records.ts"
+import { statement } from "./Signed.ts"
+
+const Bytes = Schema.Uint8ArrayFromBase64
+
+/** A peer's word that keys may be wrapped for this X25519 key of its own (PE8). @category schemas */
+export const Card = statement("card", Schema.Struct({ name: PeerName, exchange: Bytes }))
+
+/** Signs the card of a peer. @category constructors */
+export const cardOf = Effect.fnUntraced(function* (keys: Omit<PeerKeys["Service"], "renewed">) {
+  const exchange = yield* publicKeyOf(Redacted.value(keys.exchange))
+  return yield* Card.sign(keys, { name: keys.name, exchange })
+}, Effect.orDie)
+
+/** Milliseconds since 1970, up to the year 9999. `null`: never. @category schemas */
+export const ExpiresMs = Schema.NullOr(
+  Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 253_402_300_799_999 }))
+)
+
+const TermsSchema = Schema.Struct({
+  id: GrantId,
+  owner: PeerId,
+  viewer: PeerId,
+  ...Content.fields,
+  views: Views,
+  expiresMs: ExpiresMs,
+  ephemeral: Bytes,
+  wrapped: Bytes
+})
+
+/** What the owner signs. `views` and `expiresMs` are where the cloud's count begins. @category schemas */
+export const Terms = statement("grant", TermsSchema)
+/** @category models */
+export type Terms = typeof TermsSchema.Type
+
+type Subject = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
+
+const label = "distri/grant/1"
+
+/** Wraps `key` for the holder of the X25519 key `exchange`. @category functions */
+export const wrap = Effect.fnUntraced(function* (
+  subject: Subject,
+  key: Envelope.ContentKey,
+  exchange: Uint8Array
+) {
+  const secret = yield* randomBytes(32)
+  const share = yield* randomBytes(32)
+  const wrapping = yield* wrappingKey(subject, secret, exchange, share)
+  const wrapped = yield* seal(wrapping, label, Redacted.value(key))
+  return { share, wrapped, ephemeral: yield* publicKeyOf(secret) }
+})
+
+/** Fails unless both the viewer's private key and the share are right. @category functions */
+export const unwrap = Effect.fnUntraced(function* (
+  terms: Terms,
+  exchange: Secret,
+  share: Uint8Array
+) {
+  const wrapping = yield* wrappingKey(terms, Redacted.value(exchange), terms.ephemeral, share)
+  return Envelope.contentKey(yield* unseal(wrapping, label, terms.wrapped))
+})
+
+const { x25519 } = KeyAgreement
+
+const wrappingKey = Effect.fnUntraced(function* (
+  { contentId, id, owner, viewer }: Subject,
+  ours: Uint8Array,
+  theirs: Uint8Array,
+  share: Uint8Array
+) {
+  const { deriveSharedSecret } = yield* KeyAgreement.KeyAgreement
+  const { derive } = yield* Kdf.Kdf
+  const agreed = yield* deriveSharedSecret(
+    yield* KeyAgreement.privateKey(x25519, ours),
+    yield* KeyAgreement.publicKey(x25519, theirs)
+  )
+  const info = utf8(label + owner + viewer + contentId)
+  return yield* derive(Kdf.hkdfSha256, concat([agreed, share]), {
+    salt: utf8(id),
+    info,
+    length: 32
+  })
+})
+
+const publicKeyOf = Effect.fnUntraced(function* (secret: Uint8Array) {
+  const { publicKeyOf } = yield* KeyAgreement.KeyAgreement
+  const key = yield* KeyAgreement.privateKey(x25519, secret)
+  return yield* KeyAgreement.toBytes(yield* publicKeyOf(key))
+})

@@ -1,0 +1,130 @@
+/** What the operations of `Peer` take, give and fail with. */
+import type * as DateTime from "effect/DateTime"
+import type { DiskFailed } from "../log/storage/Disk.ts"
+import type { SealError } from "./Envelope.ts"
+import type * as Errors from "./PeerError.ts"
+import type { PeerId } from "./PeerId.ts"
+import type { CloudError } from "./Protocol.ts"
+
+/** @category models @since 0.1.0 */
+export interface PeerOptions {
+  /** Where the peer keeps its resources and what it has downloaded. One process at a time uses it. */
+  readonly folder: string
+  /** Where other peers dial this one. Default: a free port on all interfaces. */
+  readonly listen?: string | undefined
+  /** What other peers are told to dial, as behind a forwarded port. Default: the addresses of the listener. */
+  readonly advertise?: ReadonlyArray<string> | undefined
+  /** `false`: all connections are relayed, so no other peer learns the address of this one. Default `true`. */
+  readonly direct?: boolean | undefined
+}
+
+/** `name`: 1 to 200 bytes, and no path. `bytes`: 1 byte to 16 MiB. @category models @since 0.1.0 */
+export interface ResourceSource {
+  readonly name: string
+  readonly bytes: Uint8Array
+}
+
+/** @category models @since 0.1.0 */
+export interface PublishOptions {
+  /** Whether a published resource that is not given stays. Default: none does. */
+  readonly keep?: ((name: string) => boolean) | undefined
+}
+
+/** The names that are new or have new bytes, and those that were withdrawn. @category models @since 0.1.0 */
+export interface Published {
+  readonly changed: ReadonlyArray<string>
+  readonly removed: ReadonlyArray<string>
+}
+
+/** @category models @since 0.1.0 */
+export interface CatalogFilter {
+  readonly owner?: PeerId | undefined
+  readonly name?: string | undefined
+}
+
+/** @category models @since 0.1.0 */
+export interface GrantOptions {
+  /** By the clock of the cloud. `null`: never, the default of a new grant. */
+  readonly expires?: DateTime.DateTime | Date | null | undefined
+}
+
+/** An absent field stays as it is. @category models @since 0.1.0 */
+export interface GrantChange extends GrantOptions {
+  /** The new limit, which includes the views that are used. If that many are used, the grant ends. */
+  readonly views?: number | undefined
+  readonly revoke?: boolean | undefined
+}
+
+/** How two peers are connected. @category models @since 0.1.0 */
+export type Path = "direct" | "relayed"
+
+/** @category models @since 0.1.0 */
+export interface AccessOptions {
+  /** Called when a download begins or resumes, and after each piece. In bytes. */
+  readonly onProgress?:
+    | ((progress: {
+        readonly received: number
+        readonly total: number
+        readonly path: Path
+      }) => void)
+    | undefined
+}
+
+/** @category models @since 0.1.0 */
+export interface Viewed {
+  readonly bytes: Uint8Array
+  /** The views that are left after this one. */
+  readonly remaining: number
+  /** `local`: the sealed file was here from an earlier view. */
+  readonly path: Path | "local"
+}
+
+type Forged = Errors.BadSignature | Errors.WrongKind
+type Ended = Errors.Exhausted | Errors.Revoked | Errors.Expired
+type OfResource =
+  | Errors.InvalidName
+  | Errors.NoSuchResource
+  | Errors.ContentReplaced
+  | Errors.ContentDamaged
+
+/** @category errors @since 0.1.0 */
+export type FindPeerError = CloudError | Errors.UnknownPeer | Forged
+/** @category errors @since 0.1.0 */
+export type ConnectError =
+  | CloudError
+  | Errors.PeerUnreachable
+  | Errors.UnknownPeer
+  | Errors.RateLimited
+/** @category errors @since 0.1.0 */
+export type PublishError =
+  | CloudError
+  | DiskFailed
+  | SealError
+  | Errors.InvalidName
+  | Errors.UnknownPeer
+  | Errors.PeerLimitReached
+/** @category errors @since 0.1.0 */
+export type RequestError =
+  | CloudError
+  | Errors.InvalidName
+  | Errors.NoSuchResource
+  | Errors.AlreadyGranted
+  | Errors.PeerLimitReached
+/** @category errors @since 0.1.0 */
+export type GrantError =
+  | FindPeerError
+  | OfResource
+  | Errors.NoSuchRequest
+  | Errors.Expired
+  | Errors.PeerLimitReached
+/** @category errors @since 0.1.0 */
+export type UpdateError = CloudError | Errors.NoSuchGrant | Ended
+/** @category errors @since 0.1.0 */
+export type AccessError =
+  | ConnectError
+  | DiskFailed
+  | Forged
+  | Ended
+  | OfResource
+  | Errors.NoSuchGrant
+  | Errors.GrantUnusable

@@ -1,0 +1,289 @@
+/**
+ * A client that other peers can reach: it publishes resources, grants counted views of them, and offers
+ * services of its own.
+ *
+ * ```
+ *   owner                       cloud                        viewer
+ *   publishInfo     --------->  catalog      ------------->  fetchCatalog
+ *   inboxQueue      <---------  requests     <-------------  requestResource
+ *   grantResource   --------->  grants, count of views <-->  accessResource
+ *         `------------- the sealed file, directly or relayed -------^
+ * ```
+ *
+ * **Gotchas**: a quota binds honest programs only. After one view, a changed program has the bytes for good.
+ */
+import * as Context from "effect/Context"
+import { Aead } from "effect/crypto/Aead"
+import { Kdf } from "effect/crypto/Kdf"
+import { KeyAgreement } from "effect/crypto/KeyAgreement"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import { Signature } from "effect/crypto/Signature"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Semaphore from "effect/Semaphore"
+import type * as Stream from "effect/Stream"
+import { type CallOptions, Client } from "../client/Client.ts"
+import type { Load } from "../cloud/Load.ts"
+import type { ResumeToken } from "../database/Documents.ts"
+import { Halt } from "../Halt.ts"
+import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
+import type * as Service from "../service/Service.ts"
+import { ServiceRouter } from "../service/ServiceRouter.ts"
+import type { InvalidAddress } from "../transport/Address.ts"
+import type { ListenFailed, Transport } from "../transport/Transport.ts"
+import * as Connections from "./device/connections.ts"
+import * as Lists from "./device/lists.ts"
+import * as Owner from "./device/owner.ts"
+import * as OwnFiles from "./device/ownFiles.ts"
+import * as Rendezvous from "./device/rendezvous.ts"
+import * as Server from "./device/server.ts"
+import * as Viewer from "./device/viewer.ts"
+import { Card, cardOf } from "./Grant.ts"
+import type * as Operations from "./Operations.ts"
+import { BadSignature } from "./PeerError.ts"
+import type { PeerId } from "./PeerId.ts"
+import { type Cryptography, PeerKeys, type PeerTransport } from "./PeerPlatform.ts"
+import * as Protocol from "./Protocol.ts"
+import {
+  type CatalogEntry,
+  type GrantId,
+  type GrantStatus,
+  type ListChange,
+  type PeerInfo,
+  resourceName,
+  type ResourceRequest
+} from "./Records.ts"
+import { signerOf } from "./Signed.ts"
+
+type List<A> = Effect.Effect<ReadonlyArray<A>, Protocol.CloudError>
+/** The list, and then every change of it. While the cloud is away, the stream waits. */
+type Changes<A> = Stream.Stream<ListChange<A>, Protocol.CloudError>
+
+/** @category errors @since 0.1.0 */
+export type PeerStartError =
+  | Protocol.CloudError
+  | Service.Error<typeof Protocol.Renew>
+  | DiskFailed
+  | InvalidAddress
+  | ListenFailed
+
+/**
+ * @category services
+ * @since 0.1.0
+ */
+export class Peer extends Context.Service<
+  Peer,
+  {
+    /** The fingerprint of this peer's key. */
+    readonly id: PeerId
+    readonly name: string
+
+    /** Finds a peer by name or by id. An id proves itself; which id a name has is the word of the cloud. */
+    readonly findPeer: (nameOrId: string) => Effect.Effect<PeerInfo, Operations.FindPeerError>
+    /** All peers that have enrolled, online or not. */
+    readonly fetchPeers: Stream.Stream<PeerInfo, Protocol.CloudError>
+
+    /**
+     * Makes `resources` the catalog of this peer: seals what is new, and withdraws what is not given. Every
+     * client sees the names and sizes. After a failure, the same call again completes the work.
+     */
+    readonly publishInfo: (
+      resources: ReadonlyArray<Operations.ResourceSource>,
+      options?: Operations.PublishOptions
+    ) => Effect.Effect<Operations.Published, Operations.PublishError>
+
+    /** What peers have published, in no particular order. */
+    readonly fetchCatalog: (
+      filter?: Operations.CatalogFilter
+    ) => Stream.Stream<CatalogEntry, Protocol.CloudError>
+
+    /** Asks the owner for views, in the place of an earlier request. Returns the id of the request. */
+    readonly requestResource: (
+      owner: PeerId,
+      name: string,
+      views: number,
+      note?: string
+    ) => Effect.Effect<string, Operations.RequestError>
+
+    /**
+     * Grants 1 to 1,000,000 views, whether the viewer has asked or not, in the place of an earlier grant.
+     * `views: 0` denies the request instead, and returns nothing.
+     */
+    readonly grantResource: <Views extends number>(
+      viewer: PeerId,
+      name: string,
+      views: Views,
+      options?: Operations.GrantOptions
+    ) => Effect.Effect<0 extends Views ? GrantId | undefined : GrantId, Operations.GrantError>
+
+    /** Changes a grant of this peer. One that has ended cannot be revived: make a new one. */
+    readonly updatePermissions: (
+      grant: GrantId,
+      change: Operations.GrantChange
+    ) => Effect.Effect<GrantStatus, Operations.UpdateError>
+
+    /**
+     * Takes one view, and returns the bytes. The owner has to be online for the first view only. If this
+     * fails and is repeated within 2 minutes, both together spend one view.
+     */
+    readonly accessResource: (
+      owner: PeerId,
+      name: string,
+      options?: Operations.AccessOptions
+    ) => Effect.Effect<Operations.Viewed, Operations.AccessError>
+
+    /** The requests of this peer: the open ones, and those denied in the last 7 days. */
+    readonly pendingApproval: List<ResourceRequest>
+    readonly pendingApprovalChanges: Changes<ResourceRequest>
+    /** The open requests to this peer. */
+    readonly inboxQueue: List<ResourceRequest>
+    readonly inboxQueueChanges: Changes<ResourceRequest>
+    /** The grants to this peer, with those that ended in the last 30 days. */
+    readonly availableResources: List<GrantStatus>
+    readonly availableResourcesChanges: Changes<GrantStatus>
+    /** The grants by this peer, likewise. */
+    readonly sharedImages: List<GrantStatus>
+    readonly sharedImagesChanges: Changes<GrantStatus>
+
+    /**
+     * Calls a service that the other peer offers. If the connection breaks, a `read` or `pure` service is
+     * called again, and any other fails with `UnknownOutcome`.
+     */
+    readonly call: <S extends Service.Any>(
+      peer: PeerId,
+      service: S,
+      payload: Service.Payload<S>,
+      options?: Pick<CallOptions, "timeout">
+    ) => Effect.Effect<Service.Success<S>, Service.Error<S> | Operations.ConnectError>
+  }
+  // Where there is none, Effect says only this name.
+>()("@distri/core/peer/Peer, which NodePeer.layer({ folder }) provides") {
+  /**
+   * A peer on any platform. Programs use `NodePeer.layer`, and simulations `SimPeer.layer`.
+   *
+   * `services`: what other peers may call. Requires a handler for each, which reads its caller from
+   * `PeerIdentity`. A peer has no `Database`.
+   */
+  static readonly layer = <Rpcs extends Rpc.Any = never>(
+    options: Operations.PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
+  ): Layer.Layer<
+    Peer,
+    PeerStartError,
+    Rpc.ToHandler<Rpcs> | Client | Cryptography | Disk | Load | PeerKeys | PeerTransport | Transport
+  > => Layer.effect(Peer, make(options, (options.services ?? RpcGroup.make()) as never))
+}
+
+const make = Effect.fnUntraced(function* (
+  options: Operations.PeerOptions,
+  services: RpcGroup.RpcGroup<never>
+) {
+  const { folder } = options
+  const { name } = yield* PeerKeys
+  const { call } = yield* Client
+  const disk = yield* Disk
+  yield* disk.makeDirectory(folder)
+  yield* disk.lock(folder)
+  const id = yield* stayEnrolled
+  const owner = { id, files: yield* OwnFiles.open(`${folder}/own`) }
+
+  const router = yield* ServiceRouter.layer(services.add(Protocol.ReadResource), name).pipe(
+    Layer.provide([Protocol.ReadResource.toLayer((piece) => Owner.read(owner, piece)), Halt.layer]),
+    Layer.fresh,
+    Layer.build
+  )
+  const rendezvous = yield* Rendezvous.make(options)
+  yield* Server.start(Context.get(router, ServiceRouter), rendezvous)
+  const connections = yield* Connections.make(rendezvous)
+  const view = yield* Viewer.make(id, `${folder}/cache`, connections)
+  const publishing = yield* Semaphore.make(1)
+
+  const own = Effect.provideContext(
+    Context.pick(
+      Client,
+      PeerKeys,
+      Aead,
+      Kdf,
+      KeyAgreement,
+      SecureRandom,
+      Signature
+    )(yield* Effect.context<Client | Cryptography | PeerKeys>())
+  )
+  return Peer.of({
+    id,
+    name,
+    ...directoryOf({ call }),
+    ...listsOf(call),
+    findPeer: (peer) => own(findPeer(peer)),
+    publishInfo: (...given) => own(publishing.withPermit(Owner.publish(owner, ...given))),
+    requestResource: (owner, given, views, note = "") =>
+      Effect.flatMap(resourceName(given), (name) =>
+        call(Protocol.RequestViews, {
+          owner,
+          name,
+          views,
+          note: note.replaceAll(/\s+/g, " ").trim()
+        })
+      ),
+    grantResource: (...given) =>
+      own(Effect.map(Owner.grant(owner, ...given), (grant) => grant as GrantId)),
+    updatePermissions: (...given) => own(Owner.update(...given)),
+    accessResource: (...given) => own(view(...given)),
+    call: (...given) => own(Connections.call(connections, ...given))
+  })
+})
+
+/**
+ * The peers and the catalog of a cloud, which any client may read.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const directoryOf = ({
+  call
+}: Pick<Client["Service"], "call">): Pick<Peer["Service"], "fetchCatalog" | "fetchPeers"> => ({
+  fetchPeers: Lists.pages((after) => call(Protocol.ListPeers, { after })),
+  fetchCatalog: ({ name, owner } = {}) =>
+    Lists.pages((after) => call(Protocol.ListCatalog, { owner, name: name?.normalize(), after }))
+})
+
+const listsOf = (call: Client["Service"]["call"]) => {
+  type Role = "owner" | "viewer"
+  const requests = (role: Role) => (after?: ResumeToken) =>
+    call(Protocol.FollowRequests, { role, after })
+  const grants = (role: Role) => (after?: ResumeToken) =>
+    call(Protocol.FollowGrants, { role, after })
+  return {
+    pendingApproval: Lists.whole(requests("viewer")),
+    pendingApprovalChanges: Lists.changes(requests("viewer")),
+    inboxQueue: Lists.whole(requests("owner")),
+    inboxQueueChanges: Lists.changes(requests("owner")),
+    availableResources: Lists.whole(grants("viewer")),
+    availableResourcesChanges: Lists.changes(grants("viewer")),
+    sharedImages: Lists.whole(grants("owner")),
+    sharedImagesChanges: Lists.changes(grants("owner"))
+  }
+}
+
+/** Renews the credential now and every 5 minutes, so that it follows the cloud key. Returns the id. */
+const stayEnrolled = Effect.gen(function* () {
+  const { call } = yield* Client
+  const keys = yield* PeerKeys
+  const card = yield* cardOf(keys)
+  const renew = Effect.flatMap(call(Protocol.Renew, card), keys.renewed)
+  yield* renew
+  yield* renew.pipe(Effect.ignore, Effect.delay("5 minutes"), Effect.forever, Effect.forkScoped)
+  return signerOf(card)
+})
+
+const findPeer = Effect.fnUntraced(function* (given: string) {
+  const { call } = yield* Client
+  const { cloud } = yield* PeerKeys
+  // Names have up to 32 characters, in lower case. Ids are longer.
+  const peer = given.trim().length > 32 ? given.trim() : given.trim().toLowerCase()
+  const { card } = yield* call(Protocol.FindPeer, peer)
+  const id = signerOf(card)
+  const { name } = yield* Card.verify(card, id, cloud)
+  return id === peer || name === peer ? { id, name } : yield* new BadSignature({ kind: "card" })
+})

@@ -1,0 +1,300 @@
+/** What the operations of a peer fail with, besides the errors of any call. */
+import * as Schema from "effect/Schema"
+
+/**
+ * The line is not an invite of this cloud.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class InviteInvalid extends Schema.TaggedError<InviteInvalid>()("InviteInvalid", {}) {
+  override get message() {
+    return "this is not a valid invite: it was changed or cut short; copy the whole line that `distri invite` printed"
+  }
+}
+
+/**
+ * The time of the invite is over.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class InviteExpired extends Schema.TaggedError<InviteExpired>()("InviteExpired", {}) {
+  override get message() {
+    return "this invite has expired; ask for a new one"
+  }
+}
+
+/**
+ * Another key has enrolled with the invite.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class InviteUsed extends Schema.TaggedError<InviteUsed>()("InviteUsed", {}) {
+  override get message() {
+    return "another device has used this invite; if that was not yours, tell the operator of the cloud"
+  }
+}
+
+/**
+ * Another key has enrolled under the name. A name is never given to a second key.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {
+  peer: Schema.String
+}) {
+  override get message() {
+    return `the name ${this.peer} belongs to another key; ask for an invite with another name`
+  }
+}
+
+/**
+ * The cloud has no card of this id or name.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class UnknownPeer extends Schema.TaggedError<UnknownPeer>()("UnknownPeer", {
+  peer: Schema.String
+}) {
+  override get message() {
+    return `no peer ${this.peer} has enrolled in this cloud; "distri peers" lists those that have`
+  }
+}
+
+/**
+ * A card or a grant is not what the expected peer has signed.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignature", {
+  kind: Schema.String
+}) {
+  override get message() {
+    return `this ${this.kind} is not what its peer has signed: it was changed or swapped on the way`
+  }
+}
+
+/**
+ * The signature is good, but is for another kind of statement or another cloud.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class WrongKind extends Schema.TaggedError<WrongKind>()("WrongKind", {
+  kind: Schema.String,
+  cloud: Schema.String
+}) {
+  override get message() {
+    return `what was signed is not a ${this.kind} of the cloud ${this.cloud}`
+  }
+}
+
+/**
+ * No resource can have this name. The message does not repeat it, since it may control a terminal.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class InvalidName extends Schema.TaggedError<InvalidName>()("InvalidName", {
+  issue: Schema.String
+}) {
+  override get message() {
+    return `invalid name of a resource: ${this.issue}`
+  }
+}
+
+/**
+ * The catalog has no such entry: the owner never published it, or has withdrawn it.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class NoSuchResource extends Schema.TaggedError<NoSuchResource>()("NoSuchResource", {
+  resource: Schema.String
+}) {
+  override get message() {
+    return `the owner does not publish "${this.resource}"; the catalog lists what is published`
+  }
+}
+
+/**
+ * There is no request to deny.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class NoSuchRequest extends Schema.TaggedError<NoSuchRequest>()("NoSuchRequest", {
+  resource: Schema.String
+}) {
+  override get message() {
+    return `this viewer has not asked for "${this.resource}"; to end a grant, revoke it`
+  }
+}
+
+/**
+ * The grant does not exist, or is not the caller's. The answer is the same for both.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class NoSuchGrant extends Schema.TaggedError<NoSuchGrant>()("NoSuchGrant", {}) {
+  override get message() {
+    return "there is no such grant for this peer; a viewer has to ask the owner for views first"
+  }
+}
+
+/**
+ * The viewer still has views of this resource.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class AlreadyGranted extends Schema.TaggedError<AlreadyGranted>()("AlreadyGranted", {
+  remaining: Schema.Natural
+}) {
+  override get message() {
+    return `this resource is granted already (views left: ${this.remaining})`
+  }
+}
+
+/**
+ * The last view of the grant is used.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class Exhausted extends Schema.TaggedError<Exhausted>()("Exhausted", {}) {
+  override get message() {
+    return "all views of this grant are used; the owner has to grant new ones"
+  }
+}
+
+/**
+ * The owner has ended the grant.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class Revoked extends Schema.TaggedError<Revoked>()("Revoked", {}) {
+  override get message() {
+    return "this grant is revoked; the owner has to make a new one"
+  }
+}
+
+/**
+ * The time of the grant is over.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class Expired extends Schema.TaggedError<Expired>()("Expired", {}) {
+  override get message() {
+    return "this grant has expired; the owner has to make a new one"
+  }
+}
+
+/**
+ * The owner has published other bytes under the name since the grant was made. No view is spent.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class ContentReplaced extends Schema.TaggedError<ContentReplaced>()("ContentReplaced", {
+  resource: Schema.String
+}) {
+  override get message() {
+    return `"${this.resource}" has changed since it was granted; the owner has to grant it again`
+  }
+}
+
+/**
+ * The owner sent other bytes than the grant names, twice. No view is spent.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class ContentDamaged extends Schema.TaggedError<ContentDamaged>()("ContentDamaged", {
+  resource: Schema.String
+}) {
+  override get message() {
+    return `the owner's copy of "${this.resource}" is damaged or missing; the owner has to publish and grant it again`
+  }
+}
+
+/**
+ * The key in the grant does not open the resource. If the viewer finds that out, it has spent one view.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class GrantUnusable extends Schema.TaggedError<GrantUnusable>()("GrantUnusable", {
+  owner: Schema.String
+}) {
+  override get message() {
+    return `the grant by ${this.owner} does not open the resource; ${this.owner} has to make a new one`
+  }
+}
+
+/**
+ * The peer has as many of these as `PeerLimits` allows.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class PeerLimitReached extends Schema.TaggedError<PeerLimitReached>()("PeerLimitReached", {
+  what: Schema.Literals(["resources", "open requests", "grants"]),
+  max: Schema.Natural
+}) {
+  override get message() {
+    return `a peer may have ${this.max} ${this.what}; end some, or raise PeerLimits on the nodes`
+  }
+}
+
+/**
+ * The peer has asked a node too often within a minute.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited", {
+  what: Schema.Literals(["connections", "views"]),
+  retryAfterMs: Schema.Natural
+}) {
+  override get message() {
+    return `this peer has asked for too many ${this.what} within a minute; try again in ${Math.ceil(this.retryAfterMs / 1000)} s`
+  }
+}
+
+/**
+ * The other end of a connection does not hold the key of the peer. Nothing was sent to it.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("IdentityMismatch", {
+  peer: Schema.String
+}) {
+  override get message() {
+    return `identity mismatch: the other end is not the peer ${this.peer}`
+  }
+}
+
+/**
+ * No connection to the peer works. `tried` says why for each way.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("PeerUnreachable", {
+  peer: Schema.String,
+  tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
+}) {
+  override get message() {
+    return `cannot reach the peer ${this.peer} (${this.tried.map(({ way, why }) => `${way}: ${why}`).join("; ")}); try again when it is online`
+  }
+}

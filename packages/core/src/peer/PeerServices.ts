@@ -1,0 +1,114 @@
+/**
+ * Makes a cloud the directory, the counter of views and the relay of peers.
+ *
+ * ```ts
+ * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(
+ *   Layer.provide(PeerServices.layer),
+ *   Layer.provide(DistriNode.layer)
+ * )
+ * ```
+ *
+ * **Gotchas**: a peer is a client like any other. Without `database: "nodes"` it may read and write the
+ * collections of your program.
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { insideNode } from "../cloud/Extension.ts"
+import { answerPeer, connectPeer } from "./cloud/calls.ts"
+import { publish } from "./cloud/catalog.ts"
+import { caller, Directory, monotonicMs } from "./cloud/Directory.ts"
+import { changeGrant, createGrant, findGrant, takeView } from "./cloud/grants.ts"
+import { followCalls, followGrants, followRequests, listCatalog, listPeers } from "./cloud/lists.ts"
+import { enrol, findPeer, renew } from "./cloud/members.ts"
+import * as Relay from "./cloud/relay.ts"
+import { deny, request } from "./cloud/requests.ts"
+import { Vault } from "./cloud/Vault.ts"
+import { RateLimited } from "./PeerError.ts"
+import type { PeerId } from "./PeerId.ts"
+import { PeerLimits } from "./PeerLimits.ts"
+import type { Cryptography } from "./PeerPlatform.ts"
+import * as Protocol from "./Protocol.ts"
+
+const Services = RpcGroup.make(
+  Protocol.CloudName,
+  Protocol.Enrol,
+  Protocol.Renew,
+  Protocol.FindPeer,
+  Protocol.ListPeers,
+  Protocol.ListCatalog,
+  Protocol.Publish,
+  Protocol.RequestViews,
+  Protocol.DenyRequest,
+  Protocol.FindGrant,
+  Protocol.CreateGrant,
+  Protocol.ChangeGrant,
+  Protocol.TakeView,
+  Protocol.ConnectPeer,
+  Protocol.AnswerPeer,
+  Protocol.FollowRequests,
+  Protocol.FollowGrants,
+  Protocol.FollowCalls
+)
+
+const Handlers = Services.toLayer(
+  Effect.gen(function* () {
+    const { cloud } = yield* Directory
+    const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
+    const mayConnect = rateLimit("connections", connectsPerMinute)
+    const mayView = rateLimit("views", viewsPerMinute)
+    return Services.of({
+      "distri/CloudName": () => Effect.succeed(cloud),
+      "distri/Enrol": enrol,
+      "distri/Renew": renew,
+      "distri/FindPeer": findPeer,
+      "distri/ListPeers": listPeers,
+      "distri/ListCatalog": listCatalog,
+      "distri/Publish": publish,
+      "distri/RequestViews": request,
+      "distri/DenyRequest": deny,
+      "distri/FindGrant": findGrant,
+      "distri/CreateGrant": createGrant,
+      "distri/ChangeGrant": changeGrant,
+      "distri/TakeView": (view) => Effect.andThen(mayView, takeView(view)),
+      "distri/ConnectPeer": (call) => Effect.andThen(mayConnect, connectPeer(call)),
+      "distri/AnswerPeer": answerPeer,
+      "distri/FollowRequests": followRequests,
+      "distri/FollowGrants": followGrants,
+      "distri/FollowCalls": followCalls
+    })
+  })
+)
+
+/**
+ * @category protocols
+ * @since 0.1.0
+ */
+export class PeerServices extends Services {
+  /** Serves them. The node needs the cloud key. */
+  static readonly layer: Layer.Layer<
+    Rpc.ToHandler<RpcGroup.Rpcs<typeof Services>>,
+    never,
+    Cryptography
+  > = insideNode(
+    Layer.merge(Handlers, Relay.layer).pipe(
+      Layer.provide(Vault.layer),
+      Layer.provide(Directory.layer)
+    )
+  )
+}
+
+/** Counts the calls of each peer on this node, in fixed windows of a minute. */
+const rateLimit = (what: RateLimited["what"], perMinute: number) => {
+  let window = { endMs: -Infinity, counts: new Map<PeerId, number>() }
+  return Effect.gen(function* () {
+    const { id } = yield* caller
+    const nowMs = yield* monotonicMs
+    if (nowMs >= window.endMs) window = { endMs: nowMs + 60_000, counts: new Map() }
+    const count = window.counts.get(id) ?? 0
+    if (count >= perMinute)
+      return yield* new RateLimited({ what, retryAfterMs: window.endMs - nowMs })
+    window.counts.set(id, count + 1)
+  })
+}

@@ -1,0 +1,114 @@
+/**
+ * What the cloud keeps for peers: catalog entries, requests and grants.
+ *
+ * Other peers write the texts in them. The schemas allow nothing that could act as a path or control a
+ * terminal, and both the node and the peer that reads them check that.
+ */
+import { utf8Bytes } from "@distri/store/value/Canonical"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { isClientName } from "../transport/Proof.ts"
+import { contentMaxBytes } from "./Envelope.ts"
+import { InvalidName } from "./PeerError.ts"
+import { PeerId } from "./PeerId.ts"
+
+/** Control characters, half characters, line breaks, and overrides of the direction of text. */
+const unprintable = /[\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]/u
+
+const issueOfName = (name: string): string | undefined => {
+  if (name === "" || utf8Bytes(name) > 200) return "it has to have 1 to 200 bytes"
+  if (unprintable.test(name)) return "it contains a control character"
+  if (/[/\\]|^\.\.?$/.test(name)) return "it is a path; use the name of the file alone"
+  return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
+}
+
+/** 1 to 200 bytes in NFC, without control characters and slashes. @category schemas @since 0.1.0 */
+export const ResourceName = Schema.String.check(Schema.makeFilter(issueOfName))
+
+/** Normalizes a name that the program gives: macOS spells accents in another form. */
+export const resourceName = (given: string): Effect.Effect<string, InvalidName> => {
+  const name = String(given ?? "").normalize()
+  const issue = issueOfName(name)
+  return issue === undefined ? Effect.succeed(name) : Effect.fail(new InvalidName({ issue }))
+}
+
+export const PeerName = Schema.String.check(
+  Schema.makeFilter((name) => isClientName(name) || "no peer can have this name")
+)
+
+export const Note = Schema.String.check(
+  Schema.makeFilter(
+    (note) =>
+      (utf8Bytes(note) <= 500 && !unprintable.test(note)) ||
+      "a note has at most 500 bytes, and no control characters"
+  )
+)
+
+export const Views = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1_000_000 }))
+
+/** 16 random bytes in hexadecimal. */
+export const RandomId = Schema.String.check(Schema.isPattern(/^[\da-f]{32}$/))
+
+/** @category schemas @since 0.1.0 */
+export const GrantId = RandomId.pipe(Schema.brand("@distri/core/peer/GrantId"))
+/** @category models @since 0.1.0 */
+export type GrantId = typeof GrantId.Type
+
+/** One version of a resource. `contentId` and `bytes` are the SHA-256 and the size of the sealed file. */
+export const Content = Schema.Struct({
+  name: ResourceName,
+  contentId: Schema.String.check(Schema.isPattern(/^[\da-f]{64}$/)),
+  // An envelope adds 60 bytes.
+  bytes: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: contentMaxBytes + 60 }))
+})
+export type Content = typeof Content.Type
+
+/** A peer that has enrolled. @category schemas @since 0.1.0 */
+export const PeerInfo = Schema.Struct({ id: PeerId, name: PeerName })
+/** @category models @since 0.1.0 */
+export type PeerInfo = typeof PeerInfo.Type
+
+/** A resource that its owner has published. @category schemas @since 0.1.0 */
+export const CatalogEntry = Schema.Struct({ owner: PeerId, ownerName: PeerName, ...Content.fields })
+/** @category models @since 0.1.0 */
+export type CatalogEntry = typeof CatalogEntry.Type
+
+const parties = { owner: PeerId, ownerName: PeerName, viewer: PeerId, viewerName: PeerName }
+
+/** A viewer's request for views of the resource `name`. @category schemas @since 0.1.0 */
+export const ResourceRequest = Schema.Struct({
+  id: Schema.String,
+  ...parties,
+  name: ResourceName,
+  views: Views,
+  note: Note,
+  state: Schema.Literals(["open", "denied"])
+})
+/** @category models @since 0.1.0 */
+export type ResourceRequest = typeof ResourceRequest.Type
+
+/** A grant of `limit` views of the resource `name`. @category schemas @since 0.1.0 */
+export const GrantStatus = Schema.Struct({
+  id: GrantId,
+  ...parties,
+  name: ResourceName,
+  limit: Views,
+  used: Schema.Natural,
+  /** 0 once the grant has ended. */
+  remaining: Schema.Natural,
+  state: Schema.Literals(["active", "exhausted", "revoked", "expired"]),
+  expires: Schema.NullOr(Schema.DateTimeUtcFromMillis)
+})
+/** @category models @since 0.1.0 */
+export type GrantStatus = typeof GrantStatus.Type
+
+/**
+ * One event of a list. `list` is the whole of it: the first event, and another one if the reader fell so
+ * far behind that the nodes have forgotten the changes since.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type ListChange<A> =
+  | { readonly kind: "list"; readonly items: ReadonlyArray<A> }
+  | { readonly kind: "entered" | "changed" | "left"; readonly item: A }

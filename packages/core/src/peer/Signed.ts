@@ -1,0 +1,74 @@
+/**
+ * Signs and verifies the two statements of a peer: its card, and its grants.
+ *
+ * Nodes store and hand out both, and could swap them. A `PeerId` is the hash of the key that signs, so the
+ * reader needs only the id to notice that. The signature covers the exact bytes that travel, which name
+ * their kind and their cloud (as in DSSE, the Dead Simple Signing Envelope).
+ */
+import { concat } from "effect/Bytes"
+import * as Signature from "effect/crypto/Signature"
+import * as Effect from "effect/Effect"
+import * as Base64Url from "effect/encoding/Base64Url"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
+import { sha256, textOf, utf8 } from "./internal/bytes.ts"
+import { BadSignature, WrongKind } from "./PeerError.ts"
+import { PeerId } from "./PeerId.ts"
+import type { PeerKeys } from "./PeerPlatform.ts"
+
+/** `payload` is JSON, and `by` the Ed25519 public key. @category schemas */
+export const Signed = Schema.Struct({
+  payload: Schema.Uint8Array.check(Schema.isMaxLength(2048)),
+  by: Schema.Uint8Array,
+  signature: Schema.Uint8Array
+})
+/** @category models */
+export type Signed = typeof Signed.Type
+
+/** What stands before the 32 bytes of an Ed25519 key in its SPKI form. */
+const spki = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
+
+/** The peer whose key the statement names. @category getters */
+export const signerOf = ({ by }: Pick<Signed, "by">): PeerId =>
+  PeerId.make(Base64Url.encode(sha256(concat([spki, by]))))
+
+/** Defines one kind of statement. @category constructors */
+export const statement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
+  const Payload = Schema.fromJsonString(
+    Schema.Struct({ kind: Schema.Literal(kind), cloud: Schema.String, body })
+  )
+  const [encode, decode] = [Schema.encodeEffect(Payload), Schema.decodeEffect(Payload)]
+
+  return {
+    /** Fails if `body` does not fit its schema. */
+    sign: ({ cloud, signing }: Pick<PeerKeys["Service"], "cloud" | "signing">, body: A) =>
+      Effect.flatMap(encode({ kind, cloud, body }), (text) =>
+        sign(Redacted.value(signing), utf8(text))
+      ),
+
+    /** Returns the body, if `signer` has signed it for this cloud. */
+    verify: Effect.fnUntraced(function* (signed: Signed, signer: PeerId, cloud: string) {
+      if (signerOf(signed) !== signer || !(yield* isGenuine(signed)))
+        return yield* new BadSignature({ kind })
+      const payload = yield* Effect.option(decode(textOf(signed.payload)))
+      if (payload._tag === "None" || payload.value.cloud !== cloud)
+        return yield* new WrongKind({ kind, cloud })
+      return payload.value.body
+    })
+  }
+}
+
+const sign = Effect.fnUntraced(function* (seed: Uint8Array, payload: Uint8Array) {
+  const { publicKeyOf, sign } = yield* Signature.Signature
+  const key = yield* Signature.privateKey(Signature.ed25519, seed)
+  const by = yield* Signature.toBytes(yield* publicKeyOf(key))
+  return { payload, by, signature: yield* sign(key, payload) } satisfies Signed
+}, Effect.orDie)
+
+const isGenuine = Effect.fnUntraced(
+  function* ({ by, payload, signature }: Signed) {
+    const { verify } = yield* Signature.Signature
+    return yield* verify(yield* Signature.publicKey(Signature.ed25519, by), signature, payload)
+  },
+  Effect.orElseSucceed(() => false)
+)

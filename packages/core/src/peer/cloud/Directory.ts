@@ -1,0 +1,238 @@
+/**
+ * The collections that a cloud keeps for peers, and how handlers read and write them.
+ *
+ * A handler reads linearizably, decides, and commits one batch whose `ifRev` and unique keys fail if what it
+ * read has changed. `transaction` then runs it again. The database services do not reach these collections.
+ */
+import type { SingleOperation } from "@distri/store/command/Command"
+import type { InvalidDocument } from "@distri/store/command/Refusal"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Random from "effect/Random"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
+import * as Collections from "../../cloud/internal/collections.ts"
+import * as Collection from "../../database/Collection.ts"
+import { DocumentDecodeError } from "../../database/CollectionError.ts"
+import { Database } from "../../database/Database.ts"
+import { ReadError, WatchError, WriteError } from "../../database/DatabaseError.ts"
+import { ofCloudPrefix } from "../../database/internal/ofCloud.ts"
+import { LogMember } from "../../log/LogMember.ts"
+import { Unavailable } from "../../log/ReplicatedLog.ts"
+import { PeerIdentity } from "../../service/Access.ts"
+import { askElsewhere, goElsewhere } from "../../service/internal/elsewhere.ts"
+import { ExpiresMs } from "../Grant.ts"
+import { PeerId } from "../PeerId.ts"
+import { Addresses, Call, type DatabaseError } from "../Protocol.ts"
+import { CatalogEntry, GrantId, GrantStatus, PeerName, ResourceRequest } from "../Records.ts"
+import { Signed } from "../Signed.ts"
+
+const _id = Schema.String
+/** The database deletes the document when the log reaches this time. */
+const until = Schema.NullOr(Schema.DateTimeUtcFromDate)
+const by = <const Key extends string>(key: Key, unique = false) => ({
+  name: key,
+  keys: [key] as const,
+  unique
+})
+
+/** A share under the data key with the id `key`. */
+const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array })
+export type SealedShare = typeof SealedShare.Type
+
+export const collections = {
+  peers: Collection.make(`${ofCloudPrefix}peers`, {
+    document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
+    indexes: [by("name", true)]
+  }),
+  /** The invites that were used. */
+  invites: Collection.make(`${ofCloudPrefix}invites`, {
+    document: Schema.Struct({ _id, peer: PeerId })
+  }),
+  /** `_id`: the key of owner and name. */
+  resources: Collection.make(`${ofCloudPrefix}resources`, {
+    document: Schema.Struct({ _id, ...CatalogEntry.fields }),
+    indexes: [by("owner")]
+  }),
+  /** `_id`: the key of owner, viewer and name, as the `slot` of a grant. */
+  requests: Collection.make(`${ofCloudPrefix}requests`, {
+    document: Schema.Struct({ _id, ...Struct.omit(ResourceRequest.fields, ["id"]), until }),
+    indexes: [by("owner"), by("viewer")],
+    expires: "until"
+  }),
+  grants: Collection.make(`${ofCloudPrefix}grants`, {
+    document: Schema.Struct({
+      _id: GrantId,
+      slot: Schema.String,
+      ...Struct.pick(GrantStatus.fields, ["owner", "ownerName", "viewer", "viewerName", "name"]),
+      contentId: Schema.String,
+      terms: Signed,
+      quota: Schema.Struct({
+        limit: Schema.Natural,
+        used: Schema.Natural,
+        isRevoked: Schema.Boolean,
+        expiresMs: ExpiresMs
+      }),
+      changes: Schema.Natural,
+      until
+    }),
+    indexes: [by("slot", true), by("owner"), by("viewer")],
+    expires: "until"
+  }),
+  /** The shares of active grants. */
+  shares: Collection.make(`${ofCloudPrefix}shares`, {
+    document: Schema.Struct({ _id: GrantId, share: SealedShare, until }),
+    expires: "until"
+  }),
+  /** The answers of the last 2 minutes. `_id`: the key of viewer, grant and nonce. */
+  views: Collection.make(`${ofCloudPrefix}views`, {
+    document: Schema.Struct({
+      _id,
+      share: SealedShare,
+      used: Schema.Natural,
+      remaining: Schema.Natural,
+      until
+    }),
+    expires: "until"
+  }),
+  /** `_id`: the session. `answer`: the addresses of the callee. */
+  calls: Collection.make(`${ofCloudPrefix}calls`, {
+    document: Schema.Struct({ _id, ...Call.fields, answer: Schema.NullOr(Addresses), until }),
+    expires: "until"
+  }),
+  /** Data keys, each sealed once for each line of the cloud key. */
+  keys: Collection.make(`${ofCloudPrefix}keys`, {
+    document: Schema.Struct({ _id, sealed: Schema.Array(Schema.Uint8Array) })
+  })
+}
+
+type Collections = typeof collections
+export type Stored<Name extends keyof Collections> = Collection.Type<Collections[Name]>
+
+export type Operation = Effect.Effect<SingleOperation, InvalidDocument>
+
+export class Directory extends Context.Service<
+  Directory,
+  { readonly [Name in keyof Collections]: Collection.Client<Collections[Name]> } & {
+    /** The name of the cloud. */
+    readonly cloud: string
+    /** Waits until the collections exist. */
+    readonly created: Effect.Effect<void>
+    /** Applies all of the operations, or none. */
+    readonly commit: (...operations: ReadonlyArray<Operation>) => Effect.Effect<unknown, WriteError>
+    /** The time of the last applied entry, by which documents have expired. */
+    readonly appliedMs: Effect.Effect<number>
+    /** The time that the log would give an entry now. This node's own clock may be far from it. */
+    readonly nowMs: Effect.Effect<number, WriteError>
+  }
+>()("@distri/core/peer/Directory") {
+  static readonly layer = Layer.effect(
+    Directory,
+    Effect.gen(function* () {
+      const { documents, time = Clock.currentTimeMillis } = yield* Database
+      const { local } = yield* LogMember
+      const creating = yield* Collections.offer(Object.values(collections))
+      const clients = Record.map(collections, (one: Collection.Any) =>
+        Collection.over(documents, one)
+      )
+      // An idle log has no recent time, so this writes an entry that changes nothing.
+      const tick = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
+      return Directory.of({
+        ...(clients as unknown as Pick<Directory["Service"], keyof Collections>),
+        cloud: local.info.cluster,
+        created: Fiber.join(creating),
+        commit: (...all) =>
+          Effect.flatMap(Effect.all(all), (operations) =>
+            documents.execute({ _tag: "Batch", operations })
+          ),
+        appliedMs: time,
+        nowMs: extrapolated(tick)
+      })
+    })
+  )
+}
+
+export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
+  Number(nanos / 1_000_000n)
+)
+
+/** Asks `clock` at most once a second, and adds the time that has passed since. */
+const extrapolated = <E>(clock: Effect.Effect<number, E>) => {
+  let last = { timeMs: 0, atMs: -Infinity }
+  return Effect.gen(function* () {
+    if ((yield* monotonicMs) - last.atMs > 1000)
+      last = { timeMs: yield* clock, atMs: yield* monotonicMs }
+    return last.timeMs + (yield* monotonicMs) - last.atMs
+  })
+}
+
+export const dayMs = 24 * 60 * 60_000
+
+/** The `until` of a document that is to last so long. */
+export const lasting = (ms: number) =>
+  Directory.use(({ nowMs }) => Effect.map(nowMs, (now) => DateTime.makeUnsafe(now + ms)))
+
+/** What a `get` has found, if anything. */
+export const find = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
+  Effect.map(get, Option.getOrUndefined)
+
+/** The peer that calls. The rule of the service has refused all other callers. */
+export const caller = Effect.flatMap(PeerIdentity, (identity) =>
+  identity._tag === "Client" ? Effect.succeed(identity) : Effect.die("the caller has no client key")
+)
+
+const StoreError = Schema.Union([WriteError, ReadError, WatchError, DocumentDecodeError])
+type StoreError = typeof StoreError.Type
+const isStoreError = Schema.is(StoreError)
+
+/** Runs the body of a handler until no other write comes between its reads and its commit. */
+export const transaction = <A, E, R>(
+  body: Effect.Effect<A, E, R>
+): Effect.Effect<A, Exclude<E, StoreError> | DatabaseError, R | Directory> =>
+  body.pipe(
+    Effect.catch((error) =>
+      isStoreError(error)
+        ? Effect.andThen(beforeRepeat(error), () => transaction(body))
+        : Effect.fail(error as Exclude<E, StoreError>)
+    )
+  )
+
+/** Waits if the transaction may be repeated here. Otherwise sends the caller to another node, or fails. */
+const beforeRepeat = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
+  const pause = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
+  switch (error._tag) {
+    case "BatchRefused":
+      return beforeRepeat(error.reason)
+    case "RevisionMismatch":
+    case "DuplicateKey":
+    case "DocumentNotFound":
+    case "SessionExpired":
+    case "Stale":
+    case "CursorExpired":
+    case "ResumeExpired":
+    case "SlowConsumer":
+      return pause
+    case "CollectionNotFound":
+      return Directory.use(({ created }) => Effect.andThen(created, pause)).pipe(
+        Effect.timeoutOrElse({
+          duration: "5 seconds",
+          orElse: () => beforeRepeat(new Unavailable({ reason: "Joining" }))
+        })
+      )
+    case "Unavailable":
+      return Effect.andThen(goElsewhere(error), error)
+    case "Ambiguous":
+      return Effect.andThen(askElsewhere, error)
+    case "Overloaded":
+    case "DatabaseFull":
+      return Effect.fail(error)
+    default:
+      return Effect.die(error)
+  }
+}

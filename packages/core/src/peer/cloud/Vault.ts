@@ -1,0 +1,93 @@
+/**
+ * Seals the shares of grants, so that a disk or a backup without the cloud key reveals none.
+ *
+ * Shares are sealed with a random data key, and the data key with each line of the cloud key. A node that
+ * starts with other lines seals that one document anew. If the cloud key was replaced in one step, as after
+ * a theft, no line opens the data key: the node adds a new one, and older grants are unusable.
+ */
+import * as Context from "effect/Context"
+import type { Aead } from "effect/crypto/Aead"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
+import * as Schedule from "effect/Schedule"
+import type { DocumentDecodeError } from "../../database/CollectionError.ts"
+import type { ReadError, WriteError } from "../../database/DatabaseError.ts"
+import { randomBytes, seal, unseal } from "../internal/bytes.ts"
+import type { GrantId } from "../Records.ts"
+import { Directory, type SealedShare, type Stored } from "./Directory.ts"
+import { cloudKeys } from "./members.ts"
+
+type Sealing<A> = Effect.Effect<
+  A,
+  ReadError | WriteError | DocumentDecodeError,
+  Aead | SecureRandom
+>
+
+export class Vault extends Context.Service<
+  Vault,
+  {
+    readonly seal: (grant: GrantId, share: Uint8Array) => Sealing<SealedShare>
+    /** None: the cloud key does not open it. */
+    readonly unseal: (grant: GrantId, share: SealedShare) => Sealing<Option.Option<Uint8Array>>
+  }
+>()("@distri/core/peer/Vault") {
+  static readonly layer = Layer.effect(
+    Vault,
+    Effect.suspend(() => make)
+  )
+}
+
+const make = Effect.gen(function* () {
+  const { created, keys } = yield* Directory
+  const lines = (yield* cloudKeys).sealing.map(Redacted.value)
+  const known = new Map<string, Uint8Array>()
+
+  const document = (_id: string, key: Uint8Array) =>
+    Effect.map(
+      Effect.forEach(lines, (line) => seal(line, _id, key)),
+      (sealed) => ({ _id, sealed })
+    )
+
+  const learn = Effect.fnUntraced(function* ({ _id, sealed }: Stored<"keys">) {
+    const attempts = lines.flatMap((line) => sealed.map((one) => unseal(line, _id, one)))
+    const key = yield* Effect.option(Effect.firstSuccessOf(attempts))
+    if (Option.isSome(key)) known.set(_id, key.value)
+  })
+
+  const learnAll = Effect.flatMap(keys.read(), ({ found }) =>
+    Effect.forEach(found, (one) => learn(one.document))
+  )
+
+  const current = Effect.gen(function* () {
+    while (known.size === 0) {
+      const { length } = yield* learnAll
+      // Two nodes that add one at once choose the same id, and the second repeats its transaction.
+      if (known.size === 0) yield* keys.add(yield* document(String(length), yield* randomBytes(32)))
+    }
+    return Array.from(known)[0]!
+  })
+
+  const sealAnew = Effect.gen(function* () {
+    yield* created
+    yield* learnAll
+    for (const [id, key] of known) yield* keys.replace(yield* document(id, key))
+  })
+  yield* Effect.forkScoped(Effect.retry(sealAnew, Schedule.spaced("1 second")))
+
+  return {
+    seal: Effect.fnUntraced(function* (grant: GrantId, share: Uint8Array) {
+      const [id, key] = yield* current
+      return { key: id, bytes: yield* seal(key, grant, share) }
+    }),
+    unseal: Effect.fnUntraced(function* (grant: GrantId, share: SealedShare) {
+      if (!known.has(share.key)) yield* learnAll
+      const key = known.get(share.key)
+      return key === undefined
+        ? Option.none()
+        : yield* Effect.option(unseal(key, grant, share.bytes))
+    })
+  }
+})

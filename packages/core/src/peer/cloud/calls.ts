@@ -1,0 +1,78 @@
+/**
+ * Lets two peers exchange their addresses, whichever nodes they are connected to.
+ *
+ * A call is a document that only its two peers see, and that expires after a few seconds. There is no
+ * directory of addresses, which would tell every client where each person is.
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Random from "effect/Random"
+import * as Stream from "effect/Stream"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { NodeTable, type NodeView } from "../../cloud/NodeTable.ts"
+import { handBack } from "../../service/RequestContext.ts"
+import type { Payload } from "../../service/Service.ts"
+import * as Address from "../../transport/Address.ts"
+import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
+import { caller, Directory, find, lasting, transaction } from "./Directory.ts"
+import { memberOf } from "./members.ts"
+
+const ringMax = "5 seconds"
+const callKeptMs = 10_000
+
+export const connectPeer = Effect.fnUntraced(function* ({
+  avoid,
+  ...call
+}: Payload<typeof ConnectPeer>) {
+  const { calls } = yield* Directory
+  const { id: from } = yield* caller
+  const { name } = (yield* memberOf(call.to)).document
+  const _id = call.session
+  yield* calls
+    .add({
+      ...call,
+      _id,
+      from,
+      relay: yield* chooseRelay(avoid),
+      answer: null,
+      until: yield* lasting(callKeptMs)
+    })
+    .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
+  const found = yield* calls
+    .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
+    .pipe(
+      Stream.filter((event) => event.kind !== "ready"),
+      Stream.map((event) => (event.kind === "initial" ? event.document : event.after)),
+      Stream.timeout(ringMax),
+      Stream.runHead
+    )
+  const answered = Option.getOrUndefined(found)
+  return {
+    name,
+    answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
+  }
+}, transaction)
+
+export const answerPeer = Effect.fnUntraced(function* ({
+  addresses,
+  session
+}: Payload<typeof AnswerPeer>) {
+  const { calls } = yield* Directory
+  const call = yield* find(calls.get(session))
+  if (call?.document.to === (yield* caller).id && call.document.answer === null)
+    yield* calls.update(session, { set: { answer: addresses } }, { ifRev: call.rev })
+}, transaction)
+
+/** Relaying shares a thread with the log, so the leader relays only if no other node is ready. */
+const chooseRelay = Effect.fnUntraced(function* (avoid: Address.Address | undefined) {
+  const known = yield* SubscriptionRef.get((yield* NodeTable).nodes)
+  const rankOf = ({ info }: NodeView) =>
+    info.role === "leader" ? 2 : Number(info.address === avoid)
+  const best = (yield* Random.shuffle(known.values()))
+    .filter(({ info, status }) => status === "up" && info.state === "ready")
+    .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
+    .toSorted((one, other) => rankOf(one) - rankOf(other))
+    .map(({ info }) => info.address)
+    .find(Address.is)
+  return best ?? (yield* handBack("it knows no node that can relay"))
+})

@@ -1,0 +1,40 @@
+/** Keeps what owners have published. */
+import * as Effect from "effect/Effect"
+import type { Payload } from "../../service/Service.ts"
+import { keyOf } from "../internal/bytes.ts"
+import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
+import type { PeerId } from "../PeerId.ts"
+import { PeerLimits } from "../PeerLimits.ts"
+import { Conflict, type Publish } from "../Protocol.ts"
+import { caller, Directory, find, transaction } from "./Directory.ts"
+import { memberOf } from "./members.ts"
+
+export const publish = Effect.fnUntraced(function* ({
+  edition,
+  put,
+  remove
+}: Payload<typeof Publish>) {
+  const { commit, peers, resources } = yield* Directory
+  const { resourcesMax } = yield* PeerLimits
+  const { id: owner, name: ownerName } = yield* caller
+  const { document, rev } = yield* memberOf(owner)
+  if (document.edition !== edition) return yield* new Conflict()
+  const added = new Map(put.map((content) => [keyOf(owner, content.name), content]))
+  const touched = [...added.keys(), ...remove.map((name) => keyOf(owner, name))]
+  const others = yield* resources.count({ owner, _id: { $nin: touched } })
+  if (added.size > 0 && others + added.size > resourcesMax)
+    return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
+  yield* commit(
+    peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: rev }),
+    resources.operations.deleteAll({ owner, _id: { $in: touched } }),
+    ...Array.from(added, ([_id, content]) =>
+      resources.operations.add({ ...content, _id, owner, ownerName })
+    )
+  )
+}, transaction)
+
+export const entryOf = Effect.fnUntraced(function* (owner: PeerId, name: string) {
+  const { resources } = yield* Directory
+  const entry = yield* find(resources.get(keyOf(owner, name)))
+  return entry?.document ?? (yield* new NoSuchResource({ resource: name }))
+})

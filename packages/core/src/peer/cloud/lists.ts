@@ -1,0 +1,102 @@
+/** Lists peers and the catalog for all clients, and requests, grants and calls for their own peers (PE7). */
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as Struct from "effect/Struct"
+import type * as Collection from "../../database/Collection.ts"
+import { Database } from "../../database/Database.ts"
+import type { Page, ResumeToken } from "../../database/Documents.ts"
+import { waitMaxMs } from "../../database/WatchPoll.ts"
+import type { Payload } from "../../service/Service.ts"
+import type * as Protocol from "../Protocol.ts"
+import type { ListChange } from "../Records.ts"
+import { caller, collections, Directory, transaction } from "./Directory.ts"
+import { statusOf } from "./grants.ts"
+
+const limit = 500
+
+export const listPeers = Effect.fnUntraced(function* ({
+  after = ""
+}: Payload<typeof Protocol.ListPeers>) {
+  const page = yield* (yield* Directory).peers.read({ filter: { _id: { $gt: after } } }, { limit })
+  return itemsOf(page, ({ _id, name }) => ({ id: _id, name }))
+}, transaction)
+
+export const listCatalog = Effect.fnUntraced(function* (
+  query: Payload<typeof Protocol.ListCatalog>
+) {
+  const { after = "", name, owner } = query
+  const filter = { _id: { $gt: after }, ...(owner && { owner }), ...(name && { name }) }
+  const page = yield* (yield* Directory).resources.read({ filter }, { limit })
+  return itemsOf(page, (entry) => Struct.omit(entry, ["_id"]))
+}, transaction)
+
+const itemsOf = <D extends { readonly _id: string }, A>(
+  { found, next }: Page<D>,
+  show: (document: D) => A
+) => ({
+  items: found.map(({ document }) => show(document)),
+  next: next && found.at(-1)?.document._id
+})
+
+type OfRole = Payload<typeof Protocol.FollowGrants>
+
+export const followRequests = Effect.fnUntraced(function* ({ after, role }: OfRole) {
+  const { id } = yield* caller
+  const filter = role === "owner" ? { owner: id, state: "open" } : { viewer: id }
+  return yield* follow(collections.requests, filter, after, (request) => ({
+    id: request._id,
+    ...Struct.omit(request, ["_id", "until"])
+  }))
+}, transaction)
+
+export const followGrants = Effect.fnUntraced(function* ({ after, role }: OfRole) {
+  return yield* follow(collections.grants, { [role]: (yield* caller).id }, after, statusOf)
+}, transaction)
+
+export const followCalls = Effect.fnUntraced(function* ({
+  after
+}: Payload<typeof Protocol.FollowCalls>) {
+  const filter = { to: (yield* caller).id, answer: null }
+  return yield* follow(collections.calls, filter, after, (call) =>
+    Struct.omit(call, ["_id", "answer", "until"])
+  )
+}, transaction)
+
+/** One round of a list: the changes after the token, or the whole list if they are not known. */
+const follow = Effect.fnUntraced(function* <S extends Collection.DocumentSchema, A>(
+  { collection, document }: Collection.Collection<string, S>,
+  filter: Fields,
+  after: ResumeToken | undefined,
+  show: (document: S["Type"], nowMs: number) => A
+) {
+  const { documents, poll } = yield* Database
+  const { appliedMs } = yield* Directory
+  const decode = Schema.decodeUnknownSync(document)
+  const itemOf = (fields: Fields | undefined) =>
+    Effect.map(appliedMs, (ms) => show(decode(fields), ms))
+  // A linearizable read: a node that is cut off sends the peer to another one, instead of staying silent.
+  yield* documents.count(collection)
+
+  const polled =
+    after &&
+    (yield* poll({ collection, filter, after, waitMs: waitMaxMs }).pipe(
+      Effect.catchTag(
+        ["ResumeExpired", "ResumeInvalid", "CollectionDropped"],
+        () => Effect.undefined
+      )
+    ))
+  const changes: Array<ListChange<A>> = []
+  if (polled) {
+    for (const { after, before, kind } of polled.events)
+      changes.push({ kind, item: yield* itemOf(after ?? before) })
+    return { changes, token: polled.token }
+  }
+
+  const start = documents.watch({ collection, filter, from: "start" })
+  const events = yield* Stream.runCollect(Stream.takeUntil(start, ({ kind }) => kind === "ready"))
+  const found = events.filter((event) => event.kind === "initial")
+  changes.push({ kind: "list", items: yield* Effect.forEach(found, (one) => itemOf(one.document)) })
+  return { changes, token: events.find((event) => event.kind === "ready")!.token }
+})

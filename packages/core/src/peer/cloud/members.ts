@@ -1,0 +1,82 @@
+/** Enrols peers, and hands out their cards. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { Payload } from "../../service/Service.ts"
+import { Card } from "../Grant.ts"
+import {
+  BadSignature,
+  InviteExpired,
+  InviteInvalid,
+  InviteUsed,
+  NameInUse,
+  UnknownPeer
+} from "../PeerError.ts"
+import { PeerId } from "../PeerId.ts"
+import { CloudKeys } from "../PeerPlatform.ts"
+import type { Enrol } from "../Protocol.ts"
+import type { PeerInfo } from "../Records.ts"
+import { type Signed, signerOf } from "../Signed.ts"
+import { caller, Directory, find, transaction } from "./Directory.ts"
+
+export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
+  keys === undefined
+    ? Effect.die(
+        new Error(
+          'PeerServices needs the cloud key, also on one machine: make it with "openssl rand -base64 32 > cloud.key", and set DISTRI_KEY=cloud.key'
+        )
+      )
+    : Effect.succeed(keys)
+)
+
+export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payload<typeof Enrol>) {
+  const { commit, invites, nowMs } = yield* Directory
+  const { certify, readInvite } = yield* cloudKeys
+  // First of all: the caller is anonymous, and must cause no work in the log.
+  const invite = readInvite(line)
+  if (invite === undefined) return yield* new InviteInvalid()
+  const peer = { id: signerOf(card), name: invite.name }
+  const use = yield* find(invites.get(invite.id))
+  if (use !== undefined && use.document.peer !== peer.id) return yield* new InviteUsed()
+  if (invite.expiresMs <= (yield* nowMs)) return yield* new InviteExpired()
+  const adding = yield* addCard(peer, card)
+  if (use === undefined)
+    yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...adding)
+  return certify(peer.name, card.by)
+}, transaction)
+
+export const renew = Effect.fnUntraced(function* (card: Signed) {
+  const { commit } = yield* Directory
+  const { certify } = yield* cloudKeys
+  const peer = yield* caller
+  const adding = yield* addCard(peer, card)
+  if (adding.length > 0) yield* commit(...adding)
+  return certify(peer.name, card.by)
+}, transaction)
+
+/** Checks the card of a peer. Returns the operation that stores it, unless it is stored. */
+const addCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
+  const { cloud, peers } = yield* Directory
+  const signed = yield* Card.verify(card, id, cloud)
+  const known = yield* find(peers.get(id))
+  // A key keeps its name, or it would get around a refusal.
+  if (signed.name !== name || (known !== undefined && known.document.name !== name))
+    return yield* new BadSignature({ kind: "card" })
+  if (known !== undefined) return []
+  if ((yield* peers.count({ name, _id: { $ne: id } })) > 0)
+    return yield* new NameInUse({ peer: name })
+  return [peers.operations.add({ _id: id, name, card, edition: 0 })]
+})
+
+const isPeerId = Schema.is(PeerId)
+
+/** The document of a peer, by id or by name. */
+export const memberOf = Effect.fnUntraced(function* (peer: string) {
+  const { peers } = yield* Directory
+  const { found } = yield* peers.read({ filter: isPeerId(peer) ? { _id: peer } : { name: peer } })
+  return found[0] ?? (yield* new UnknownPeer({ peer }))
+})
+
+export const findPeer = Effect.fnUntraced(function* (peer: string) {
+  const { card, edition } = (yield* memberOf(peer)).document
+  return { card, edition }
+}, transaction)

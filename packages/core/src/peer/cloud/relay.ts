@@ -1,0 +1,108 @@
+/**
+ * Passes frames between two peers that cannot dial each other.
+ *
+ * Both name the session of their call in their hello. The relay pairs the two identities in the call, so
+ * knowing the session is not enough. The peers encrypt from end to end, and the node sees only sizes (PE12).
+ */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { Relay } from "../../rpc/ServerConnection.ts"
+import type { Connection } from "../../transport/Transport.ts"
+import { utf8 } from "../internal/bytes.ts"
+import type { PeerId } from "../PeerId.ts"
+import { PeerLimits } from "../PeerLimits.ts"
+import { type Call, paired } from "../Protocol.ts"
+import { Directory, find, monotonicMs } from "./Directory.ts"
+
+const pairMax = "5 seconds"
+const idleMaxMs = 60_000
+
+interface Session {
+  readonly caller: PeerId
+  /** The peer that came first. Its fiber does the work. */
+  readonly first: PeerId
+  readonly second: Deferred.Deferred<Connection>
+  readonly ended: Deferred.Deferred<void>
+}
+
+export const layer = Layer.effect(
+  Relay,
+  Effect.gen(function* () {
+    const { calls } = yield* Directory
+    const limits = yield* PeerLimits
+    const sessions = new Map<string, Session>()
+
+    const open = Effect.fnUntraced(function* (call: Call, first: PeerId, connection: Connection) {
+      const own = Array.from(sessions.values()).filter(({ caller }) => caller === call.from)
+      if (sessions.size >= limits.relaysMax || own.length >= limits.relaysOfPeerMax)
+        return yield* Effect.fail("it relays as many connections as PeerLimits allows")
+      const second = Deferred.makeUnsafe<Connection>()
+      const ended = Deferred.makeUnsafe<void>()
+      sessions.set(call.session, { caller: call.from, first, second, ended })
+      yield* Effect.addFinalizer(() => {
+        sessions.delete(call.session)
+        return Deferred.succeed(ended, undefined)
+      })
+      // A peer sends nothing before it is paired, so `receive` ends only if it leaves.
+      const alone = Effect.ignore(Effect.timeout(connection.receive, pairMax))
+      const other = yield* Effect.raceFirst(
+        Deferred.await(second),
+        Effect.andThen(alone, Effect.fail("the other peer did not come"))
+      )
+      yield* forward(connection, other, limits)
+    }, Effect.scoped)
+
+    return Effect.fnUntraced(
+      function* (connection: Connection, peer: PeerId, id: string) {
+        const call = (yield* Effect.mapError(find(calls.get(id)), ({ message }) => message))
+          ?.document
+        if (call?.from !== peer && call?.to !== peer)
+          return yield* Effect.fail("this peer has no such call")
+        const session = sessions.get(id)
+        if (session === undefined) return yield* open(call, peer, connection)
+        const isOther = session.first !== peer || call.from === call.to
+        if (!isOther || !(yield* Deferred.succeed(session.second, connection)))
+          return yield* Effect.fail("this peer is in the call already")
+        yield* Deferred.await(session.ended)
+      },
+      (relaying, connection) =>
+        relaying.pipe(Effect.catch((why) => Effect.ignore(connection.send(utf8(why)))))
+    )
+  })
+)
+
+/** Ends when either connection has ended, when both are idle, or at the limit of bytes. */
+export const forward = Effect.fnUntraced(function* (
+  one: Connection,
+  other: Connection,
+  limits: PeerLimits
+) {
+  let bytes = 0
+  /** When the frames so far have passed, at the allowed speed. */
+  let dueMs = yield* monotonicMs
+
+  const pump = Effect.fnUntraced(function* (from: Connection, to: Connection) {
+    yield* to.send(utf8(paired))
+    while (bytes < limits.relayBytesMax) {
+      for (const frame of yield* from.receive) {
+        const nowMs = yield* monotonicMs
+        bytes += frame.length
+        dueMs =
+          Math.max(dueMs, nowMs) +
+          (1000 * Math.max(frame.length, frameCostBytes)) / limits.relayBytesPerSecond
+        if (dueMs > nowMs + burstMs) yield* Effect.sleep(dueMs - nowMs - burstMs)
+        yield* to.send(frame)
+      }
+    }
+  })
+  const idle = Effect.gen(function* () {
+    while ((yield* monotonicMs) < dueMs + idleMaxMs) yield* Effect.sleep("5 seconds")
+  })
+  yield* Effect.ignore(Effect.raceAllFirst([pump(one, other), pump(other, one), idle]))
+})
+
+/** A smaller frame costs the node no less work than one of this size. */
+const frameCostBytes = 512
+/** How far ahead of its speed a connection may be. */
+const burstMs = 50

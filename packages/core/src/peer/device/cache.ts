@@ -1,0 +1,86 @@
+/**
+ * Keeps the sealed files of other owners, up to a limit of bytes.
+ *
+ * A file is named by a hash that this peer computes, never by a text of another peer (PE9). It is a `.part`
+ * until its content id is right, and is checked again at each use, so nothing here needs a sync. The file
+ * `order` lists the names from the least to the most recently used.
+ */
+import * as Effect from "effect/Effect"
+import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
+import { pathOf, readFile, removeFile } from "../../log/storage/internal/folder.ts"
+import type { Terms } from "../Grant.ts"
+import { hashOf, keyOf, textOf, utf8 } from "../internal/bytes.ts"
+import { PeerLimits } from "../PeerLimits.ts"
+
+export type Cache = Effect.Success<ReturnType<typeof open>>
+
+const nameOf = ({ contentId, name, owner }: Terms) => keyOf(owner, name, contentId)
+
+export const open = Effect.fnUntraced(function* (directory: string) {
+  const disk = yield* Disk
+  const { cacheBytesMax } = yield* PeerLimits
+  const folder = { disk, directory }
+  const withFile = <A, E, R>(name: string, use: (file: DiskFile) => Effect.Effect<A, E, R>) =>
+    Effect.scoped(Effect.flatMap(disk.open(pathOf(folder, name), "create"), use))
+
+  /** In the order of use. A part counts with the size that it will have. */
+  const sizes = new Map<string, number>()
+  const filling = new Set<string>()
+  const moveLast = (name: string, bytes = sizes.get(name)) => {
+    sizes.delete(name)
+    if (bytes !== undefined) sizes.set(name, bytes)
+  }
+  yield* disk.makeDirectory(directory)
+  for (const file of yield* disk.list(directory))
+    if (/^[\da-f]{64}\.(dst|part)$/.test(file))
+      sizes.set(file.slice(0, 64), yield* withFile(file, ({ size }) => size))
+  const order = textOf((yield* readFile(folder, "order")) ?? new Uint8Array())
+  // After an empty line may stand the rest of an older, longer list.
+  for (const name of order.split("\n\n")[0]!.split("\n")) moveLast(name)
+
+  const remove = Effect.fnUntraced(function* (name: string) {
+    sizes.delete(name)
+    yield* removeFile(folder, `${name}.dst`)
+    yield* removeFile(folder, `${name}.part`)
+  })
+
+  const use = Effect.fnUntraced(function* (name: string, bytes: number) {
+    moveLast(name, bytes)
+    let total = Array.from(sizes.values()).reduce((sum, size) => sum + size, 0)
+    for (const [oldest, size] of sizes) {
+      if (total <= cacheBytesMax || oldest === name) break
+      if (filling.has(oldest)) continue
+      total -= size
+      yield* remove(oldest)
+    }
+    yield* withFile("order", (file) => file.writeAt(0, utf8(`${[...sizes.keys()].join("\n")}\n\n`)))
+  })
+
+  return {
+    /** The sealed file, if it is here and intact. */
+    get: Effect.fnUntraced(function* (terms: Terms) {
+      const name = nameOf(terms)
+      const file = yield* readFile(folder, `${name}.dst`)
+      if (file === undefined) return undefined
+      return yield* hashOf(file) === terms.contentId
+        ? Effect.as(use(name, file.length), file)
+        : Effect.as(remove(name), undefined)
+    }),
+
+    /** Lets `download` append to the part that is here. Returns the file, unless it is damaged. */
+    fill: <E, R>(terms: Terms, download: (part: DiskFile) => Effect.Effect<void, E, R>) =>
+      Effect.gen(function* () {
+        const name = nameOf(terms)
+        filling.add(name)
+        yield* use(name, terms.bytes)
+        const file = yield* withFile(`${name}.part`, (part) =>
+          Effect.andThen(download(part), part.readAt(0, terms.bytes))
+        )
+        if (hashOf(file) !== terms.contentId) return yield* Effect.as(remove(name), undefined)
+        yield* disk.rename(pathOf(folder, `${name}.part`), pathOf(folder, `${name}.dst`))
+        return file
+      }).pipe(Effect.ensuring(Effect.sync(() => filling.delete(nameOf(terms))))),
+
+    remove: (terms: Terms) => remove(nameOf(terms))
+  }
+})

@@ -1,0 +1,147 @@
+/** Connects to other peers, and calls their services. All calls to one peer share a connection. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as RcMap from "effect/RcMap"
+import { UnknownOutcome } from "../../client/CallError.ts"
+import { type CallOptions, Client } from "../../client/Client.ts"
+import * as Typed from "../../client/internal/typed.ts"
+import { millisOf } from "../../millisOf.ts"
+import * as ClientConnection from "../../rpc/ClientConnection.ts"
+import { DeadlineExceeded, type Refusal } from "../../service/Refusal.ts"
+import { timeLeft } from "../../service/RequestContext.ts"
+import type * as Service from "../../service/Service.ts"
+import type { Address } from "../../transport/Address.ts"
+import type { Connection } from "../../transport/Transport.ts"
+import { randomId } from "../internal/bytes.ts"
+import type { Path } from "../Operations.ts"
+import { PeerUnreachable } from "../PeerError.ts"
+import type { PeerId } from "../PeerId.ts"
+import { ConnectPeer } from "../Protocol.ts"
+import type { Rendezvous } from "./rendezvous.ts"
+
+/** A body of 16 MiB, and its encoding. */
+const replyMaxBytes = 17 * 1024 * 1024
+/** A connection without calls is closed after this time, which frees its place at the relay. */
+const idleMax = "20 seconds"
+/** The second attempt goes through another relay. */
+const attemptsMax = 2
+
+export interface Link {
+  /** Of the other peer. */
+  readonly name: string
+  readonly path: Path
+  readonly connection: ClientConnection.ClientConnection
+}
+
+export type Connections = Effect.Success<ReturnType<typeof make>>
+
+export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
+  const links = yield* RcMap.make({
+    lookup: (peer: PeerId) => connect(rendezvous, peer),
+    idleTimeToLive: idleMax
+  })
+  /** The next call connects anew. Calls that run keep the connection that they have. */
+  const drop = (peer: PeerId) => RcMap.invalidate(links, peer)
+  return { drop, to: (peer: PeerId) => Effect.tapError(RcMap.get(links, peer), () => drop(peer)) }
+})
+
+/** Rings the peer through the cloud. The first way on which it greets is kept until the scope closes. */
+const connect = Effect.fnUntraced(function* ({ addresses, expect }: Rendezvous, peer: PeerId) {
+  const { call } = yield* Client
+  const first = yield* Deferred.make<Link>()
+  const released = Latch.makeUnsafe(false)
+  yield* Effect.addFinalizer(() => released.open)
+  const use = Effect.fnUntraced(function* (way: Connection, path: Path) {
+    const name = way.proof?._tag === "Client" ? way.proof.name : peer
+    const connection = yield* ClientConnection.toPeer(way, name, replyMaxBytes)
+    if (yield* Deferred.succeed(first, { name, path, connection }))
+      yield* Effect.race(connection.lost, released.await)
+  }, Effect.scoped)
+
+  const tried = new Map<string, string>()
+  let name: string = peer
+  let avoid: Address | undefined
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const session = yield* randomId
+    const dial = yield* expect({ session, peer, side: "caller", use })
+    const rung: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
+      session,
+      to: peer,
+      addresses: addresses(),
+      avoid
+    })
+    name = rung.name
+    if (rung.answer === null) {
+      tried.set("through the cloud", "it did not answer")
+      break
+    }
+    avoid = rung.answer.relay
+    const failures = yield* Effect.forkScoped(dial(rung.answer))
+    // The other peer may have dialled this one, and be about to greet.
+    const failed = Effect.tap(Fiber.join(failures), () => Effect.sleep("1 second"))
+    const outcome = yield* Effect.race(Deferred.await(first), failed)
+    if ("connection" in outcome) return outcome
+    for (const { way, why } of outcome) tried.set(way, why)
+  }
+  return yield* new PeerUnreachable({
+    peer: name,
+    tried: Array.from(tried, ([way, why]) => ({ way, why }))
+  })
+})
+
+/** Sends one request on a link. */
+export const ask = <S extends Service.Any>(
+  { connection }: Link,
+  service: S,
+  payload: Service.Payload<S>,
+  remainingMs: number
+): Effect.Effect<Service.Success<S>, Service.Error<S> | Refusal | ClientConnection.RequestLost> =>
+  Effect.gen(function* () {
+    const { decode, encode, isLoad } = Typed.of(service)
+    const { body, target } = yield* encode(payload, connection.protocol)
+    const reply = yield* ClientConnection.ask(connection, { target, body, remainingMs, isLoad })
+    return yield* reply.head.refusal ?? decode(reply, target.mode)
+  }).pipe(
+    Effect.timeoutOrElse({
+      duration: remainingMs,
+      orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started: true }))
+    })
+  )
+
+/** If the connection breaks, connects once more, unless the call may have had an effect. */
+export const call = Effect.fnUntraced(function* (
+  { drop, to }: Connections,
+  peer: PeerId,
+  service: Service.Any,
+  payload: unknown,
+  { timeout = "30 seconds" }: Pick<CallOptions, "timeout"> = {}
+) {
+  const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
+  const { repeat } = Typed.of(service)
+  let started = false
+  const attempt = (isLast: boolean): Effect.Effect<unknown, unknown> =>
+    Effect.scoped(
+      Effect.flatMap(to(peer), (link) => {
+        started = true
+        return ask(link, service, payload, timeoutMs)
+      })
+    ).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), afterLoss(lost, isLast))))
+  const afterLoss = (
+    { message: why, node, started }: ClientConnection.RequestLost,
+    isLast: boolean
+  ) => {
+    if (started && repeat !== "read" && repeat !== "pure")
+      return Effect.fail(new UnknownOutcome({ service: service._tag, node }))
+    return isLast
+      ? Effect.fail(new PeerUnreachable({ peer: node, tried: [{ way: "connection", why }] }))
+      : attempt(true)
+  }
+  return yield* Effect.timeoutOrElse(attempt(false), {
+    duration: timeoutMs,
+    orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started }))
+  })
+})
+
+const isLost = (error: unknown) => error instanceof ClientConnection.RequestLost

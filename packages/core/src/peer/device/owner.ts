@@ -1,0 +1,184 @@
+/** What a peer does with its own resources: publishes, grants and serves them. */
+import * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import { Client } from "../../client/Client.ts"
+import { PeerIdentity } from "../../service/Access.ts"
+import type { Payload } from "../../service/Service.ts"
+import { InvalidPayload } from "../../service/ServiceBytes.ts"
+import * as Grant from "../Grant.ts"
+import { randomId } from "../internal/bytes.ts"
+import type {
+  GrantChange,
+  GrantOptions,
+  Published,
+  PublishOptions,
+  ResourceSource
+} from "../Operations.ts"
+import {
+  BadSignature,
+  ContentDamaged,
+  InvalidName,
+  NoSuchGrant,
+  NoSuchResource
+} from "../PeerError.ts"
+import type { PeerId } from "../PeerId.ts"
+import { PeerKeys } from "../PeerPlatform.ts"
+import * as Protocol from "../Protocol.ts"
+import { type Content, GrantId, resourceName } from "../Records.ts"
+import { pages } from "./lists.ts"
+import type { OwnFiles } from "./ownFiles.ts"
+
+export interface Owner {
+  readonly id: PeerId
+  readonly files: OwnFiles
+}
+
+/** Files first, then the catalog, then the deletions: at any moment each entry can be read (PE11). */
+export const publish = Effect.fnUntraced(function* (
+  { files, id }: Owner,
+  resources: ReadonlyArray<ResourceSource>,
+  { keep = () => false }: PublishOptions = {}
+) {
+  const { call } = yield* Client
+  const wanted = new Map<string, Content>()
+  for (const [name, bytes] of yield* checked(resources))
+    wanted.set(name, yield* files.put(name, bytes))
+
+  const [changed, removed] = [new Set<string>(), new Set<string>()]
+  while (true) {
+    const { edition } = yield* call(Protocol.FindPeer, id)
+    const catalog = yield* Stream.runCollect(
+      pages((after) => call(Protocol.ListCatalog, { owner: id, after }))
+    )
+    const listed = new Set(catalog.map(({ contentId }) => contentId))
+    const gone = catalog.map(({ name }) => name).filter((name) => !wanted.has(name) && !keep(name))
+    const remove = gone.slice(0, Protocol.publishMax)
+    const put = [...wanted.values()]
+      .filter(({ contentId }) => !listed.has(contentId))
+      .slice(0, Protocol.publishMax)
+    const isDone = put.length + remove.length === 0
+    const unused = isDone ? yield* files.unused(listed) : []
+    if (isDone && unused.length === 0)
+      return { changed: [...changed], removed: [...removed] } satisfies Published
+    for (const { name } of put) changed.add(name)
+    for (const name of remove) removed.add(name)
+    // Also before files are deleted: the new edition voids a late call that would list one of them.
+    yield* call(Protocol.Publish, { edition, put, remove }).pipe(
+      Effect.andThen(Effect.forEach(unused, files.remove)),
+      Effect.catchTag("Conflict", () => Effect.void)
+    )
+  }
+})
+
+const checked = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
+  if (!Array.isArray(resources) || !resources.every((one) => Predicate.isUint8Array(one?.bytes)))
+    return yield* invalid(
+      "publishInfo",
+      'it takes a list like [{ name: "cat.jpg", bytes }], with a Uint8Array as bytes'
+    )
+  const byName = new Map<string, Uint8Array>()
+  for (const resource of resources) {
+    const name = yield* resourceName(resource.name)
+    if (byName.has(name)) return yield* new InvalidName({ issue: `"${name}" is given twice` })
+    byName.set(name, resource.bytes)
+  }
+  return byName
+})
+
+export const grant = Effect.fnUntraced(function* (
+  { files, id: owner }: Owner,
+  viewer: PeerId,
+  given: string,
+  views: number,
+  { expires = null }: GrantOptions = {}
+) {
+  const { call } = yield* Client
+  const keys = yield* PeerKeys
+  const name = yield* resourceName(given)
+  if (views === 0) return yield* Effect.as(call(Protocol.DenyRequest, { viewer, name }), undefined)
+  const expiresMs = yield* millisOf("grantResource", expires)
+  const previous = call(Protocol.FindGrant, { owner, viewer, name }).pipe(
+    Effect.map(({ status }) => status.id),
+    Effect.catchTag("NoSuchGrant", () => Effect.succeed(null))
+  )
+
+  return yield* untilNoConflict(
+    Effect.gen(function* () {
+      const replaces = yield* previous
+      const [entry] = (yield* call(Protocol.ListCatalog, { owner, name })).items
+      if (entry?.name !== name) return yield* new NoSuchResource({ resource: name })
+      const key = files.keyOf(entry)
+      if (key === undefined) return yield* new ContentDamaged({ resource: name })
+      const { card } = yield* call(Protocol.FindPeer, viewer)
+      const { exchange } = yield* Grant.Card.verify(card, viewer, keys.cloud)
+
+      const { bytes, contentId } = entry
+      const subject = { id: GrantId.make(yield* randomId), owner, viewer, name, contentId, bytes }
+      const { share, ...wrapping } = yield* Grant.wrap(subject, key, exchange).pipe(
+        Effect.mapError(() => new BadSignature({ kind: "card" }))
+      )
+      const terms = yield* Grant.Terms.sign(keys, {
+        ...subject,
+        ...wrapping,
+        views,
+        expiresMs
+      }).pipe(Effect.mapError(({ message }) => invalid("grantResource", message)))
+      yield* call(Protocol.CreateGrant, { terms, share, replaces })
+      return subject.id
+    })
+  )
+})
+
+export const update = Effect.fnUntraced(function* (
+  grant: GrantId,
+  { expires, revoke, views }: GrantChange
+) {
+  const { call } = yield* Client
+  const expiresMs =
+    expires === undefined ? undefined : yield* millisOf("updatePermissions", expires)
+  return yield* untilNoConflict(
+    Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes }) =>
+      call(Protocol.ChangeGrant, { grant, changes, views, expiresMs, revoke })
+    )
+  )
+})
+
+/** The caller shows a grant that this peer has signed for it, so serving needs no word from the cloud. */
+export const read = Effect.fnUntraced(function* (
+  { files, id }: Owner,
+  { length, offset, terms }: Payload<typeof Protocol.ReadResource>
+) {
+  const { cloud } = yield* PeerKeys
+  const caller = yield* PeerIdentity
+  const { contentId, name, viewer } = yield* Effect.mapError(
+    Grant.Terms.verify(terms, id, cloud),
+    () => new NoSuchGrant()
+  )
+  if (caller._tag !== "Client" || caller.id !== viewer) return yield* new NoSuchGrant()
+  return yield* Effect.mapError(
+    files.read(contentId, offset, length),
+    () => new ContentDamaged({ resource: name })
+  )
+})
+
+const untilNoConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
+  Effect.retry(write, { while: (error) => error instanceof Protocol.Conflict }) as Effect.Effect<
+    A,
+    Exclude<E, Protocol.Conflict>,
+    R
+  >
+
+const invalid = (service: string, issue: string) => new InvalidPayload({ service, issue })
+
+const millisOf = (operation: string, time: DateTime.DateTime | Date | null) => {
+  if (time === null) return Effect.succeed(null)
+  // Not texts and numbers: a duration would be taken for a time long ago.
+  const valid =
+    DateTime.isDateTime(time) || Predicate.isDate(time) ? DateTime.make(time) : Option.none()
+  return Option.isSome(valid)
+    ? Effect.succeed(DateTime.toEpochMillis(valid.value))
+    : Effect.fail(invalid(operation, "expires takes a Date or a DateTime, or null for never"))
+}

@@ -1,0 +1,102 @@
+/**
+ * Takes one view of another peer's resource.
+ *
+ * ```
+ *   verify the grant -> download and check the file -> store a nonce -> take the view -> open -> forget the nonce
+ * ```
+ *
+ * Whatever can fail comes before the view (PE3). If the answer to the view is lost, even with this process,
+ * the next attempt finds the nonce on the disk and gets the same answer (PE2).
+ */
+import * as Effect from "effect/Effect"
+import * as RcMap from "effect/RcMap"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
+import { Client } from "../../client/Client.ts"
+import { Disk } from "../../log/storage/Disk.ts"
+import {
+  type Folder,
+  readFile,
+  removeFile,
+  replaceFile
+} from "../../log/storage/internal/folder.ts"
+import * as Envelope from "../Envelope.ts"
+import * as Grant from "../Grant.ts"
+import { keyOf, randomId, textOf, utf8 } from "../internal/bytes.ts"
+import type { AccessOptions, Viewed } from "../Operations.ts"
+import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
+import type { PeerId } from "../PeerId.ts"
+import { PeerLimits } from "../PeerLimits.ts"
+import { PeerKeys } from "../PeerPlatform.ts"
+import { errorOfEnd, FindGrant, TakeView } from "../Protocol.ts"
+import { RandomId, resourceName } from "../Records.ts"
+import * as Cache from "./cache.ts"
+import type { Connections } from "./connections.ts"
+import { download } from "./download.ts"
+
+export const make = Effect.fnUntraced(function* (
+  viewer: PeerId,
+  directory: string,
+  connections: Connections
+) {
+  const { call } = yield* Client
+  const { cloud, exchange } = yield* PeerKeys
+  const cache = yield* Cache.open(directory)
+  const folder = { disk: yield* Disk, directory }
+  const transfers = yield* Semaphore.make((yield* PeerLimits).transfersMax)
+  const locks = yield* RcMap.make({ lookup: (_resource: string) => Semaphore.make(1) })
+
+  const view = Effect.fnUntraced(function* (owner: PeerId, name: string, options: AccessOptions) {
+    const { contentId, status, terms: signed } = yield* call(FindGrant, { owner, viewer, name })
+    const terms = yield* Grant.Terms.verify(signed, owner, cloud)
+    if (terms.owner !== owner || terms.viewer !== viewer || terms.name !== name)
+      return yield* new BadSignature({ kind: "grant" })
+
+    const nonce = nonceIn(folder, `${keyOf(owner, name)}.nonce`)
+    const forget = Effect.andThen(nonce.remove, cache.remove(terms))
+    const unanswered = yield* nonce.read
+    // A view whose answer was lost may be the one that ended the grant.
+    if (unanswered === undefined && status.state !== "active")
+      return yield* Effect.andThen(forget, Effect.fail(errorOfEnd(status.state)))
+
+    const cached = yield* cache.get(terms)
+    if (cached === undefined && contentId !== terms.contentId)
+      return yield* new (contentId === null ? NoSuchResource : ContentReplaced)({ resource: name })
+    const { file, path } =
+      cached === undefined
+        ? yield* transfers.withPermit(download({ cache, connections, signed, terms }, options))
+        : ({ file: cached, path: "local" } as const)
+
+    const { remaining, share } = yield* call(TakeView, {
+      grant: terms.id,
+      nonce: unanswered ?? (yield* nonce.write)
+    }).pipe(
+      Effect.tapErrorTag(
+        ["Exhausted", "Revoked", "Expired", "ContentReplaced", "NoSuchResource"],
+        () => forget
+      )
+    )
+    const bytes = yield* Grant.unwrap(terms, exchange, share).pipe(
+      Effect.flatMap((key) => Envelope.open(file, key)),
+      Effect.mapError(() => new GrantUnusable({ owner: status.ownerName }))
+    )
+    yield* remaining === 0 ? forget : nonce.remove
+    return { bytes, remaining, path } satisfies Viewed
+  })
+
+  // One view of a resource at a time: two would share a nonce and a part.
+  return Effect.fnUntraced(function* (owner: PeerId, given: string, options: AccessOptions = {}) {
+    const name = yield* resourceName(given)
+    const lock = yield* RcMap.get(locks, keyOf(owner, name))
+    return yield* lock.withPermit(view(owner, name, options))
+  }, Effect.scoped)
+})
+
+const nonceIn = (folder: Folder, file: string) => ({
+  read: Effect.map(readFile(folder, file), (bytes) => {
+    const nonce = bytes && textOf(bytes)
+    return Schema.is(RandomId)(nonce) ? nonce : undefined
+  }),
+  write: Effect.tap(randomId, (nonce) => replaceFile(folder, file, utf8(nonce))),
+  remove: removeFile(folder, file)
+})

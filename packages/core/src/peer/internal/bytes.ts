@@ -1,0 +1,50 @@
+/** Hashes, random ids and small sealed secrets. */
+import { concat } from "effect/Bytes"
+import * as Aead from "effect/crypto/Aead"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
+import * as Sha256 from "../../sha256.ts"
+
+export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)
+export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+
+export const sha256 = (bytes: Uint8Array): Uint8Array => {
+  const hash = Sha256.make()
+  hash.update(bytes)
+  return hash.digest()
+}
+
+export const hashOf = (bytes: Uint8Array): string => Hex.encode(sha256(bytes))
+
+/** A short name for the parts together, fit for the id of a document and the name of a file. */
+export const keyOf = (...parts: ReadonlyArray<string>): string =>
+  hashOf(utf8(JSON.stringify(parts)))
+
+export const randomBytes = (size: number) => SecureRandom.use((random) => random.randomBytes(size))
+
+export const randomId = Effect.map(randomBytes(16), Hex.encode)
+
+const { nonceLength } = Aead.aes256Gcm
+
+/** Encrypts with AES-256-GCM. The result opens only with the same `key` and `label`. */
+export const seal = Effect.fnUntraced(function* (
+  key: Uint8Array,
+  label: string,
+  secret: Uint8Array
+) {
+  const { encrypt } = yield* Aead.Aead
+  const nonce = yield* randomBytes(nonceLength)
+  const options = { nonce, aad: utf8(label) }
+  return concat([nonce, yield* encrypt(yield* Aead.key(Aead.aes256Gcm, key), secret, options)])
+}, Effect.orDie)
+
+export const unseal = Effect.fnUntraced(function* (
+  key: Uint8Array,
+  label: string,
+  sealed: Uint8Array
+) {
+  const { decrypt } = yield* Aead.Aead
+  const options = { nonce: sealed.subarray(0, nonceLength), aad: utf8(label) }
+  return yield* decrypt(yield* Aead.key(Aead.aes256Gcm, key), sealed.subarray(nonceLength), options)
+})
