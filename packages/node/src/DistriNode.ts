@@ -2,24 +2,17 @@
  * Everything a program on Node.js needs to run nodes, clients and peers: sockets, the disk, the load of
  * the process, and cryptography.
  */
-import type { Load } from "@distri/core/cloud/Load"
-import type { Disk } from "@distri/core/log/storage/Disk"
-import { Uptime } from "@distri/core/Uptime"
 import type { Transport } from "@distri/core/transport/Transport"
-import * as Aead from "effect/crypto/Aead"
-import * as Digest from "effect/crypto/Digest"
-import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import * as os from "node:os"
-import * as NodeDisk from "./NodeDisk.ts"
-import * as NodeLoad from "./NodeLoad.ts"
+import * as CloudKeys from "./internal/cloudKeys.ts"
 import * as Ending from "./internal/ending.ts"
 import { Environment } from "./internal/machine.ts"
+import { Machine, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
 import { ofClient, ofNode, type Settings } from "./internal/settings.ts"
 import * as KeyFile from "./KeyFile.ts"
@@ -32,18 +25,8 @@ export { SettingRefused, type Settings } from "./internal/settings.ts"
 const alone = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.mapError(effect, (error) => Object.assign(error, { stack: error.message }))
 
-type Platform = Transport | Disk | Load | Aead.Aead | Digest.Digest | SecureRandom.SecureRandom
-
 const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Platform, E> =>
-  Layer.mergeAll(
-    transport,
-    NodeDisk.layer,
-    NodeLoad.layer,
-    Aead.layerWebCrypto.pipe(Layer.provideMerge(SecureRandom.layerWebCrypto)),
-    Digest.layerWebCrypto,
-    Rejections.layer,
-    Layer.succeed(Uptime, () => os.uptime() * 1000)
-  )
+  Layer.merge(transport, Machine)
 
 /**
  * The network, the disk, the load of this process, and WebCrypto.
@@ -77,7 +60,9 @@ export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDama
   withTransport(Layer.unwrap(withKey(key, "the option key")))
 
 const withKey = (key: string, source: string) =>
-  Effect.map(KeyFile.read(key, source), TlsTransport.layer)
+  Effect.map(KeyFile.read(key, source), (key) =>
+    Layer.merge(TlsTransport.layer(key), CloudKeys.layer(key))
+  )
 
 /**
  * What `CloudNode.layer` needs to know, from the environment:

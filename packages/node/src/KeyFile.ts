@@ -136,22 +136,24 @@ const unread = (code: string | undefined): string => {
  * @category constructors
  * @since 0.1.0
  */
-export const makeClient = (
-  name: string,
-  { signers }: CloudKey
-): Effect.Effect<string, ClientNameRefused> =>
+export const makeClient = (name: string, key: CloudKey): Effect.Effect<string, ClientNameRefused> =>
   Effect.suspend(() => {
     if (!isClientName(name)) return Effect.fail(new ClientNameRefused({ name }))
     const { privateKey } = crypto.generateKeyPairSync("ed25519")
-    const certificate = Certificate.make({
-      subject: privateKey,
-      signer: signers[0],
-      uri: clientUri + name,
-      isAuthority: false
-    })
     const secret = privateKey.export({ type: "pkcs8", format: "pem" })
-    return Effect.succeed([secret, certificate, ...signers.map(authority)].join(""))
+    return Effect.succeed(`${secret}${certify(name, privateKey, key)}`)
   })
+
+/** A client key without its private key: the certificate of `subject`, and those of the cloud. */
+export const certify = (name: string, subject: crypto.KeyObject, { signers }: CloudKey): string => {
+  const own = Certificate.make({
+    subject,
+    signer: signers[0],
+    uri: clientUri + name,
+    isAuthority: false
+  })
+  return [own, ...signers.map(authority)].join("")
+}
 
 /** The certificate of the cloud for one line of its key. */
 export const authority = (signer: crypto.KeyObject): string =>
@@ -192,9 +194,9 @@ const isSecret = (line: string) => {
 /** The same on every machine that has the secret. */
 const signerOf = (line: string): crypto.KeyObject => {
   const secret = Buffer.from(line, "base64")
-  const seed = Buffer.from(crypto.hkdfSync("sha256", secret, "", "distri/sign/1", 32))
-  const key = Buffer.concat([Buffer.from("302e020100300506032b657004220420", "hex"), seed])
-  return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
+  return Certificate.privateKey(
+    Buffer.from(crypto.hkdfSync("sha256", secret, "", "distri/sign/1", 32))
+  )
 }
 
 const parseClient = (text: string): Result.Result<ClientKey, string> => {

@@ -56,6 +56,20 @@ export const pem = (label: string, bytes: Uint8Array): string =>
     .toString("base64")
     .replaceAll(/.{64}(?=.)/g, "$&\n")}\n-----END ${label}-----\n`
 
+/** The Ed25519 key of 32 random bytes. */
+export const privateKey = (seed: Uint8Array): crypto.KeyObject => {
+  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519, octets(octets(seed)))
+  return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
+}
+
+/** A public Ed25519 key of its 32 bytes. */
+export const publicKey = (bytes: Uint8Array): crypto.KeyObject =>
+  crypto.createPublicKey({
+    key: sequence(ed25519, tlv(0x03, Buffer.of(0), bytes)),
+    format: "der",
+    type: "spki"
+  })
+
 /** The public half of a key (SPKI). */
 export const publicBytes = (key: crypto.KeyObject): Buffer =>
   (key.type === "public" ? key : crypto.createPublicKey(key)).export({

@@ -20,18 +20,26 @@ export const nodeUri = "distri:node"
 
 export const make = (key: KeyFile.Key): Credentials => {
   const { authorities, certificate, privateKey } = key._tag === "Cloud" ? ofNode(key) : key
-  return {
-    authorities: authorities.map((text) => new crypto.X509Certificate(text).publicKey),
-    context: tls.createSecureContext({
-      key: privateKey.export({ type: "pkcs8", format: "pem" }),
-      cert: certificate,
-      ca: [...authorities],
-      minVersion: "TLSv1.3",
-      // A resumed session shows no certificate.
-      secureOptions: crypto.constants.SSL_OP_NO_TICKET
-    })
-  }
+  return trusting(authorities, {
+    key: privateKey.export({ type: "pkcs8", format: "pem" }),
+    cert: certificate
+  })
 }
+
+/** Without `own` a process knows the cloud, and proves nothing of itself. */
+export const trusting = (
+  authorities: ReadonlyArray<string>,
+  own: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
+): Credentials => ({
+  authorities: authorities.map((text) => new crypto.X509Certificate(text).publicKey),
+  context: tls.createSecureContext({
+    ...own,
+    ca: [...authorities],
+    minVersion: "TLSv1.3",
+    // A resumed session shows no certificate.
+    secureOptions: crypto.constants.SSL_OP_NO_TICKET
+  })
+})
 
 const ofNode = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")

@@ -147,7 +147,7 @@ const isHere = Effect.fnUntraced(function* (node: Address.Address) {
 })
 
 /** All interfaces: where there is IPv6, its socket takes IPv4 as well. */
-const everywhere = (port: number) =>
+export const everywhere = (port: number) =>
   Effect.map(Self, ({ addresses }) =>
     addresses.some((address) => net.isIPv6(address)) ? `[::]:${port}` : `0.0.0.0:${port}`
   )

@@ -1,0 +1,97 @@
+/**
+ * Makes and reads invites: one line that lets one device join a cloud as a peer.
+ *
+ * ```
+ *   distri-invite-1.TERMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it
+ * ```
+ *
+ * The certificate is the cloud's, so the device can check a node before it sends the invite there.
+ *
+ * **Gotchas**: until it is used, an invite is a secret. The first device that uses it gets the name.
+ */
+import { millisOf } from "@distri/core/millisOf"
+import * as Address from "@distri/core/transport/Address"
+import { isClientName } from "@distri/core/transport/Proof"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as crypto from "node:crypto"
+import * as Certificate from "./internal/certificate.ts"
+import * as KeyFile from "./KeyFile.ts"
+
+const prefix = "distri-invite-1"
+
+const Terms = Schema.fromJsonString(
+  Schema.Struct({
+    id: Schema.String,
+    name: Schema.String.check(Schema.makeFilter(isClientName)),
+    expiresMs: Schema.Finite,
+    nodes: Schema.Array(Address.Address)
+  })
+)
+
+/** `authority`: the certificate of the cloud, as PEM. @category models @since 0.1.0 */
+export type Invite = typeof Terms.Type & { readonly authority: string }
+
+/**
+ * Makes an invite for the peer `name`. It needs no running cloud. `nodes`: where the device finds the cloud.
+ * `validFor`: default 24 hours.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const make = Effect.fnUntraced(function* (
+  name: string,
+  { signers: [signer] }: KeyFile.CloudKey,
+  {
+    nodes,
+    validFor = "24 hours"
+  }: { readonly nodes: ReadonlyArray<string>; readonly validFor?: Duration.Input }
+) {
+  if (!isClientName(name)) return yield* new KeyFile.ClientNameRefused({ name })
+  const terms = Schema.encodeSync(Terms)({
+    id: crypto.randomBytes(16).toString("hex"),
+    name,
+    expiresMs: Math.min(
+      (yield* Clock.currentTimeMillis) + millisOf(validFor),
+      Number.MAX_SAFE_INTEGER
+    ),
+    nodes: yield* Effect.fromResult(Address.list(nodes.join(",")))
+  })
+  const { raw } = new crypto.X509Certificate(KeyFile.authority(signer))
+  const signed = [prefix, Buffer.from(terms).toString("base64url"), raw.toString("base64url")].join(
+    "."
+  )
+  return `${signed}.${crypto.sign(null, Buffer.from(signed), signer).toString("base64url")}`
+})
+
+/** An Ed25519 signature has 86 characters, so the end is found even if words follow. */
+const pattern = new RegExp(`(${prefix}\\.([\\w-]+)\\.([\\w-]+))\\.([\\w-]{86})`)
+
+/** The invite in `text`, as one line. A mail may have wrapped and quoted it, with words around it. */
+export const lineIn = (text: string): string | undefined =>
+  pattern.exec(text.replaceAll(/[\s>]/g, ""))?.[0]
+
+/**
+ * What the line says, if the key of the certificate in it has signed it.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const read = (line: string): Invite | undefined =>
+  Result.getOrUndefined(
+    Result.try(() => {
+      const [, signed = "", terms = "", certificate = "", signature = ""] = pattern.exec(line) ?? []
+      const { publicKey, raw } = new crypto.X509Certificate(bytesOf(certificate))
+      if (publicKey.asymmetricKeyType !== "ed25519") return undefined
+      if (!crypto.verify(null, Buffer.from(signed), publicKey, bytesOf(signature))) return undefined
+      return {
+        ...Schema.decodeSync(Terms)(bytesOf(terms).toString()),
+        authority: Certificate.pem("CERTIFICATE", raw)
+      }
+    })
+  )
+
+const bytesOf = (part: string) => Buffer.from(part, "base64url")

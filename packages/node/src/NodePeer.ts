@@ -1,0 +1,202 @@
+/**
+ * Enrols and runs a peer on Node.js. Everything that the peer is and has lies in one folder.
+ *
+ * ```ts
+ * yield* NodePeer.enrol(invite, { folder: "ana" })               // once
+ * yield* Effect.provide(program, NodePeer.layer({ folder: "ana" }))
+ * ```
+ */
+import { Client } from "@distri/core/client/Client"
+import { Disk } from "@distri/core/log/storage/Disk"
+import { cardOf } from "@distri/core/peer/Grant"
+import type { PeerOptions } from "@distri/core/peer/Operations"
+import { Peer, type PeerStartError } from "@distri/core/peer/Peer"
+import { InviteInvalid } from "@distri/core/peer/PeerError"
+import { PeerKeys, PeerTransport } from "@distri/core/peer/PeerPlatform"
+import { CloudName, Enrol } from "@distri/core/peer/Protocol"
+import type { PeerInfo } from "@distri/core/peer/Records"
+import { signerOf } from "@distri/core/peer/Signed"
+import * as Address from "@distri/core/transport/Address"
+import { Transport } from "@distri/core/transport/Transport"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
+import { randomBytes } from "node:crypto"
+import * as Certificate from "./internal/certificate.ts"
+import * as Credentials from "./internal/credentials.ts"
+import * as PeerFile from "./internal/peerFile.ts"
+import * as TlsPeerTransport from "./internal/peerTransport.ts"
+import { Machine } from "./internal/platform.ts"
+import { everywhere } from "./internal/settings.ts"
+import * as TlsSockets from "./internal/tlsSockets.ts"
+import * as Invite from "./Invite.ts"
+import * as KeyFile from "./KeyFile.ts"
+
+export { PeerFolderRefused } from "./internal/peerFile.ts"
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export interface Home {
+  readonly folder: string
+  /** Where the nodes are. Default: where the invite said. */
+  readonly seeds?: ReadonlyArray<string> | undefined
+}
+
+/**
+ * Makes the keys of a peer in `folder`, and has the cloud certify them.
+ *
+ * The keys are stored first, so after any failure the same call may be repeated. With a new invite for the
+ * same name, a peer that has missed a change of the cloud key keeps its identity.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const enrol = Effect.fnUntraced(
+  function* (text: string, { folder, seeds }: Home) {
+    const line = Invite.lineIn(String(text)) ?? ""
+    const invite = Invite.read(line)
+    if (invite === undefined) return yield* new InviteInvalid()
+    const { name } = invite
+    const nodes = yield* Effect.fromResult(Address.list(String(seeds ?? invite.nodes)))
+    const disk = yield* Disk
+    yield* disk.makeDirectory(folder)
+    yield* disk.lock(folder)
+    const before = yield* PeerFile.read(folder)
+    const isSame =
+      before?.name === name && before.nodes.some((node) => nodes.map(hostOf).includes(hostOf(node)))
+    if (before?.credential !== undefined && !isSame) {
+      const issue = `belongs to the peer ${before.name} of the cloud at ${before.nodes.join(", ")}; choose another folder`
+      return yield* new PeerFile.PeerFolderRefused({ folder, issue })
+    }
+
+    const { call } = yield* anonymousClient(nodes, invite)
+    const cloud = yield* call(CloudName, undefined)
+    const secrets =
+      before?.name === name ? before : { signing: randomBytes(32), exchange: randomBytes(32) }
+    const file = { ...secrets, format: 1, name, cloud, nodes } as const
+    if (secrets !== before) yield* PeerFile.write(folder, file)
+    const card = yield* cardOf(keysOf(file))
+    yield* PeerFile.write(folder, {
+      ...file,
+      credential: yield* call(Enrol, { invite: line, card })
+    })
+    return { id: signerOf(card), name } satisfies PeerInfo
+  },
+  Effect.scoped,
+  Effect.provide(Machine)
+)
+
+/**
+ * Runs the peer that has enrolled in `folder`, and a `Client` with its key. It is built once the cloud has
+ * answered. If all nodes are on this machine, the peer listens on loopback only.
+ *
+ * `services`: what other peers may call. Requires a handler for each.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layer = <Rpcs extends Rpc.Any = never>(
+  options: Home & PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
+): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const { Cloud, Identity, seeds } = yield* open(options)
+      const listen =
+        options.listen ?? (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* everywhere(0))
+      return Peer.layer({ ...options, listen }).pipe(
+        Layer.provide(Identity),
+        Layer.provideMerge(Cloud)
+      )
+    })
+  ).pipe(Layer.provide(Machine))
+
+/**
+ * Only the `Client` of that peer. It works while another process runs the peer.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layerClient = (
+  home: Home
+): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
+  Layer.unwrap(Effect.map(open(home), ({ Cloud }) => Cloud)).pipe(Layer.provide(Machine))
+
+/** Fails at once if no node answers: a client would try for 30 s, while a person waits. */
+const anonymousClient = Effect.fnUntraced(function* (
+  seeds: ReadonlyArray<Address.Address>,
+  { authority }: Invite.Invite
+) {
+  const credentials = Credentials.trusting([authority])
+  const Anonymous = Layer.provideMerge(
+    Client.layer({ seeds, warm: 1 }),
+    toNodes(() => credentials)
+  )
+  const services = yield* Layer.build(Anonymous)
+  const { dial } = Context.get(services, Transport)
+  yield* Effect.raceAll(seeds.map((node) => Effect.scoped(dial(node))))
+  return Context.get(services, Client)
+})
+
+const hostOf = (address: Address.Address) => Address.parts(address).host
+
+const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
+  const disk = yield* Disk
+  const file = yield* PeerFile.read(folder)
+  if (file?.credential === undefined) {
+    const issue = 'has no peer; enrol there first: "distri enrol INVITE", or NodePeer.enrol'
+    return yield* new PeerFile.PeerFolderRefused({ folder, issue })
+  }
+  const seeds = yield* Effect.fromResult(Address.seeds(home.seeds ?? file.nodes))
+  const secret = Certificate.privateKey(file.signing).export({ type: "pkcs8", format: "pem" })
+  const parse = (credential: string) =>
+    Effect.map(KeyFile.read(`${secret}${credential}`, "the certificate"), (key) => ({
+      credential,
+      tls: Credentials.make(key)
+    }))
+  let current = yield* Effect.mapError(parse(file.credential), () => PeerFile.damaged(folder))
+
+  const renewed = Effect.fnUntraced(
+    function* (credential: string) {
+      if (credential === current.credential) return
+      const next = yield* parse(credential)
+      yield* PeerFile.write(folder, { ...file, credential })
+      current = next
+    },
+    Effect.provideService(Disk, disk),
+    Effect.catch(({ message }) =>
+      Effect.logWarning(`this peer keeps its old certificate: ${message}`)
+    )
+  )
+  const Identity = Layer.mergeAll(
+    toNodes(() => current.tls),
+    Layer.succeed(PeerKeys, { ...keysOf(file), renewed }),
+    Layer.effect(
+      PeerTransport,
+      TlsPeerTransport.make(() => current.tls)
+    )
+  )
+  const Cloud = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), Identity)
+  return { Cloud, Identity, seeds }
+})
+
+const toNodes = (credentials: () => Credentials.Credentials) =>
+  Layer.effect(
+    Transport,
+    TlsSockets.transport(
+      credentials,
+      "node",
+      "it has another cloud key; ask for a new invite, and enrol with it"
+    )
+  )
+
+const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({
+  name,
+  cloud,
+  signing: Redacted.make(signing),
+  exchange: Redacted.make(exchange)
+})

@@ -1,0 +1,29 @@
+/** What a node does for peers with the cloud key: reads invites, makes certificates, seals data keys. */
+import { CloudKeys } from "@distri/core/peer/PeerPlatform"
+import * as Arr from "effect/Array"
+import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
+import * as crypto from "node:crypto"
+import * as Invite from "../Invite.ts"
+import * as KeyFile from "../KeyFile.ts"
+import * as Certificate from "./certificate.ts"
+
+export const layer = (key: KeyFile.Key): Layer.Layer<never> =>
+  key._tag === "Cloud" ? Layer.succeed(CloudKeys, make(key)) : Layer.empty
+
+export const make = (key: KeyFile.CloudKey): CloudKeys => {
+  const authorities = key.signers.map(KeyFile.authority)
+  return {
+    sealing: Arr.map(key.signers, sealingKey),
+    readInvite: (line) => {
+      const invite = Invite.read(line)
+      return invite !== undefined && authorities.includes(invite.authority) ? invite : undefined
+    },
+    certify: (name, publicKey) => KeyFile.certify(name, Certificate.publicKey(publicKey), key)
+  }
+}
+
+const sealingKey = (signer: crypto.KeyObject) => {
+  const seed = Buffer.from(signer.export({ format: "jwk" }).d!, "base64url")
+  return Redacted.make(new Uint8Array(crypto.hkdfSync("sha256", seed, "", "distri/seal/1", 32)))
+}

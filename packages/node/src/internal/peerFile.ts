@@ -1,0 +1,81 @@
+/** Reads and writes `peer.json` in the folder of a peer: its name, its cloud, and its keys. */
+import { Disk } from "@distri/core/log/storage/Disk"
+import { Address } from "@distri/core/transport/Address"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as fs from "node:fs/promises"
+import * as path from "node:path"
+import { codeOf } from "./netTransport.ts"
+
+/**
+ * The folder cannot be used for this peer. `issue` says why, and what to do.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class PeerFolderRefused extends Schema.TaggedError<PeerFolderRefused>()(
+  "PeerFolderRefused",
+  {
+    folder: Schema.String,
+    issue: Schema.String
+  }
+) {
+  override get message() {
+    return `the folder ${path.resolve(this.folder)} ${this.issue}`
+  }
+}
+
+const Secret = Schema.Uint8ArrayFromBase64.check(Schema.isMinLength(32), Schema.isMaxLength(32))
+
+const PeerFile = Schema.fromJsonString(
+  Schema.Struct({
+    format: Schema.Literal(1),
+    name: Schema.String,
+    cloud: Schema.String,
+    nodes: Schema.Array(Address),
+    signing: Secret,
+    exchange: Secret,
+    /** Its certificate and those of the cloud. Absent until a node has answered the enrolment. */
+    credential: Schema.optionalKey(Schema.String)
+  })
+)
+export type PeerFile = typeof PeerFile.Type
+
+/** The error of the schema is left out, since it may quote a key. */
+export const damaged = (folder: string) =>
+  new PeerFolderRefused({
+    folder,
+    issue:
+      "has a peer.json that is damaged or of a later release; restore it, or enrol in another folder"
+  })
+
+/** Undefined: there is no such file. */
+export const read = Effect.fnUntraced(function* (folder: string) {
+  const text = yield* attempt(folder, "read", () =>
+    fs
+      .readFile(path.join(folder, "peer.json"), "utf8")
+      .catch((error) => (codeOf(error) === "ENOENT" ? undefined : Promise.reject(error)))
+  )
+  if (text === undefined) return undefined
+  return yield* Effect.mapError(Schema.decodeEffect(PeerFile)(text.trim()), () => damaged(folder))
+})
+
+/** After a crash the file is the old one or the new one. Only its user can read it. */
+export const write = Effect.fnUntraced(function* (folder: string, content: PeerFile) {
+  const file = path.join(folder, "peer.json")
+  yield* attempt(folder, "written", async () => {
+    await fs.writeFile(`${file}.part`, Schema.encodeSync(PeerFile)(content), {
+      mode: 0o600,
+      flush: true
+    })
+    await fs.rename(`${file}.part`, file)
+  })
+  yield* (yield* Disk).syncDirectory(folder)
+})
+
+const attempt = <A>(folder: string, verb: string, run: () => Promise<A>) =>
+  Effect.tryPromise({
+    try: run,
+    catch: (error) =>
+      new PeerFolderRefused({ folder, issue: `cannot be ${verb}: ${(error as Error).message}` })
+  })

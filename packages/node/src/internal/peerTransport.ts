@@ -1,0 +1,85 @@
+/** Connections between peers: mutual TLS 1.3, on a socket or inside the frames that a relay passes on. */
+import { PeerTransport } from "@distri/core/peer/PeerPlatform"
+import * as Body from "@distri/core/rpc/Body"
+import * as Address from "@distri/core/transport/Address"
+import * as FramedSocket from "@distri/core/transport/FramedSocket"
+import { type Connection, ConnectionLost } from "@distri/core/transport/Transport"
+import * as TransportLimits from "@distri/core/transport/TransportLimits"
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import * as Latch from "effect/Latch"
+import * as os from "node:os"
+import { Duplex } from "node:stream"
+import type { Credentials } from "./credentials.ts"
+import * as TlsSockets from "./tlsSockets.ts"
+
+export const make = Effect.fnUntraced(function* (credentials: () => Credentials) {
+  const limits = yield* TransportLimits.current
+  const { dial, listen } = yield* TlsSockets.transport(
+    credentials,
+    "peer",
+    "it is not a peer of this cloud"
+  )
+  return PeerTransport.of({
+    dial,
+    listen,
+    addressesOf,
+    tunnel: (carrier, side) => {
+      const { remote } = carrier
+      const socket = streamOf(carrier).pipe(
+        Effect.flatMap((stream) => TlsSockets.over(stream, credentials(), side)),
+        Effect.mapError(
+          ({ message }) => new ConnectionLost({ remote, reason: "Broken", detail: message })
+        )
+      )
+      return FramedSocket.make(socket, { remote, limits })
+    }
+  })
+})
+
+/** Asks the machine each time: a laptop changes networks. IPv4 first. */
+const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
+  const { host, port } = Address.parts(listener)
+  if (host !== "0.0.0.0" && host !== "::") return [listener]
+  const all = Object.values(os.networkInterfaces())
+    .flatMap((some = []) => some)
+    .filter(({ internal, scopeid }) => !internal && !scopeid)
+  const ofFamily = (wanted: string) =>
+    all.filter(({ family }) => family === wanted).map(({ address }) => address)
+  const hosts = [
+    ...ofFamily("IPv4"),
+    ...(host === "::" ? ofFamily("IPv6").map((ip) => `[${ip}]`) : [])
+  ]
+  return hosts.map((own) => `${own}:${port}`).filter(Address.is)
+}
+
+/** The frames of a connection as a stream of bytes, with backpressure both ways. Both end with the scope. */
+export const streamOf = Effect.fnUntraced(function* (carrier: Connection) {
+  const fork = yield* FiberSet.makeRuntime()
+  const wanted = Latch.makeUnsafe(false)
+  const stream = new Duplex({
+    read: () => void wanted.openUnsafe(),
+    writev: (pieces, done) => {
+      const frames = Body.chunks(Buffer.concat(pieces.map(({ chunk }) => chunk)), 0)
+      const sent = Effect.forEach(frames, (frame) => carrier.send(frame))
+      fork(Effect.match(sent, { onSuccess: () => done(), onFailure: done }))
+    }
+  })
+  // TLS has ended in good order by then, or never will.
+  const cut = carrier.cut ?? carrier.close
+  stream.once("close", () => fork(cut))
+  yield* Effect.addFinalizer(() =>
+    Effect.andThen(
+      Effect.sync(() => stream.destroy()),
+      cut
+    )
+  )
+  const receive = Effect.map(Effect.andThen(wanted.await, carrier.receive), (frames) => {
+    wanted.closeUnsafe()
+    for (const frame of frames) stream.push(frame)
+  })
+  fork(
+    Effect.orElseSucceed(Effect.forever(receive, { disableYield: true }), () => stream.push(null))
+  )
+  return stream
+})

@@ -1,0 +1,31 @@
+/** What nodes, clients and peers on Node.js need beside their network. */
+import type { Load } from "@distri/core/cloud/Load"
+import type { Disk } from "@distri/core/log/storage/Disk"
+import type { Cryptography } from "@distri/core/peer/PeerPlatform"
+import type { Transport } from "@distri/core/transport/Transport"
+import { Uptime } from "@distri/core/Uptime"
+import * as Aead from "effect/crypto/Aead"
+import * as Digest from "effect/crypto/Digest"
+import * as Kdf from "effect/crypto/Kdf"
+import * as KeyAgreement from "effect/crypto/KeyAgreement"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Signature from "effect/crypto/Signature"
+import * as Layer from "effect/Layer"
+import * as os from "node:os"
+import * as NodeDisk from "../NodeDisk.ts"
+import * as NodeLoad from "../NodeLoad.ts"
+import * as Rejections from "./rejections.ts"
+
+export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
+
+export const Machine: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(
+  NodeDisk.layer,
+  NodeLoad.layer,
+  Aead.layerWebCrypto,
+  Digest.layerWebCrypto,
+  Kdf.layerWebCrypto,
+  KeyAgreement.layerWebCrypto,
+  Signature.layerWebCrypto,
+  Rejections.layer,
+  Layer.succeed(Uptime, () => os.uptime() * 1000)
+).pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))
