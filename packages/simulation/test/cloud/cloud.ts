@@ -28,6 +28,8 @@ export interface CloudRun {
   readonly rounds?: number
   /** Nodes keep their log on a disk. Default: in memory. */
   readonly hasDisk?: boolean
+  /** The clients are peers, and the nodes have disks: see `peerOptions`. */
+  readonly hasPeers?: boolean
   /** Rules that the nodes break, to see whether that is found. */
   readonly breaks?: CloudBreaks
   readonly faults: FaultPlan | ReadonlyArray<Fault>

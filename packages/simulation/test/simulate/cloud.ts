@@ -2,12 +2,14 @@
 import { writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import type { Disk } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import { describeFailure } from "../../src/sim/describe.ts"
 import type { Report } from "../../src/sim/Report.ts"
 import { shrinkRun } from "../../src/sim/shrinkRun.ts"
 import * as Sim from "../../src/sim/Sim.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
+import { peerOptions } from "../peer/search.ts"
 import { help, parse, runsOf } from "./cloudOptions.ts"
 import { wholeOf } from "./commandLine.ts"
 import { print, progress } from "./progress.ts"
@@ -41,9 +43,12 @@ const nothing: Done = {
 /** One seed of so many is run twice, and has to end with the same hash (SIM1). */
 const twiceEvery = 20
 
+const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> =>
+  run.hasPeers === true ? peerOptions(run) : cloudOptions(run)
+
 const runOne = async (run: CloudRun): Promise<Done> => {
   const runOnce = run.seed % twiceEvery === 0 ? Sim.runTwice : Sim.run
-  const report = await Effect.runPromise(runOnce(cloudOptions(run)))
+  const report = await Effect.runPromise(runOnce(optionsOf(run)))
   const { history, events, simulatedMs, faults, broken } = report
   return {
     ran: 1,
@@ -82,6 +87,7 @@ export const repeatLine = (run: CloudRun, faultsFile: string | undefined): strin
     ...(interleave === undefined ? [] : [`--interleave ${interleave}`]),
     ...(seconds === 60 ? [] : [`--seconds ${seconds}`]),
     ...(hasDisk === true ? ["--disk"] : []),
+    ...(run.hasPeers === true ? ["--peers"] : []),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
     ...Object.keys(breaks).map((name) => `--break ${name}`),
@@ -108,7 +114,7 @@ const tell = (
   const line = `${repeatLine(run, faults)}${drawn}`
   print(describeFailure(report, () => line))
   if (!shrink) return
-  const small = shrinkRun(cloudOptions(run), report, 200)
+  const small = shrinkRun(optionsOf(run), report, 200)
   if (small === undefined)
     return print("\nit did not fail again, so there is nothing to make small")
   const { nodes, clients, rounds } = small.options

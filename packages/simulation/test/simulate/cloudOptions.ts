@@ -31,6 +31,8 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
                    and with --disk blackouts)
   --faults FILE    a list of faults as JSON, in place of those of the seed
   --disk           nodes keep their log on a simulated disk, instead of in memory
+  --peers          the clients are peers that grant, revoke and view; on disks, and by default without
+                   clocks, since the 2 minutes of a nonce count in the time of the log
   --break NAME     builds with one rule broken; may be repeated: ${breakNames.join(", ")}
   --clients N      (default: drawn from the seed)
   --rounds N       operations of each client (default: as many as fit)
@@ -56,6 +58,7 @@ export const parse = (args: ReadonlyArray<string>) =>
       kinds: { type: "string" },
       faults: { type: "string" },
       disk: { type: "boolean", default: false },
+      peers: { type: "boolean", default: false },
       break: { type: "string", multiple: true, default: [] },
       clients: { type: "string" },
       rounds: { type: "string" },
@@ -107,6 +110,7 @@ const faultsOf = (path: string, run: CloudRun): ReadonlyArray<Fault> => {
 }
 
 export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
+  if (values.peers && values.break.length > 0) complain("--break does not go with --peers")
   const sizes = values.nodes.split(",").map((size) => wholeOf("nodes", size, 1))
   const only = values.seed === undefined ? undefined : wholeOf("seed", values.seed, 0)
   const from = only ?? wholeOf("from", values.from, 0)
@@ -117,8 +121,12 @@ export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
     ...(clients === undefined ? {} : { clients: wholeOf("clients", clients, 0) }),
     ...(rounds === undefined ? {} : { rounds: wholeOf("rounds", rounds, 1) }),
     ...(values.disk ? { hasDisk: true } : {}),
+    ...(values.peers ? { hasPeers: true } : {}),
     ...(values.break.length === 0 ? {} : { breaks: breaksOf(values.break) }),
-    faults: planOf(values.kinds ?? defaultKindsOf(values.disk))
+    faults: planOf(
+      values.kinds ??
+        (values.peers ? defaultKindsOf(true).replace(",clocks", "") : defaultKindsOf(values.disk))
+    )
   }
   const count = only === undefined ? wholeOf("seeds", values.seeds, 1) : 1
   return Array.from({ length: count }, (_, at) => {

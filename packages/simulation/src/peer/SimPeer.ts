@@ -1,0 +1,152 @@
+/**
+ * Peers in the simulator: the same `Peer` and `PeerServices`, without invites and TLS.
+ *
+ * ```ts
+ * node: ({ address, others }) =>
+ *   CloudNode.layer(PeerServices, { listen: address, seeds: others }).pipe(
+ *     Layer.provide(PeerServices.layer),
+ *     Layer.provide(SimPeer.layerNode)
+ *   ),
+ * client: ({ name, nodes }) => Effect.provide(program, SimPeer.layer({ name, seeds: nodes })),
+ * hardware: Sim.disks
+ * ```
+ *
+ * In the place of a certificate, the first frame in each direction says what is proved of its sender. So
+ * every process of the run needs one of these layers. The keys of a peer follow from its name.
+ */
+import { Client } from "@distri/core/client/Client"
+import type { Disk } from "@distri/core/log/storage/Disk"
+import { cardOf } from "@distri/core/peer/Grant"
+import type { PeerOptions } from "@distri/core/peer/Operations"
+import { Peer, type PeerStartError } from "@distri/core/peer/Peer"
+import {
+  CloudKeys,
+  type Cryptography,
+  PeerKeys,
+  PeerTransport
+} from "@distri/core/peer/PeerPlatform"
+import { signerOf } from "@distri/core/peer/Signed"
+import type { Proof } from "@distri/core/transport/Proof"
+import {
+  type Connection,
+  ConnectionLost,
+  DialFailed,
+  Transport
+} from "@distri/core/transport/Transport"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
+import { hash } from "node:crypto"
+import type { Services } from "../sim/Program.ts"
+import * as SimCryptography from "./cryptography.ts"
+
+type Keyed = Transport | Exclude<Cryptography, SecureRandom>
+
+const secretOf = (text: string) => Redacted.make(new Uint8Array(hash("sha256", text, "buffer")))
+
+/**
+ * What a process with the cloud key has.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layerNode: Layer.Layer<Keyed, never, Transport | SecureRandom> = Layer.mergeAll(
+  Layer.effect(
+    Transport,
+    Effect.map(Transport, (plain) => proving(plain, { _tag: "Node" }))
+  ),
+  Layer.succeed(CloudKeys, {
+    sealing: [secretOf("cloud")],
+    readInvite: () => undefined,
+    certify: () => ""
+  }),
+  SimCryptography.layer
+)
+
+/**
+ * What a process with the keys of the peer `name` has: enough for `Client.layer` and `Peer.layer`.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layerKeys = (
+  name: string,
+  cloud = "distri"
+): Layer.Layer<Keyed | PeerKeys | PeerTransport, never, Transport | SecureRandom> =>
+  Layer.effectContext(
+    Effect.gen(function* () {
+      const keys = {
+        name,
+        cloud,
+        signing: secretOf(`${name} signs`),
+        exchange: secretOf(name),
+        renewed: () => Effect.void
+      }
+      const proof: Proof = { _tag: "Client", id: signerOf(yield* cardOf(keys)), name }
+      const transport = proving(yield* Transport, proof)
+      return Context.make(Transport, transport).pipe(
+        Context.add(PeerKeys, keys),
+        Context.add(PeerTransport, {
+          ...transport,
+          addressesOf: (listener) => [listener],
+          tunnel: (carrier, side) => exchange(carrier, proof, side)
+        })
+      )
+    })
+  ).pipe(Layer.provideMerge(SimCryptography.layer))
+
+/**
+ * The peer `name`, and its `Client`. Built again on the same machine, it is the same peer after a restart.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layer = <Rpcs extends Rpc.Any = never>(
+  options: Pick<PeerOptions, "direct"> & {
+    readonly name: string
+    readonly seeds: ReadonlyArray<string>
+    readonly cluster?: string
+    readonly services?: RpcGroup.RpcGroup<Rpcs>
+  }
+): Layer.Layer<Peer | Client, PeerStartError, Rpc.ToHandler<Rpcs> | Services | Disk> =>
+  Peer.layer({ ...options, folder: options.name, listen: "127.0.0.1:0" }).pipe(
+    Layer.provideMerge(Client.layer(options)),
+    Layer.provide(layerKeys(options.name, options.cluster))
+  )
+
+const proving = ({ dial, listen }: Transport["Service"], proof: Proof) =>
+  Transport.of({
+    isProven: true,
+    dial: (address) =>
+      Effect.flatMap(dial(address), (plain) =>
+        Effect.mapError(
+          exchange(plain, proof, "caller"),
+          ({ detail }) => new DialFailed({ address, reason: detail })
+        )
+      ),
+    listen: (wanted) =>
+      Effect.map(listen(wanted), ({ address, run }) => ({
+        address,
+        run: (handler) => run((plain) => Effect.flatMap(exchange(plain, proof, "callee"), handler))
+      }))
+  })
+
+/** The caller speaks first, as it does afterwards, so no other frame comes together with a proof. */
+const exchange = (connection: Connection, ours: Proof, side: "caller" | "callee") => {
+  const send = connection.send(new TextEncoder().encode(JSON.stringify(ours)))
+  const receive = Effect.map(connection.receive, ([theirs]): Connection => ({
+    ...connection,
+    proof: JSON.parse(new TextDecoder().decode(theirs))
+  }))
+  return (side === "caller" ? Effect.andThen(send, receive) : Effect.tap(receive, send)).pipe(
+    Effect.timeout("5 seconds"),
+    Effect.mapError(
+      ({ message }) =>
+        new ConnectionLost({ remote: connection.remote, reason: "Broken", detail: message })
+    )
+  )
+}

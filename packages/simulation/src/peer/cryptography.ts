@@ -1,0 +1,135 @@
+/**
+ * The cryptography of peers, on the synchronous functions of `node:crypto`.
+ *
+ * Effect's own layers run on promises, which simulated time never runs. Only the algorithms that peers use
+ * are here: Ed25519, X25519, HKDF and AES-256-GCM. Keys come from `SecureRandom`, so the seed fixes them.
+ */
+import type { Cryptography } from "@distri/core/peer/PeerPlatform"
+import * as Context from "effect/Context"
+import * as Aead from "effect/crypto/Aead"
+import { CryptoError, InvalidArgument } from "effect/crypto/CryptoError"
+import { Kdf } from "effect/crypto/Kdf"
+import * as KeyAgreement from "effect/crypto/KeyAgreement"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Signature from "effect/crypto/Signature"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as crypto from "node:crypto"
+
+export const layer: Layer.Layer<
+  Exclude<Cryptography, SecureRandom>,
+  never,
+  SecureRandom
+> = Layer.effectContext(
+  Effect.map(SecureRandom, (random) =>
+    Context.make(Aead.Aead, aead(random)).pipe(
+      Context.add(Kdf, kdf),
+      Context.add(KeyAgreement.KeyAgreement, keyAgreement),
+      Context.add(Signature.Signature, signature)
+    )
+  )
+)
+
+const unsupported = (what: string) => Effect.die(new Error(`the simulator has no ${what}`))
+
+const attempt = (
+  module: CryptoError["module"],
+  method: string,
+  run: () => Uint8Array | ArrayBuffer
+) =>
+  Effect.try({
+    try: () => new Uint8Array(run()),
+    catch: (cause) =>
+      new CryptoError({
+        module,
+        method,
+        reason: new InvalidArgument({ description: String(cause) })
+      })
+  })
+
+const tagBytes = 16
+const nothing = new Uint8Array()
+
+const aesKey = (key: Aead.Key) =>
+  key.algorithm.name === "aes256Gcm" ? Aead.toBytes(key) : unsupported(key.algorithm.name)
+
+const aead = (random: SecureRandom["Service"]) =>
+  Aead.Aead.of({
+    generateKey: (algorithm) =>
+      Effect.flatMap(random.randomBytes(algorithm.keyLength), (bytes) =>
+        Aead.key(algorithm, bytes)
+      ),
+    encrypt: (key, plaintext, { aad = nothing, nonce }) =>
+      Effect.flatMap(aesKey(key), (bytes) =>
+        attempt("Aead", "encrypt", () => {
+          const cipher = crypto.createCipheriv("aes-256-gcm", bytes, nonce).setAAD(aad)
+          return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()])
+        })
+      ),
+    decrypt: (key, sealed, { aad = nothing, nonce }) =>
+      Effect.flatMap(aesKey(key), (bytes) =>
+        attempt("Aead", "decrypt", () => {
+          const cipher = crypto.createDecipheriv("aes-256-gcm", bytes, nonce, {
+            authTagLength: tagBytes
+          })
+          cipher.setAAD(aad).setAuthTag(sealed.subarray(-tagBytes))
+          return Buffer.concat([cipher.update(sealed.subarray(0, -tagBytes)), cipher.final()])
+        })
+      )
+  })
+
+const kdf = Kdf.of({
+  derive: (algorithm, secret, { info = nothing, length, salt }) =>
+    algorithm._tag === "Hkdf"
+      ? attempt("Kdf", "derive", () =>
+          crypto.hkdfSync(algorithm.hash.name, secret, salt, info, length)
+        )
+      : unsupported(algorithm.name)
+})
+
+/** The last byte of the object identifier of each curve (RFC 8410). */
+const curves: Record<string, string | undefined> = { x25519: "6e", ed25519: "70" }
+
+type Key =
+  | Signature.PrivateKey
+  | Signature.PublicKey
+  | KeyAgreement.PrivateKey
+  | KeyAgreement.PublicKey
+
+const imported = Effect.fnUntraced(function* (key: Key) {
+  const curve = curves[key.algorithm.name] ?? (yield* unsupported(key.algorithm.name))
+  const bytes = yield* Signature.isPrivateKey(key) || Signature.isPublicKey(key)
+    ? Signature.toBytes(key)
+    : KeyAgreement.toBytes(key)
+  const der = (start: string) =>
+    ({ key: Buffer.concat([Buffer.from(start, "hex"), bytes]), format: "der" }) as const
+  return Signature.isPrivateKey(key) || KeyAgreement.isPrivateKey(key)
+    ? crypto.createPrivateKey({ ...der(`302e020100300506032b65${curve}04220420`), type: "pkcs8" })
+    : crypto.createPublicKey({ ...der(`302a300506032b65${curve}032100`), type: "spki" })
+})
+
+const publicBytes = (key: Key) =>
+  Effect.map(imported(key), (own) => Buffer.from(own.export({ format: "jwk" }).x!, "base64url"))
+
+const generateKeyPair = () => unsupported("generateKeyPair; make a key of 32 bytes of SecureRandom")
+
+const signature = Signature.Signature.of({
+  generateKeyPair,
+  sign: (key, data) =>
+    Effect.map(imported(key), (own) => new Uint8Array(crypto.sign(null, data, own))),
+  verify: (key, signed, data) =>
+    Effect.map(imported(key), (theirs) => crypto.verify(null, data, theirs, signed)),
+  publicKeyOf: (key) =>
+    Effect.flatMap(publicBytes(key), (bytes) => Signature.publicKey(key.algorithm as never, bytes))
+})
+
+const keyAgreement = KeyAgreement.KeyAgreement.of({
+  generateKeyPair,
+  deriveSharedSecret: (ours, theirs) =>
+    Effect.flatMap(
+      Effect.all({ privateKey: imported(ours), publicKey: imported(theirs) }),
+      (keys) => attempt("KeyAgreement", "deriveSharedSecret", () => crypto.diffieHellman(keys))
+    ),
+  publicKeyOf: (key) =>
+    Effect.flatMap(publicBytes(key), (bytes) => KeyAgreement.publicKey(key.algorithm, bytes))
+})

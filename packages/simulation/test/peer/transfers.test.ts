@@ -1,0 +1,152 @@
+import { assert, describe, it } from "@effect/vitest"
+import { type Connection, Envelope } from "@distri/core"
+import { Disk, type DiskFailed } from "@distri/core/log/storage/Disk"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
+import { fails, granted, join, photo, story, wiretap } from "./story.ts"
+
+const large = photo("cat.jpg", Envelope.contentMaxBytes)
+const medium = photo("cat.jpg", 2_000_000)
+const isSame = (one: Uint8Array, other: Uint8Array) => Buffer.compare(one, other) === 0
+
+/** A `swap`: what the peer reads from its files passes through `change`. */
+const reading = (
+  change: (bytes: Uint8Array, offset: number) => Effect.Effect<Uint8Array, DiskFailed>
+) =>
+  Layer.effect(
+    Disk,
+    Effect.map(Disk, (disk) => ({
+      ...disk,
+      open: (path, mode) =>
+        Effect.map(disk.open(path, mode), (file) => ({
+          ...file,
+          readAt: (offset, length) =>
+            Effect.flatMap(file.readAt(offset, length), (bytes) => change(bytes, offset))
+        }))
+    }))
+  )
+
+describe.each([
+  ["direct", true],
+  ["relayed", false]
+] as const)("[PE3] a download of 16 MiB, %s,", (path, direct) => {
+  it.effect("resumes after cuts at random places, a stall and a lie, and costs one view", () =>
+    story(function* () {
+      const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 2_000_000), 5)
+      const mishaps = [
+        () => Effect.never,
+        (bytes: Uint8Array) => Effect.succeed(bytes.toReversed())
+      ]
+      const open: Array<Connection> = []
+      const swap = Layer.merge(
+        wiretap((connection) => Effect.sync(() => (open.push(connection), connection))),
+        reading((bytes, offset) => {
+          if (offset >= 15_000_000 && offset < 15_250_000 && mishaps.length > 0)
+            return mishaps.shift()!(bytes)
+          if (cuts.length === 0 || (cuts[0]! -= bytes.length) > -1_000_000)
+            return Effect.succeed(bytes)
+          cuts.shift()
+          return Effect.as(
+            Effect.forEach(open.splice(0), ({ cut }) => cut!),
+            bytes
+          )
+        })
+      )
+      const { ana, ben } = yield* granted(3, { ana: { direct, swap } }, large)
+      const progress: Array<number> = []
+      const { bytes, ...rest } = yield* ben.accessResource(ana.id, "cat.jpg", {
+        onProgress: ({ received }) => progress.push(received)
+      })
+      assert.isTrue(isSame(bytes, large.bytes))
+      assert.deepStrictEqual([rest, cuts, mishaps], [{ remaining: 2, path }, [], []])
+      assert.lengthOf(
+        progress.filter((received, at) => received < progress[at - 1]!),
+        1,
+        "only the lie starts it anew"
+      )
+    })
+  )
+})
+
+it.effect.each([
+  ["alters the file", "ContentDamaged", (bytes: Uint8Array) => Effect.succeed(bytes.toReversed())],
+  ["cuts it short", "ContentDamaged", (bytes: Uint8Array) => Effect.succeed(bytes.subarray(1))],
+  ["answers with too much", "PeerUnreachable", () => Effect.succeed(new Uint8Array(18_000_000))],
+  ["stalls", "PeerUnreachable", () => Effect.never]
+] as const)("[PE3] an owner that %s every time costs no view: %s", ([, tag, change]) =>
+  story(function* () {
+    const { used, view } = yield* granted(1, { ana: { swap: reading(change) } })
+    yield* fails(tag, view)
+    assert.strictEqual(yield* used, 0)
+  })
+)
+
+it.effect(
+  "[PE3] an owner that is offline costs no view, and the download goes on after both have restarted",
+  () =>
+    story(function* () {
+      const swap = reading((bytes, offset) =>
+        offset < 1_000_000 ? Effect.succeed(bytes) : Effect.never
+      )
+      const { ana, ben, used, view } = yield* granted(1, { ana: { swap } }, medium)
+      yield* Effect.forkScoped(Effect.delay(ana.stop, "5 seconds"))
+      assert.include(
+        (yield* fails("PeerUnreachable", view)).message,
+        "ana (through the cloud: it did not answer)"
+      )
+      assert.strictEqual(yield* used, 0)
+      yield* Effect.andThen(ben.stop, join("ana"))
+      const progress: Array<number> = []
+      const { bytes } = yield* (yield* join("ben")).accessResource(ana.id, "cat.jpg", {
+        onProgress: ({ received }) => progress.push(received)
+      })
+      assert.isTrue(isSame(bytes, medium.bytes))
+      assert.strictEqual(progress[0], 1024 * 1024)
+    })
+)
+
+it.effect("[PE3] a file that was damaged on the viewer's disk is fetched anew", () =>
+  story(function* () {
+    const { view } = yield* granted(3)
+    yield* view
+    const { list, open } = yield* Disk
+    const [name] = yield* list("ben/cache")
+    yield* (yield* open(`ben/cache/${name}`, "write")).writeAt(50, new Uint8Array(8))
+    assert.deepStrictEqual(yield* view, { bytes: photo().bytes, remaining: 1, path: "direct" })
+  })
+)
+
+it.effect("[PE16] the cache deletes the least recently used file, also after a restart", () =>
+  story(
+    function* () {
+      const [ana, ben] = [yield* join("ana"), yield* join("ben")]
+      yield* ana.publishInfo([..."abcd"].map((name) => photo(name)))
+      for (const name of "abcd") yield* ana.grantResource(ben.id, name, 9)
+      const fetched = (peer: typeof ben, names: string) =>
+        Effect.filter([...names], (name) =>
+          Effect.map(peer.accessResource(ana.id, name), ({ path }) => path !== "local")
+        )
+      assert.deepStrictEqual(yield* fetched(ben, "abca"), ["a", "b", "c"])
+      yield* ben.stop
+      assert.deepStrictEqual(yield* fetched(yield* join("ben"), "dacb"), ["d", "b"])
+    },
+    { limits: { cacheBytesMax: 500 } }
+  )
+)
+
+it.effect("[PE16] a relay holds to its speed, and a download outlasts its limit of bytes", () =>
+  story(
+    function* () {
+      let tunnels = 0
+      const swap = wiretap((connection) => Effect.sync(() => (tunnels++, connection)))
+      const { view } = yield* granted(1, { ana: { direct: false, swap } }, medium)
+      const startMs = yield* Clock.currentTimeMillis
+      assert.isTrue(isSame((yield* view).bytes, medium.bytes))
+      assert.closeTo((yield* Clock.currentTimeMillis) - startMs, 12_500, 2500)
+      assert.isAbove(tunnels, 1)
+    },
+    { limits: { relayBytesPerSecond: 200_000, relayBytesMax: 1_200_000 } }
+  )
+)
