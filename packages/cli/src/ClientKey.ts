@@ -29,7 +29,8 @@ export const client = Command.make(
   ])
 )
 
-const cloudKey = Effect.gen(function* () {
+/** The key that DISTRI_KEY names, if it is the cloud key. */
+export const cloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)
     return yield* unusable("DISTRI_KEY is not set; it names the file of the cloud key")

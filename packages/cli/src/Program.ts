@@ -65,17 +65,19 @@ const stopWhenNobodyReads = () => {
 /** What a command may require. */
 type Available = Layer.Success<typeof NodeServices.layer>
 
-const print = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
+export const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
+/** To stderr. */
+export const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
 
 const explain = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   if (Cause.hasInterruptsOnly(cause)) return Effect.void
   const error = Cause.squash(cause)
   // The layer of a program has no other way to say that its key is none.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
-    return print(`a bug of this program:\n${Cause.pretty(cause)}`)
+    return warn(`a bug of this program:\n${Cause.pretty(cause)}`)
   // What was wrong with the command line has been printed by the presenter.
   const told = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
-  return told ? Effect.void : print(`error: ${error instanceof Error ? error.message : error}`)
+  return told ? Effect.void : warn(`error: ${error instanceof Error ? error.message : error}`)
 }
 
 const oneLine = (text: string) => text.replaceAll(/\s+/g, " ")
@@ -86,7 +88,7 @@ const fewGlobalFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.
 const presenter = CliOutput.layerPresenter({
   present: (event) =>
     event._tag === "InvalidInvocation"
-      ? print(
+      ? warn(
           `error: ${event.errors.map(({ message }) => oneLine(message)).join("; ")} (--help shows all flags)`
         )
       : CliOutput.defaultPresenter.present(event)

@@ -8,6 +8,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { print, warn } from "./Program.ts"
 
 const name = Argument.String("NAME").pipe(
   Argument.filter(
@@ -19,15 +20,12 @@ const name = Argument.String("NAME").pipe(
 )
 
 /** A client of the cloud that DISTRI_NODES names. */
-const Cloud = Layer.unwrap(
+export const Cloud = Layer.unwrap(
   Effect.map(
     Effect.try({ try: DistriNode.clientSettings, catch: (error) => error as Error }),
     Client.layer
   )
 ).pipe(Layer.provide(DistriNode.layer))
-
-const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
-const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
 
 export const refuse = Command.make(
   "refuse",

@@ -4,14 +4,30 @@ import * as Command from "effect/cli/Command"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { client } from "./ClientKey.ts"
+import { enrol, invite, peers } from "./Peers.ts"
 import * as Program from "./Program.ts"
 import { ready } from "./Ready.ts"
 import { allow, refuse, refused } from "./Refusals.ts"
+import { share } from "./Share.ts"
+import { view } from "./View.ts"
 
 Program.run(
   Command.make("distri").pipe(
-    Command.withDescription("Keys and access of a cloud, and whether its nodes serve"),
-    Command.withSubcommands([client, refuse, allow, refused, ready]),
+    Command.withDescription(
+      "Keys, access and readiness of a cloud, and sharing files between its peers"
+    ),
+    Command.withSubcommands([
+      client,
+      refuse,
+      allow,
+      refused,
+      ready,
+      invite,
+      enrol,
+      share,
+      view,
+      peers
+    ]),
     // What a command prints may go into a file.
     Command.provide(Layer.succeed(Logger.LogToStderr, true))
   )

@@ -12,19 +12,39 @@ import { text } from "node:stream/consumers"
 
 const ip = (...args: ReadonlyArray<string>) => execFileSync("ip", args, { stdio: "pipe" })
 
-/** Why there can be no machines here; undefined: there can. */
-export const unavailable = ((): string | undefined => {
+const masquerade =
+  'table ip nat { chain out { type nat hook postrouting priority srcnat; oifname "eth0" masquerade; }; }'
+
+/** Why the command fails in a new namespace, if it does. */
+const whyNot = (what: string, ...command: ReadonlyArray<string>): string | undefined => {
   const name = `distri-${process.pid}`
   try {
     ip("netns", "add", name)
-    ip("-n", name, "link", "add", "bridge", "type", "bridge")
-    ip("netns", "del", name)
+    try {
+      ip("netns", "exec", name, ...command)
+    } finally {
+      ip("netns", "del", name)
+    }
     return undefined
   } catch (error) {
     const { message, stderr } = error as { readonly stderr?: Buffer; readonly message: string }
-    return `network namespaces cannot be made here: ${String(stderr ?? message).trim()}`
+    return `${what} cannot be made here: ${String(stderr ?? message).trim()}`
   }
-})()
+}
+
+/** Why there can be no machines here; undefined: there can. */
+export const unavailable = whyNot(
+  "network namespaces",
+  "ip",
+  "link",
+  "add",
+  "bridge",
+  "type",
+  "bridge"
+)
+
+/** The same for routers, which also need `nft` of nftables. */
+export const noRouters = unavailable ?? whyNot("routers", "nft", masquerade)
 
 export interface Ended {
   readonly status: number | null
@@ -43,6 +63,8 @@ export interface Host {
     args: ReadonlyArray<string>,
     options: { readonly cwd: string; readonly env: Readonly<Record<string, string>> }
   ) => Running
+  /** Makes it a router that translates addresses, and returns the machine `SUBNET.2` behind it. */
+  readonly behind: (subnet: string) => Pick<Host, "node">
   /** Gives the machine another address, in the place of the one it has. */
   readonly move: (address: string) => void
   /** Pulls its cable, or puts it back. */
@@ -69,6 +91,19 @@ export const make = (
   const id = `distri-${process.pid}-${++made}`
   const processes: Array<Running> = []
   const namespaces = addresses.map((_, at) => `${id}-${at}`)
+  const behind: Array<string> = []
+  const nodeIn =
+    (own: string): Host["node"] =>
+    (args, { cwd, env }) => {
+      const child = spawn("ip", ["netns", "exec", own, process.execPath, ...args], {
+        cwd,
+        env: { ...inherited, ...env }
+      })
+      const output = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")])
+      const ended = output.then(([stdout, stderr, [status]]) => ({ status, stdout, stderr }))
+      processes.push({ process: child, ended })
+      return { process: child, ended }
+    }
   const start = Effect.sync(() => {
     ip("netns", "add", id)
     ip("-n", id, "link", "add", "bridge", "type", "bridge")
@@ -90,15 +125,36 @@ export const make = (
       ip("-n", own, "link", "set", "lo", "up")
       fs.mkdirSync(`/etc/netns/${own}`, { recursive: true })
       return {
-        node: (args, { cwd, env }) => {
-          const child = spawn("ip", ["netns", "exec", own, process.execPath, ...args], {
-            cwd,
-            env: { ...inherited, ...env }
-          })
-          const output = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")])
-          const ended = output.then(([stdout, stderr, [status]]) => ({ status, stdout, stderr }))
-          processes.push({ process: child, ended })
-          return { process: child, ended }
+        node: nodeIn(own),
+        behind: (subnet) => {
+          const inner = `${own}-behind`
+          ip("netns", "add", inner)
+          behind.push(inner)
+          ip(
+            "-n",
+            inner,
+            "link",
+            "add",
+            "eth0",
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "lan",
+            "netns",
+            own
+          )
+          for (const [name, device, last] of [
+            [own, "lan", 1],
+            [inner, "eth0", 2]
+          ] as const) {
+            ip("-n", name, "addr", "add", `${subnet}.${last}/24`, "dev", device)
+            ip("-n", name, "link", "set", device, "up")
+          }
+          ip("-n", inner, "route", "add", "default", "via", `${subnet}.1`)
+          ip("netns", "exec", own, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
+          ip("netns", "exec", own, "nft", masquerade)
+          return { node: nodeIn(inner) }
         },
         move: (next) => {
           ip("-n", own, "addr", "del", address, "dev", "eth0")
@@ -115,7 +171,7 @@ export const make = (
     Effect.promise(async () => {
       for (const { process } of processes) process.kill()
       await Promise.all(processes.map(({ ended }) => ended))
-      for (const name of [id, ...namespaces]) {
+      for (const name of [id, ...namespaces, ...behind]) {
         ip("netns", "del", name)
         fs.rmSync(`/etc/netns/${name}`, { recursive: true, force: true })
       }

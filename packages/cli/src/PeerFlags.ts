@@ -1,0 +1,76 @@
+/** The flags and the words that the commands for peers share. */
+import { NodePeer } from "@distri/node"
+import * as Flag from "effect/cli/Flag"
+import * as Duration from "effect/Duration"
+import * as Option from "effect/Option"
+import * as os from "node:os"
+import * as path from "node:path"
+
+export const folder = Flag.String("folder").pipe(
+  Flag.optional,
+  Flag.withMetavar("DIR"),
+  Flag.withDescription("The keys and files of this peer. Default: DISTRI_PEER, else ~/.distri/peer")
+)
+
+/** DISTRI_NODES, if it is set, takes the place of the addresses in the invite. */
+export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
+  const { DISTRI_NODES, DISTRI_PEER } = process.env
+  return {
+    folder:
+      Option.getOrUndefined(given) || DISTRI_PEER || path.join(os.homedir(), ".distri", "peer"),
+    seeds: DISTRI_NODES ? [DISTRI_NODES] : undefined
+  }
+}
+
+/** Of a command that runs the peer. */
+export const running = {
+  folder,
+  relayed: Flag.Boolean("relayed").pipe(
+    Flag.withDefault(false),
+    Flag.withDescription(
+      "Connect through the cloud only, so that no other peer learns your address"
+    )
+  )
+}
+
+export const layerOf = (flags: {
+  readonly folder: Option.Option<string>
+  readonly relayed: boolean
+}) => NodePeer.layer({ ...homeOf(flags.folder), direct: !flags.relayed })
+
+export const viewsFlag = (name: string) =>
+  Flag.Int(name).pipe(
+    Flag.withMetavar("N"),
+    Flag.filter(
+      (views) => views >= 1 && views <= 1_000_000,
+      () => "a number of views from 1 to 1000000"
+    )
+  )
+
+const units = Object.entries({
+  seconds: Duration.seconds,
+  minutes: Duration.minutes,
+  hours: Duration.hours,
+  days: Duration.days,
+  weeks: Duration.weeks
+})
+
+export const durationFlag = (name: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar("TIME"),
+    Flag.filterMap(
+      (text) => {
+        const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
+        const [, make] = units.find(([word]) => unit !== undefined && word.startsWith(unit)) ?? []
+        return make !== undefined && Number(amount) > 0
+          ? Option.some(make(Number(amount)))
+          : Option.none()
+      },
+      () => "a time such as 30m, 12h or 7d"
+    )
+  )
+
+export const viewsText = (views: number) => `${views} ${views === 1 ? "view" : "views"}`
+
+export const sizeText = (bytes: number) =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`

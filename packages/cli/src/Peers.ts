@@ -1,0 +1,117 @@
+/** `distri invite`, `enrol` and `peers`: how a device joins a cloud, and which ones have. */
+import { Address, Client, directoryOf } from "@distri/core"
+import { DistriNode, Invite, NodePeer } from "@distri/node"
+import * as Arr from "effect/Array"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { text } from "node:stream/consumers"
+import { cloudKey } from "./ClientKey.ts"
+import { durationFlag, folder, homeOf, sizeText } from "./PeerFlags.ts"
+import { print, unusable, warn } from "./Program.ts"
+import { Cloud } from "./Refusals.ts"
+
+export const invite = Command.make(
+  "invite",
+  {
+    name: Argument.String("NAME").pipe(
+      Argument.withDescription("What other peers and handlers will call it")
+    ),
+    validFor: durationFlag("for").pipe(
+      Flag.withDefault(Duration.hours(24)),
+      Flag.withDescription("How long it can be used. Default 24h")
+    )
+  },
+  Effect.fnUntraced(function* ({ name, validFor }) {
+    const { seeds: nodes } = yield* Effect.try({
+      try: DistriNode.clientSettings,
+      catch: (error) => error as Error
+    })
+    yield* print(yield* Invite.make(name, yield* cloudKey, { nodes, validFor }))
+    if (nodes.filter(Address.is).every(Address.isLoopback))
+      yield* warn(
+        `this invite names ${nodes.join(", ")}, so it works on this machine only; DISTRI_NODES names other nodes`
+      )
+  })
+).pipe(
+  Command.withDescription(
+    "Prints a line that lets one device join as a peer. Send it privately. It takes the cloud key in DISTRI_KEY and the nodes in DISTRI_NODES, and needs no running cloud"
+  ),
+  Command.withExamples([
+    { command: "DISTRI_KEY=cloud.key DISTRI_NODES=10.0.0.1:7400 distri invite ana" }
+  ])
+)
+
+export const enrol = Command.make(
+  "enrol",
+  {
+    words: Argument.String("INVITE").pipe(
+      Argument.variadic(),
+      Argument.withDescription("The line that distri invite printed. Default: standard input")
+    ),
+    folder
+  },
+  Effect.fnUntraced(function* ({ folder, words }) {
+    if (words.length === 0 && process.stdin.isTTY)
+      return yield* unusable("give the invite: distri enrol INVITE, or distri enrol < FILE")
+    // What PowerShell writes into a file is UTF-16.
+    const line =
+      words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
+    const home = homeOf(folder)
+    const { id, name } = yield* NodePeer.enrol(line, home)
+    yield* print(
+      `enrolled as ${name}, with the id ${id}\nits keys are in ${home.folder}, and nowhere else`
+    )
+  })
+).pipe(
+  Command.withAlias("enroll"),
+  Command.withDescription(
+    "Makes the keys of a peer on this device, and joins the cloud of the invite"
+  )
+)
+
+const byName = (one: { readonly name: string }, other: { readonly name: string }) =>
+  one.name.localeCompare(other.name)
+
+export const peers = Command.make(
+  "peers",
+  {
+    folder,
+    json: Flag.Boolean("json").pipe(
+      Flag.withDefault(false),
+      Flag.withDescription("One line of JSON for each peer")
+    )
+  },
+  Effect.fnUntraced(function* ({ json }) {
+    const { fetchCatalog, fetchPeers } = directoryOf(yield* Client)
+    const catalog = Arr.groupBy(
+      yield* Stream.runCollect(fetchCatalog()),
+      ({ owner }): string => owner
+    )
+    const all = (yield* Stream.runCollect(fetchPeers)).toSorted(byName)
+    if (all.length === 0) yield* warn('no peer has enrolled; "distri invite NAME" makes an invite')
+    for (const { id, name } of all) {
+      const resources = (catalog[id] ?? [])
+        .map(({ bytes, name }) => ({ name, bytes }))
+        .toSorted(byName)
+      const lines = resources.map((one) => `\n  ${one.name}  ${sizeText(one.bytes)}`)
+      yield* print(
+        json ? JSON.stringify({ id, name, resources }) : `${name}  ${id}${lines.join("")}`
+      )
+    }
+  })
+).pipe(
+  Command.withDescription(
+    "Lists the peers of the cloud, with their ids and what they publish. Without --folder it uses DISTRI_KEY, if that is set"
+  ),
+  Command.provide(({ folder }): Layer.Layer<Client, Error> =>
+    Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
+      ? Cloud
+      : NodePeer.layerClient(homeOf(folder))
+  )
+)

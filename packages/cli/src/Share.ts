@@ -1,0 +1,170 @@
+/** `distri share`: publishes files, grants views of them, and serves them until it is stopped. */
+import {
+  Envelope,
+  type GrantOptions,
+  type ListChange,
+  Peer,
+  type ResourceRequest
+} from "@distri/core"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Prompt from "effect/cli/Prompt"
+import * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import * as FileSystem from "effect/FileSystem"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import * as path from "node:path"
+import { durationFlag, layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import { print, unusable, warn } from "./Program.ts"
+
+const caveat = "A quota binds honest programs only: a viewer can keep what it has seen once."
+
+const many = (name: string, value: string, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar(value),
+    Flag.atLeast(0),
+    Flag.withDescription(`${description}. May be repeated`)
+  )
+
+export const share = Command.make(
+  "share",
+  {
+    files: Argument.String("FILE").pipe(
+      Argument.variadic(),
+      Argument.withDescription("Up to 16 MiB each. Files that were shared before stay")
+    ),
+    viewers: many("with", "PEER", "Grants views of the files to this name or id, counted from 0"),
+    views: viewsFlag("views").pipe(
+      Flag.withDefault(1),
+      Flag.withDescription("How many views --with grants. Default 1")
+    ),
+    validFor: durationFlag("for").pipe(
+      Flag.optional,
+      Flag.withDescription("New grants expire after this time, such as 12h. Default: never")
+    ),
+    revoked: many(
+      "revoke",
+      "PEER",
+      "Revokes this peer's grants of the files; without files, all of them"
+    ),
+    withdrawn: many("withdraw", "NAME", "Takes a file out of the catalog"),
+    ...running
+  },
+  Effect.fnUntraced(function* ({ files, revoked, validFor, viewers, views, withdrawn }) {
+    const peer = yield* Peer
+    if (viewers.length > 0 && files.length === 0)
+      return yield* unusable("--with grants views of files; name them")
+    const find = (names: ReadonlyArray<string>) =>
+      Effect.forEach(
+        names.flatMap((some) => some.split(",")),
+        peer.findPeer
+      )
+    const [granting, revoking] = [yield* find(viewers), yield* find(revoked)]
+    const names = yield* publish(files, withdrawn)
+    const terms = Effect.map(DateTime.now, (now) => ({
+      expires: Option.getOrNull(Option.map(validFor, (time) => DateTime.addDuration(now, time)))
+    }))
+
+    for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
+      const isMeant =
+        revoking.some((one) => one.id === viewer) && (names.length === 0 || names.includes(name))
+      if (!isMeant || state !== "active") continue
+      yield* peer.updatePermissions(id, { revoke: true })
+      yield* print(`revoked the grant of ${name} to ${viewerName}`)
+    }
+    for (const { id, name: viewer } of granting)
+      for (const name of names) {
+        yield* peer.grantResource(id, name, views, yield* terms)
+        yield* print(`granted ${viewsText(views)} of ${name} to ${viewer} (${id})`)
+      }
+
+    yield* print(`${caveat}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
+    const requests = Stream.runForEach(current(peer.inboxQueueChanges), (request) =>
+      answer(request, terms)
+    )
+    const grants = Stream.runForEach(
+      current(peer.sharedImagesChanges),
+      ({ limit, name, state, used, viewerName }) =>
+        print(`${viewerName} has used ${used} of ${viewsText(limit)} of ${name} (${state})`)
+    )
+    yield* Effect.all([requests, grants], { concurrency: 2 })
+  })
+).pipe(
+  Command.withDescription(
+    `Publishes files under their names, and serves them until it is stopped. On a terminal it asks you about each request. ${caveat}`
+  ),
+  Command.withExamples([
+    { command: "distri share cat.jpg --with ben --views 3" },
+    {
+      command: "distri share --revoke ben",
+      description: "Ends all grants to ben, and serves the others"
+    }
+  ]),
+  Command.provide((flags) => layerOf(flags))
+)
+
+/** Checks all files before it publishes one, and holds one at a time in memory. Returns their names. */
+const publish = Effect.fnUntraced(function* (
+  files: ReadonlyArray<string>,
+  withdrawn: ReadonlyArray<string>
+) {
+  const { publishInfo } = yield* Peer
+  const fs = yield* FileSystem.FileSystem
+  const names = files.map(nameOf)
+  for (const [at, file] of files.entries()) {
+    const { size, type } = yield* fs
+      .stat(file)
+      .pipe(Effect.catch(({ reason }) => unusable(`cannot read ${file} (${reason._tag})`)))
+    if (type !== "File") return yield* unusable(`${file} is not a file; name the files in it`)
+    if (Number(size) === 0 || Number(size) > Envelope.contentMaxBytes)
+      return yield* unusable(
+        `${file} has ${sizeText(Number(size))}, and a shared file has 1 byte to 16 MiB`
+      )
+    if (names.indexOf(nameOf(file)) < at)
+      return yield* unusable(`two files are named ${nameOf(file)}; rename one`)
+  }
+  for (const name of withdrawn.map(nameOf)) {
+    const { removed } = yield* publishInfo([], { keep: (other) => other !== name })
+    yield* removed.length > 0 ? print(`withdrew ${name}`) : warn(`${name} was not published`)
+  }
+  for (const file of files) {
+    const bytes = yield* fs.readFile(file)
+    const { changed } = yield* publishInfo([{ name: nameOf(file), bytes }], { keep: () => true })
+    yield* print(
+      `${changed.length > 0 ? "published" : "unchanged:"} ${nameOf(file)}, ${sizeText(bytes.length)}`
+    )
+  }
+  return names
+})
+
+const nameOf = (file: string) => path.basename(file).normalize()
+
+/** Each item of a list, and each one that enters it or changes. */
+const current = <A, E>(changes: Stream.Stream<ListChange<A>, E>) =>
+  Stream.flattenIterable(
+    Stream.map(changes, (change) =>
+      change.kind === "list" ? change.items : change.kind === "left" ? [] : [change.item]
+    )
+  )
+
+const answer = Effect.fnUntraced(function* (
+  { name, note, viewer, viewerName, views }: ResourceRequest,
+  terms: Effect.Effect<GrantOptions>
+) {
+  const { grantResource } = yield* Peer
+  yield* print(
+    `${viewerName} (${viewer}) asks for ${viewsText(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
+  )
+  if (!process.stdin.isTTY) return
+  const question = Prompt.Int({
+    message: "How many do you grant? 0 denies",
+    min: 0,
+    max: 1_000_000
+  })
+  const granted = yield* Effect.catchTag(Prompt.run(question), "QuitError", () => Effect.interrupt)
+  yield* grantResource(viewer, name, granted, yield* terms).pipe(
+    Effect.catch(({ message }) => warn(`error: ${message}`))
+  )
+})

@@ -1,0 +1,132 @@
+/** `distri view`: takes one view of another peer's file. */
+import { type AccessOptions, Peer, type PeerInfo } from "@distri/core"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FileSystem from "effect/FileSystem"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import { unusable, warn } from "./Program.ts"
+
+export const view = Command.make(
+  "view",
+  {
+    owner: Argument.String("OWNER").pipe(
+      Argument.withDescription("A name or an id, as distri peers lists them")
+    ),
+    name: Argument.String("NAME").pipe(Argument.withDescription("What the owner has published")),
+    out: Flag.String("out").pipe(
+      Flag.withMetavar("FILE"),
+      Flag.optional,
+      Flag.withDescription("A new file for the bytes. Default: standard output")
+    ),
+    ask: viewsFlag("ask").pipe(
+      Flag.optional,
+      Flag.withDescription("If no view is left, asks the owner for so many, and waits")
+    ),
+    note: Flag.String("note").pipe(
+      Flag.withMetavar("TEXT"),
+      Flag.withDefault(""),
+      Flag.withDescription("What the owner reads with --ask")
+    ),
+    ...running
+  },
+  Effect.fnUntraced(function* ({ ask, name, note, out, ...given }) {
+    const peer = yield* Peer
+    const write = yield* Option.match(out, { onSome: toFile, onNone: () => toStdout })
+    const owner = yield* peer.findPeer(given.owner)
+    if (Option.isSome(ask)) yield* askAndWait(owner, name, ask.value, note)
+    const { bytes, path, remaining } = yield* peer
+      .accessResource(owner.id, name, { onProgress: progress() })
+      .pipe(
+        Effect.ensuring(Effect.sync(() => process.stderr.isTTY && process.stderr.write(clearLine))),
+        Effect.catchTag(
+          ["NoSuchGrant", "Exhausted", "Revoked", "Expired", "ContentReplaced"],
+          ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
+        )
+      )
+    yield* write(bytes)
+    yield* warn(
+      `${name} of ${owner.name}: ${sizeText(bytes.length)}, ${path}, ${viewsText(remaining)} left`
+    )
+  }, Effect.scoped)
+).pipe(
+  Command.withDescription(
+    "Takes one view of a file that another peer shares. A download that fails costs no view, and resumes"
+  ),
+  Command.withExamples([
+    { command: "distri view ana cat.jpg --ask 10 --out cat.jpg" },
+    { command: "distri view ana cat.jpg | feh -" }
+  ]),
+  Command.provide((flags) => layerOf(flags))
+)
+
+/** Opened before the view, so that a wrong path costs none. */
+type Output = Effect.Effect<
+  (bytes: Uint8Array) => Effect.Effect<void, Error>,
+  Error,
+  FileSystem.FileSystem | Scope.Scope
+>
+
+const toFile = (path: string): Output =>
+  Effect.gen(function* () {
+    const fs = yield* FileSystem.FileSystem
+    const file = yield* fs
+      .open(path, { flag: "wx", mode: 0o600 })
+      .pipe(
+        Effect.catch(({ reason }) =>
+          unusable(`cannot create ${path} (${reason._tag}); give another --out`)
+        )
+      )
+    yield* Effect.addFinalizer((exit) =>
+      Exit.isFailure(exit) ? Effect.ignore(fs.remove(path)) : Effect.void
+    )
+    return (bytes) => file.writeAll(bytes)
+  })
+
+const toStdout: Output = Effect.suspend(() =>
+  process.stdout.isTTY
+    ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
+    : Effect.succeed((bytes) =>
+        Effect.callback<void>(
+          (resume) => void process.stdout.write(bytes, () => resume(Effect.void))
+        )
+      )
+)
+
+const askAndWait = Effect.fnUntraced(
+  function* (owner: PeerInfo, name: string, views: number, note: string) {
+    const peer = yield* Peer
+    const id = yield* peer.requestResource(owner.id, name, views, note)
+    yield* warn(
+      `asked ${owner.name} for ${viewsText(views)}; waiting for the answer. The request stays if you stop this`
+    )
+    const state = yield* peer.pendingApprovalChanges.pipe(
+      Stream.mapEffect(() => peer.pendingApproval),
+      Stream.map((requests) => requests.find((request) => request.id === id)?.state ?? "answered"),
+      Stream.filter((state) => state !== "open"),
+      Stream.runHead
+    )
+    if (Option.contains(state, "denied"))
+      return yield* unusable(`${owner.name} has denied the request`)
+  },
+  Effect.catchTag("AlreadyGranted", () => Effect.void)
+)
+
+const clearLine = "\r\u001B[K"
+
+/** One line that is redrawn on a terminal, and a line every 5 s elsewhere. */
+const progress = (): AccessOptions["onProgress"] => {
+  let shownMs = performance.now()
+  return ({ path, received, total }) => {
+    const { isTTY } = process.stderr
+    if (!isTTY && performance.now() - shownMs < 5000) return
+    shownMs = performance.now()
+    const line = `${sizeText(received)} of ${sizeText(total)}, ${path}`
+    process.stderr.write(isTTY ? clearLine + line : `${line}\n`)
+  }
+}
