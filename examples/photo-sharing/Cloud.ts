@@ -1,0 +1,89 @@
+/** Starts the processes of the example: three nodes with a new key, in a folder that goes with them. */
+import { unusable } from "@distri/cli/Program"
+import { samplePicture } from "@distri/image"
+import { Invite, KeyFile } from "@distri/node"
+import { Effect, FileSystem, Latch, Scope } from "effect"
+import { type ChildProcess, spawn } from "node:child_process"
+import { randomBytes } from "node:crypto"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+
+/** Runs Node.js on some machine. */
+export type Machine = (
+  args: ReadonlyArray<string>,
+  options: { readonly cwd: string; readonly env: Record<string, string> }
+) => ChildProcess
+
+export const thisMachine: Machine = (args, { cwd, env }) =>
+  spawn(process.execPath, args, { cwd, env: { ...process.env, ...env } })
+
+/** Runs a file of this example until the scope closes. */
+export const start = Effect.fnUntraced(function* (
+  machine: Machine,
+  [file = "", ...args]: ReadonlyArray<string>,
+  options: Parameters<Machine>[1]
+) {
+  const child = machine([join(import.meta.dirname, file), ...args], options)
+  const [news, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const unread: Array<string> = []
+  for (const input of [child.stdout!, child.stderr!])
+    createInterface({ input }).on("line", (line) => {
+      unread.push(line)
+      news.openUnsafe()
+    })
+  child.once("close", () => ended.openUnsafe())
+  const stop = Effect.andThen(
+    Effect.sync(() => child.kill()),
+    ended.await
+  )
+  yield* Effect.addFinalizer(() => stop)
+
+  const take = Effect.fnUntraced(function* (pattern: RegExp) {
+    while (true) {
+      const at = unread.findIndex((line) => pattern.test(line))
+      if (at >= 0) return unread.splice(at, 1)[0]!
+      news.closeUnsafe()
+      yield* news.await
+    }
+  })
+  const failed = (pattern: RegExp) =>
+    Effect.andThen(Effect.timeoutOption(ended.await, "1 minute"), () =>
+      unusable(`${file} did not say ${pattern}, but:\n${unread.join("\n")}`)
+    )
+  return {
+    stop,
+    type: (line: string) => Effect.sync(() => void child.stdin!.write(`${line}\n`)),
+    /** Waits for a line that matches, and takes it. */
+    says: (pattern: RegExp) => Effect.raceFirst(take(pattern), failed(pattern))
+  }
+})
+
+/** A node on each machine, at its address. The folder has the photograph `lake.jpg`. */
+export const startCloud = Effect.fnUntraced(function* (
+  machines: ReadonlyArray<readonly [address: string, Machine]>
+) {
+  const fs = yield* FileSystem.FileSystem
+  const folder = yield* fs.makeTempDirectoryScoped({ prefix: "photos-" })
+  const photo = yield* samplePicture
+  yield* fs.writeFile(join(folder, "lake.jpg"), photo)
+  const secret = randomBytes(32).toString("base64")
+  const key = (yield* KeyFile.read(secret, "the example")) as KeyFile.CloudKey
+  const nodes = machines.map(([address]) => address)
+  const startNode = ([address, machine]: (typeof machines)[number], at: number) => {
+    const env = {
+      DISTRI_KEY: secret,
+      DISTRI_NODES: nodes.join(),
+      DISTRI_SELF: address,
+      DISTRI_DATA: `node-${at}`
+    }
+    return Effect.flatMap(start(machine, ["node.ts"], { cwd: folder, env }), ({ says }) =>
+      says(/^ready/)
+    )
+  }
+  yield* Effect.forEach(machines, startNode, { concurrency: "unbounded" }).pipe(
+    Scope.provide(yield* Scope.fork(yield* Effect.scope, "parallel"))
+  )
+  return { folder, photo, nodes, invite: (name: string) => Invite.make(name, key, { nodes }) }
+})
+
+export type Cloud = Effect.Success<ReturnType<typeof startCloud>>

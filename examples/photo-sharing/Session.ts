@@ -1,0 +1,45 @@
+/** One peer in a terminal: runs what is typed, and shows what other peers do as it happens. */
+import { type CloudError, type ListChange, Peer, PeerIdentity } from "@distri/core"
+import { NodePeer } from "@distri/node"
+import { Effect, Layer, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { run, Say, showGrant, showRequest } from "./Commands.ts"
+import { Screen } from "./Screen.ts"
+
+const hear = Effect.fnUntraced(function* (text: string) {
+  const caller = yield* PeerIdentity
+  if (caller._tag === "Client") yield* (yield* Screen).say(`* ${caller.name} says: ${text}`)
+})
+
+const news = <A>(changes: Stream.Stream<ListChange<A>, CloudError>, show: (item: A) => string) =>
+  changes.pipe(
+    Stream.filter(({ kind }) => kind !== "left"),
+    Stream.map((change) => (change.kind === "list" ? change.items : [change.item])),
+    Stream.flattenIterable,
+    Stream.runForEach((item) => Screen.use(({ say }) => say(`* ${show(item)}`))),
+    Effect.forkScoped
+  )
+
+export const session = (folder: string) =>
+  Effect.gen(function* () {
+    const peer = yield* Peer
+    const { lines, say } = yield* Screen
+    yield* say(`${peer.name} is online; help lists the commands`)
+    yield* news(peer.inboxQueueChanges, showRequest)
+    yield* news(peer.pendingApprovalChanges, showRequest)
+    yield* news(peer.sharedImagesChanges, showGrant)
+    yield* news(peer.availableResourcesChanges, showGrant)
+    yield* lines(`${peer.name}> `).pipe(
+      Stream.takeWhile((line) => line.trim() !== "quit"),
+      Stream.mapEffect((line) => run(line)),
+      Stream.runForEach(say)
+    )
+  }).pipe(
+    Effect.scoped,
+    Effect.provide(
+      NodePeer.layer({ folder, services: RpcGroup.make(Say) }).pipe(
+        Layer.provide(Say.toLayer(hear)),
+        Layer.provideMerge(Screen.layer)
+      )
+    )
+  )

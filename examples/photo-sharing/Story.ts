@@ -1,0 +1,72 @@
+/** Types the story into the terminals of two peers, and checks each answer. */
+import { unusable } from "@distri/cli/Program"
+import { Effect } from "effect"
+import { type Cloud, type Machine, start } from "./Cloud.ts"
+import { fingerprint } from "./Commands.ts"
+
+type Show = (line: string) => Effect.Effect<void>
+type Cast = Record<"owner" | "viewer", readonly [name: string, Machine]>
+
+/** Returns the path on which the photograph came. */
+export const story = Effect.fnUntraced(function* (
+  cloud: Cloud,
+  { owner, viewer }: Cast,
+  show: Show
+) {
+  const [ana, ben] = yield* Effect.all(
+    [terminal(cloud, ...owner, show), terminal(cloud, ...viewer, show)],
+    { concurrency: 2 }
+  )
+  const same = fingerprint(cloud.photo)
+  const view = `view ${ana.name} lake.jpg`
+
+  yield* ana.types("share lake.jpg", same)
+  yield* ben.types(view, "no such grant")
+  yield* ben.types(`ask ${ana.name} lake.jpg 10 for my mother`, "asked")
+  yield* ana.hears("10 views")
+  yield* ana.types(`grant ${ben.name} lake.jpg 3`, "granted")
+  yield* ben.hears("0 of 3")
+  const first = yield* ben.types(view, same)
+  yield* ben.types(`say ${ana.name} Thank you!`, "delivered")
+  yield* ana.hears("Thank you")
+
+  yield* Effect.andThen(ana.stop, show(`\n${ana.name} goes offline. The cloud goes on counting.`))
+  yield* ben.types(view, `${same}, local, 1 left`)
+  yield* ben.types(view, `${same}, local, 0 left`)
+  yield* ben.types(view, "all views of this grant are used")
+
+  yield* show(`\n${ana.name} is back.`)
+  const back = yield* terminal(cloud, ...owner, show)
+  yield* back.hears("exhausted")
+  yield* back.types(`grant ${ben.name} lake.jpg 5`, "granted")
+  yield* ben.types(view, same)
+  yield* back.types(`revoke ${ben.name} lake.jpg`, "revoked")
+  yield* ben.hears("revoked")
+  yield* ben.types(view, "this grant is revoked")
+  return first.split(", ")[1]
+}, Effect.scoped)
+
+const terminal = Effect.fnUntraced(function* (
+  { folder, invite }: Cloud,
+  name: string,
+  machine: Machine,
+  show: Show
+) {
+  const args = ["main.ts", "peer", name, "--invite", yield* invite(name)]
+  const { says, stop, type } = yield* start(machine, args, { cwd: folder, env: {} })
+  yield* says(/is online/)
+  return {
+    name,
+    stop,
+    hears: (news: string) =>
+      Effect.flatMap(says(new RegExp(`^\\* .*${news}`)), (line) => show(`${name}  ${line}`)),
+    types: Effect.fnUntraced(function* (command: string, expected: string) {
+      yield* Effect.andThen(show(`${name}> ${command}`), type(command))
+      const answer = yield* says(/^[^*]/)
+      yield* show(`     ${answer}`)
+      return answer.includes(expected)
+        ? answer
+        : yield* unusable(`"${command}" should say "${expected}", and said "${answer}"`)
+    })
+  }
+})

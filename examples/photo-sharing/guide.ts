@@ -1,0 +1,54 @@
+/** The program of docs/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
+import { Peer, PeerIdentity, Service } from "@distri/core"
+import { DistriNode, NodePeer } from "@distri/node"
+import { Console, Effect, Layer, Schema, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { readFileSync } from "node:fs"
+
+const [inviteOfAna = "", inviteOfBen = ""] = process.argv.slice(2)
+
+class Greet extends Service.make("Greet", { payload: Schema.String, success: Schema.String }) {}
+
+const Greeting = Greet.toLayer((text) =>
+  Effect.map(PeerIdentity, (caller) =>
+    caller._tag === "Client" ? `${text}, ${caller.name}` : text
+  )
+)
+
+const Ana = NodePeer.layer({ folder: "ana", services: RpcGroup.make(Greet) }).pipe(
+  Layer.provide(Greeting)
+)
+
+const owner = Effect.gen(function* () {
+  const peer = yield* Peer
+  yield* peer.publishInfo([{ name: "lake.jpg", bytes: readFileSync("lake.jpg") }])
+  yield* peer.inboxQueueChanges.pipe(
+    Stream.filter(({ kind }) => kind !== "left"),
+    Stream.map((change) => (change.kind === "list" ? change.items : [change.item])),
+    Stream.flattenIterable,
+    Stream.runForEach(({ name, viewer }) => peer.grantResource(viewer, name, 3)),
+    Effect.forkScoped
+  )
+})
+
+const viewer = Effect.gen(function* () {
+  const peer = yield* Peer
+  const ana = yield* peer.findPeer("ana")
+  yield* peer.requestResource(ana.id, "lake.jpg", 10, "for my mother")
+  yield* peer.availableResourcesChanges.pipe(
+    Stream.filter((change) => change.kind !== "list" || change.items.length > 0),
+    Stream.runHead // waits for the first grant
+  )
+  const { bytes, path, remaining } = yield* peer.accessResource(ana.id, "lake.jpg")
+  yield* Console.log(`${bytes.length} bytes, ${path}, ${remaining} views left`)
+  yield* Console.log(yield* peer.call(ana.id, Greet, "Hello"))
+})
+
+const ben = Effect.gen(function* () {
+  yield* NodePeer.enrol(inviteOfBen, { folder: "ben" }) // once
+  yield* Effect.provide(viewer, NodePeer.layer({ folder: "ben" }))
+})
+
+const both = Effect.andThen(owner, ben).pipe(Effect.scoped, Effect.provide(Ana))
+
+DistriNode.runMain(Effect.andThen(NodePeer.enrol(inviteOfAna, { folder: "ana" }), both))

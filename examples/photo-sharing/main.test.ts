@@ -1,0 +1,57 @@
+import * as NodeServices from "@effect/platform-node/NodeServices"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as Hosts from "../../packages/cli/test/hosts/Hosts.ts"
+import * as FreePorts from "../image-cloud/FreePorts.ts"
+import { type Machine, start, startCloud, thisMachine } from "./Cloud.ts"
+import { story } from "./Story.ts"
+
+const quiet = () => Effect.void
+const on =
+  ({ node }: Pick<Hosts.Host, "node">): Machine =>
+  (args, options) =>
+    node(args, options).process
+
+it.live("the story is told on this machine", () =>
+  Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ says }) =>
+    Effect.andThen(says(/direct, 2 left/), says(/^All was right/))
+  )
+)
+
+it.live("the program of docs/peers.md prints what the page says", () =>
+  Effect.gen(function* () {
+    const [address] = yield* FreePorts.find(1)
+    const { folder, invite, photo } = yield* startCloud([[address!, thisMachine]])
+    const { says } = yield* start(
+      thisMachine,
+      ["guide.ts", yield* invite("ana"), yield* invite("ben")],
+      { cwd: folder, env: {} }
+    )
+    assert.strictEqual(yield* says(/./), `${photo.length} bytes, direct, 2 views left`)
+    assert.strictEqual(yield* says(/./), "Hello, ben")
+  }).pipe(Effect.provide(NodeServices.layer))
+)
+
+it.live.skipIf(Hosts.noRouters !== undefined)(
+  `the photograph is relayed only where routers let neither peer dial the other ${Hosts.noRouters ?? ""}`,
+  () =>
+    Effect.gen(function* () {
+      const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))
+      const cloud = yield* startCloud(
+        hosts.slice(0, 3).map((host, at) => [`10.0.0.${at + 1}:7400`, on(host)])
+      )
+      const [left, right] = [hosts[3]!, hosts[4]!]
+      const [home, office] = [left.behind("192.168.1"), right.behind("192.168.2")]
+      const paths = yield* Effect.forEach(
+        [
+          [left, right],
+          [home, right],
+          [home, office]
+        ] as const,
+        ([owner, viewer], at) =>
+          story(cloud, { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] }, quiet)
+      )
+      assert.deepStrictEqual(paths, ["direct", "direct", "relayed"])
+    }).pipe(Effect.provide(NodeServices.layer)),
+  120_000
+)

@@ -1,0 +1,17 @@
+/** A node that serves peers. It takes DISTRI_KEY, DISTRI_NODES and DISTRI_DATA from the environment. */
+import { CloudNode, PeerServices } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { Console, Effect, Layer } from "effect"
+
+const settings = await DistriNode.settings()
+// A peer is a client, and by default clients may use the database.
+const Node = CloudNode.layer(PeerServices, { ...settings, database: "nodes" }).pipe(
+  Layer.provide(PeerServices.layer),
+  Layer.provide(DistriNode.layer)
+)
+
+const program = CloudNode.use(({ address, halted }) =>
+  Effect.andThen(Console.log(`ready on ${address}`), halted)
+)
+
+DistriNode.runMain(Effect.provide(program, Node))
