@@ -9,6 +9,7 @@ import { log } from "./log/log.ts"
 import { raft } from "./raft/raft.ts"
 import { checked, request } from "./request/request.ts"
 import * as Summary from "./summary.ts"
+import { peer } from "./peer/peer.ts"
 import { tlsBulk, tlsRequest } from "./tls/tls.ts"
 
 const help = `Measures Distri against its peers and against the machine.
@@ -92,6 +93,7 @@ const benchmarks = [
   bulk,
   tlsRequest,
   tlsBulk,
+  peer,
   ...database,
   ...raft,
   ...log

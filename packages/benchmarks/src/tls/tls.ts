@@ -4,7 +4,7 @@ import { bulk } from "../bulk/bulk.ts"
 import { request } from "../request/request.ts"
 
 /** Any key will do. */
-const key = Buffer.alloc(32, 7).toString("base64")
+export const key = Buffer.alloc(32, 7).toString("base64")
 
 export const tlsRequest: Benchmark = {
   ...request,

@@ -1,0 +1,80 @@
+/** The node and the owner share a process. Each operation is a new grant of one view, and that view. */
+import {
+  Address,
+  CloudNode,
+  defaultPeerLimits,
+  Peer,
+  PeerId,
+  PeerLimits,
+  PeerServices,
+  Service
+} from "@distri/core"
+import { DistriNode, Invite, KeyFile, NodePeer } from "@distri/node"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { randomBytes } from "node:crypto"
+import type { Contender } from "../Benchmark.ts"
+import { withFibers } from "../closedLoop.ts"
+import * as Programs from "../programs.ts"
+import { key } from "../tls/tls.ts"
+import { resourceBytes } from "./peer.ts"
+
+const options = new URL(import.meta.url).searchParams
+const direct = options.get("path") === "direct"
+
+class GrantOne extends Service.make("GrantOne", { payload: PeerId, repeat: "pure" }) {}
+
+const enrol = Effect.fnUntraced(
+  function* (name: string, port: number) {
+    const folder = Programs.folder(name, "disk")
+    const cloudKey = (yield* KeyFile.read(key, "the benchmark")) as KeyFile.CloudKey
+    yield* NodePeer.enrol(yield* Invite.make(name, cloudKey, { nodes: [`127.0.0.1:${port}`] }), {
+      folder
+    })
+    return { folder, direct }
+  },
+  (enrolling) => Effect.runPromise(enrolling)
+)
+
+export const serve = async () => {
+  const limits = {
+    ...defaultPeerLimits,
+    ...(options.has("unlimited") && { relayBytesPerSecond: Infinity })
+  }
+  const Node = CloudNode.layer(PeerServices, { listen: "127.0.0.1:0" }).pipe(
+    Layer.provide(PeerServices.layer),
+    Layer.provide([DistriNode.layer, Layer.succeed(PeerLimits, limits)])
+  )
+  const { port } = Address.parts((await ManagedRuntime.make(Node).runPromise(CloudNode)).address)
+  const Owner = NodePeer.layer({
+    ...(await enrol("owner", port)),
+    services: RpcGroup.make(GrantOne)
+  }).pipe(
+    Layer.provide(
+      GrantOne.toLayer((viewer): Effect.Effect<void> =>
+        owner.grantResource(viewer, "large", 1).pipe(Effect.asVoid, Effect.orDie)
+      )
+    )
+  )
+  const owner: Peer["Service"] = await ManagedRuntime.make(Owner).runPromise(Peer)
+  await Effect.runPromise(owner.publishInfo([{ name: "large", bytes: randomBytes(resourceBytes) }]))
+  return port
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const viewer = await ManagedRuntime.make(NodePeer.layer(await enrol("viewer", port))).runPromise(
+    Peer
+  )
+  const { id } = await Effect.runPromise(viewer.findPeer("owner"))
+  return withFibers(
+    viewer.call(id, GrantOne, viewer.id).pipe(
+      Effect.andThen(viewer.accessResource(id, "large")),
+      Effect.filterOrFail(
+        ({ path }) => path === options.get("path"),
+        ({ path }) => new Error(`the path was ${path}`)
+      )
+    )
+  )
+}

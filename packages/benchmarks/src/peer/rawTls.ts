@@ -1,0 +1,39 @@
+/** The server writes the bytes from memory, and the client counts them. With `work` it also stores, hashes and decrypts them. */
+import * as crypto from "node:crypto"
+import { rm, writeFile } from "node:fs/promises"
+import type { Contender } from "../Benchmark.ts"
+import { withPromises } from "../closedLoop.ts"
+import * as Programs from "../programs.ts"
+import { dial, listen } from "../tcp.ts"
+import { resourceBytes } from "./peer.ts"
+
+const hasWork = new URL(import.meta.url).searchParams.has("work")
+
+export const serve = () => {
+  const resource = crypto.randomBytes(resourceBytes)
+  return listen((socket) => socket.on("data", () => socket.write(resource)))
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const socket = await dial(port)
+  const file = `${Programs.folder("peer", "disk")}/resource`
+  const chunks: Array<Buffer> = []
+  let missing = 0
+  let done: () => void
+  socket.on("data", (chunk: Buffer) => {
+    if (hasWork) chunks.push(chunk)
+    if ((missing -= chunk.length) === 0) done()
+  })
+  return withPromises(async () => {
+    missing = resourceBytes
+    socket.write("?")
+    await new Promise<void>((resolve) => (done = resolve))
+    if (!hasWork) return
+    const sealed = Buffer.concat(chunks.splice(0))
+    await writeFile(file, sealed)
+    crypto
+      .createDecipheriv("aes-256-gcm", crypto.hash("sha256", sealed, "buffer"), Buffer.alloc(12))
+      .update(sealed)
+    await rm(file)
+  })
+}
