@@ -188,21 +188,27 @@ it.effect("[DB16] a full database refuses what adds, and lets delete", () =>
   })
 )
 
-it.effect(
-  "[SE4] a full database takes what the cloud itself keeps there, and only from itself",
-  () =>
-    Effect.gen(function* () {
-      const { database } = yield* writer({ maxDocuments: 1 })
-      yield* database.documents.execute(create)
-      yield* database.documents.execute(add({ _id: "1" }))
-      const collection = "distri--refused"
-      yield* database.documents.execute({ _tag: "CreateCollection", collection })
-      const refusal = { ...add({ _id: "client/web" }), collection }
-      yield* database.documents.execute(refusal)
-      assert.strictEqual(yield* database.documents.count(collection), 1)
-      const error = yield* Effect.flip(database.executeFromAfar(refusal))
-      assert.strictEqual(error._tag, "InvalidCommand")
-    })
+it.effect("[SE4] a full database takes a refusal, and only from the cloud itself", () =>
+  Effect.gen(function* () {
+    const { database } = yield* writer({ maxDocuments: 1 })
+    yield* database.documents.execute(create)
+    yield* database.documents.execute(add({ _id: "1" }))
+    const collection = "distri--refused"
+    yield* database.documents.execute({ _tag: "CreateCollection", collection })
+    const refusal = {
+      _tag: "UpdateDocument",
+      collection,
+      id: "client/web",
+      replace: { _id: "client/web" },
+      upsert: true
+    } as const
+    yield* database.documents.execute(refusal)
+    assert.strictEqual(yield* database.documents.count(collection), 1)
+    const added = database.documents.execute({ ...add({ _id: "of a peer" }), collection })
+    assert.strictEqual((yield* Effect.flip(added))._tag, "DatabaseFull")
+    const error = yield* Effect.flip(database.executeFromAfar(refusal))
+    assert.strictEqual(error._tag, "InvalidCommand")
+  })
 )
 
 // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
