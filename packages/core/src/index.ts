@@ -49,6 +49,7 @@ export { PeerServices } from "./peer/PeerServices.ts"
 export type { CloudError } from "./peer/Protocol.ts"
 export {
   CatalogEntry,
+  eachItem,
   GrantId,
   GrantStatus,
   type ListChange,

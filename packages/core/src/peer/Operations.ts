@@ -12,7 +12,7 @@ export interface PeerOptions {
   readonly folder: string
   /** Where other peers dial this one. Default: a free port on all interfaces. */
   readonly listen?: string | undefined
-  /** What other peers are told to dial, as behind a forwarded port. Default: the addresses of the listener. */
+  /** IP addresses and ports for other peers to dial, as behind a forwarded port. Default: the addresses of the listener. */
   readonly advertise?: ReadonlyArray<string> | undefined
   /** `false`: all connections are relayed, so no other peer learns the address of this one. Default `true`. */
   readonly direct?: boolean | undefined

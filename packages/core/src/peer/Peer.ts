@@ -27,10 +27,8 @@ import type * as Stream from "effect/Stream"
 import { type CallOptions, Client } from "../client/Client.ts"
 import type { Load } from "../cloud/Load.ts"
 import type { ResumeToken } from "../database/Documents.ts"
-import { Halt } from "../Halt.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import type * as Service from "../service/Service.ts"
-import { ServiceRouter } from "../service/ServiceRouter.ts"
 import type { InvalidAddress } from "../transport/Address.ts"
 import type { ListenFailed, Transport } from "../transport/Transport.ts"
 import * as Connections from "./device/connections.ts"
@@ -160,6 +158,9 @@ export class Peer extends Context.Service<
   }
   // Where there is none, Effect says only this name.
 >()("@distri/core/peer/Peer, which NodePeer.layer({ folder }) provides") {
+  /** In a handler of a peer: that peer. It adds no requirement, since the handler is built before the peer. */
+  static readonly self = Effect.suspend(() => Peer) as Effect.Effect<Peer["Service"]>
+
   /**
    * A peer on any platform. Programs use `NodePeer.layer`, and simulations `SimPeer.layer`.
    *
@@ -179,6 +180,10 @@ const make = Effect.fnUntraced(function* (
   options: Operations.PeerOptions,
   services: RpcGroup.RpcGroup<never>
 ) {
+  if (services.requests === undefined)
+    return yield* Effect.die(
+      new TypeError("a peer offers a group of services: services: RpcGroup.make(Greet)")
+    )
   const { folder } = options
   const { name } = yield* PeerKeys
   const { call } = yield* Client
@@ -188,15 +193,9 @@ const make = Effect.fnUntraced(function* (
   const id = yield* stayEnrolled
   const owner = { id, files: yield* OwnFiles.open(`${folder}/own`) }
 
-  const router = yield* ServiceRouter.layer(services.add(Protocol.ReadResource), name).pipe(
-    Layer.provide([Protocol.ReadResource.toLayer((piece) => Owner.read(owner, piece)), Halt.layer]),
-    Layer.fresh,
-    Layer.build
-  )
   const rendezvous = yield* Rendezvous.make(options)
-  yield* Server.start(Context.get(router, ServiceRouter), rendezvous)
   const connections = yield* Connections.make(rendezvous)
-  const view = yield* Viewer.make(id, `${folder}/cache`, connections)
+  const view = yield* Viewer.make(id, folder, connections)
   const publishing = yield* Semaphore.make(1)
 
   const own = Effect.provideContext(
@@ -210,20 +209,20 @@ const make = Effect.fnUntraced(function* (
       Signature
     )(yield* Effect.context<Client | Cryptography | PeerKeys>())
   )
-  return Peer.of({
+  const peer: Peer["Service"] = Peer.of({
     id,
     name,
     ...directoryOf({ call }),
     ...listsOf(call),
-    findPeer: (peer) => own(findPeer(peer)),
+    findPeer: (peer) => own(findPeer(String(peer).trim())),
     publishInfo: (...given) => own(publishing.withPermit(Owner.publish(owner, ...given))),
-    requestResource: (owner, given, views, note = "") =>
+    requestResource: (owner, given, views, note) =>
       Effect.flatMap(resourceName(given), (name) =>
         call(Protocol.RequestViews, {
           owner,
           name,
           views,
-          note: note.replaceAll(/\s+/g, " ").trim()
+          note: (note ?? "").replaceAll(/\s+/g, " ").trim()
         })
       ),
     grantResource: (...given) =>
@@ -232,6 +231,8 @@ const make = Effect.fnUntraced(function* (
     accessResource: (...given) => own(view(...given)),
     call: (...given) => own(Connections.call(connections, ...given))
   })
+  yield* Effect.provideService(Server.start(services, owner, rendezvous), Peer, peer)
+  return peer
 })
 
 /**
@@ -281,7 +282,7 @@ const findPeer = Effect.fnUntraced(function* (given: string) {
   const { call } = yield* Client
   const { cloud } = yield* PeerKeys
   // Names have up to 32 characters, in lower case. Ids are longer.
-  const peer = given.trim().length > 32 ? given.trim() : given.trim().toLowerCase()
+  const peer = given.length > 32 ? given : given.toLowerCase()
   const { card } = yield* call(Protocol.FindPeer, peer)
   const id = signerOf(card)
   const { name } = yield* Card.verify(card, id, cloud)

@@ -1,5 +1,6 @@
 /** What the operations of a peer fail with, besides the errors of any call. */
 import * as Schema from "effect/Schema"
+import { printable } from "./pure/printable.ts"
 
 /**
  * The line is not an invite of this cloud.
@@ -251,7 +252,12 @@ export class PeerLimitReached extends Schema.TaggedError<PeerLimitReached>()("Pe
   max: Schema.Natural
 }) {
   override get message() {
-    return `a peer may have ${this.max} ${this.what}; end some, or raise PeerLimits on the nodes`
+    const cure = {
+      resources: "withdraw some",
+      "open requests": "wait for answers",
+      grants: "wait until ended ones go, after 30 days"
+    }
+    return `a peer may have ${this.max} ${this.what}; ${cure[this.what]}, or raise PeerLimits on the nodes`
   }
 }
 
@@ -295,6 +301,8 @@ export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("Peer
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {
-    return `cannot reach the peer ${this.peer} (${this.tried.map(({ way, why }) => `${way}: ${why}`).join("; ")}); try again when it is online`
+    // The other peer may have written `why`.
+    const tried = this.tried.map(({ way, why }) => `${way}: ${printable(why.slice(0, 200))}`)
+    return `cannot reach the peer ${this.peer} (${tried.join("; ")}); check that it is online, and try again`
   }
 }

@@ -16,6 +16,7 @@ import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { insideNode } from "../cloud/Extension.ts"
+import { Overloaded } from "../service/Refusal.ts"
 import { answerPeer, connectPeer } from "./cloud/calls.ts"
 import { publish } from "./cloud/catalog.ts"
 import { caller, Directory, monotonicMs } from "./cloud/Directory.ts"
@@ -58,6 +59,7 @@ const Handlers = Services.toLayer(
     const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
     const mayConnect = rateLimit("connections", connectsPerMinute)
     const mayView = rateLimit("views", viewsPerMinute)
+    const waiting = shareOfWaiting()
     return Services.of({
       "distri/CloudName": () => Effect.succeed(cloud),
       "distri/Enrol": enrol,
@@ -74,9 +76,9 @@ const Handlers = Services.toLayer(
       "distri/TakeView": (view) => Effect.andThen(mayView, takeView(view)),
       "distri/ConnectPeer": (call) => Effect.andThen(mayConnect, connectPeer(call)),
       "distri/AnswerPeer": answerPeer,
-      "distri/FollowRequests": followRequests,
-      "distri/FollowGrants": followGrants,
-      "distri/FollowCalls": followCalls
+      "distri/FollowRequests": (round) => waiting(followRequests(round)),
+      "distri/FollowGrants": (round) => waiting(followGrants(round)),
+      "distri/FollowCalls": (round) => waiting(followCalls(round))
     })
   })
 )
@@ -111,4 +113,25 @@ const rateLimit = (what: RateLimited["what"], perMinute: number) => {
       return yield* new RateLimited({ what, retryAfterMs: window.endMs - nowMs })
     window.counts.set(id, count + 1)
   })
+}
+
+/** Streams of lists that one peer has open on this node. */
+const waitingMax = 64
+
+/** All peers share the places of calls that wait. One that took them all would make the others unreachable. */
+const shareOfWaiting = () => {
+  const counts = new Map<PeerId, number>()
+  return <A, E, R>(round: Effect.Effect<A, E, R>) =>
+    Effect.flatMap(caller, ({ id }) => {
+      const add = (change: number) =>
+        Effect.sync(() => counts.set(id, (counts.get(id) ?? 0) + change).get(id)!)
+      return Effect.acquireUseRelease(
+        add(1),
+        (count): Effect.Effect<A, E | Overloaded, R> =>
+          count > waitingMax
+            ? Effect.fail(new Overloaded({ reason: "connection", retryAfterMs: 1000 }))
+            : round,
+        () => add(-1)
+      )
+    })
 }

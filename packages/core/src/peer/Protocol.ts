@@ -1,9 +1,9 @@
 /**
  * The services between a peer and its cloud, and the one between two peers. Programs use `Peer`.
  *
- * The connection proves the caller, so no payload names it. Every call may be repeated: a write either finds
- * itself done, or names the state that it is meant for and fails with `Conflict` in any other. So a copy of
- * a call that arrives late cannot undo a newer one.
+ * The connection proves the caller, so no payload names it. Every call may be repeated. A write of a
+ * catalog or a grant either finds itself done, or names the state that it is meant for and fails with
+ * `Conflict` in any other. So a copy of it that arrives late cannot undo a newer one.
  */
 import * as Schema from "effect/Schema"
 import type { CallError } from "../client/CallError.ts"
@@ -251,6 +251,7 @@ export class AnswerPeer extends Service.make("distri/AnswerPeer", {
 
 /** The first frame of a relay to both ends, once both are there. Any other text says why it refuses. */
 export const paired = "paired"
+export const tooManyRelayed = "the caller has too many relayed connections (relaysOfPeerMax)"
 
 /** Without `after` the answer is the whole list. With it, the answer waits up to 20 s for changes. */
 const following = <Item extends Schema.Top>(item: Item) => ({
@@ -284,13 +285,15 @@ export class FollowCalls extends Service.make("distri/FollowCalls", {
   payload: Position
 }) {}
 
+export const pieceMaxBytes = 1024 * 1024
+
 /** Served by a peer: a piece of the sealed file of a grant that it has signed for the caller. */
 export class ReadResource extends Service.make("distri/ReadResource", {
   ...forPeers,
   payload: Schema.Struct({
     terms: Signed,
     offset: Schema.Natural,
-    length: Schema.Natural.check(Schema.isLessThanOrEqualTo(1024 * 1024))
+    length: Schema.Natural.check(Schema.isLessThanOrEqualTo(pieceMaxBytes))
   }),
   success: Schema.Uint8Array,
   error: Schema.Union([Errors.NoSuchGrant, Errors.ContentDamaged]),

@@ -7,17 +7,16 @@
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import { isClientName } from "../transport/Proof.ts"
 import { contentMaxBytes } from "./Envelope.ts"
 import { InvalidName } from "./PeerError.ts"
 import { PeerId } from "./PeerId.ts"
-
-/** Control characters, half characters, line breaks, and overrides of the direction of text. */
-const unprintable = /[\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]/u
+import { printable } from "./pure/printable.ts"
 
 const issueOfName = (name: string): string | undefined => {
   if (name === "" || utf8Bytes(name) > 200) return "it has to have 1 to 200 bytes"
-  if (unprintable.test(name)) return "it contains a control character"
+  if (printable(name) !== name) return "it contains a control character"
   if (/[/\\]|^\.\.?$/.test(name)) return "it is a path; use the name of the file alone"
   return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
 }
@@ -39,7 +38,7 @@ export const PeerName = Schema.String.check(
 export const Note = Schema.String.check(
   Schema.makeFilter(
     (note) =>
-      (utf8Bytes(note) <= 500 && !unprintable.test(note)) ||
+      (utf8Bytes(note) <= 500 && printable(note) === note) ||
       "a note has at most 500 bytes, and no control characters"
   )
 )
@@ -112,3 +111,16 @@ export type GrantStatus = typeof GrantStatus.Type
 export type ListChange<A> =
   | { readonly kind: "list"; readonly items: ReadonlyArray<A> }
   | { readonly kind: "entered" | "changed" | "left"; readonly item: A }
+
+/**
+ * Each item that is in a list, and then each one that enters it or changes.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const eachItem = <A, E>(changes: Stream.Stream<ListChange<A>, E>): Stream.Stream<A, E> =>
+  changes.pipe(
+    Stream.filter(({ kind }) => kind !== "left"),
+    Stream.map((change) => (change.kind === "list" ? change.items : [change.item])),
+    Stream.flattenIterable
+  )

@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import {
   Address,
   type Connection,
+  Peer,
   PeerIdentity,
   Service,
   StatsService,
@@ -9,6 +10,7 @@ import {
 } from "@distri/core"
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import { AnswerPeer, ConnectPeer, FollowCalls } from "@distri/core/peer/Protocol"
+import { refuse } from "@distri/core/rpc/Handshake"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -203,25 +205,70 @@ it.effect(
 )
 
 it.effect(
-  "[PE16] a node limits the relays and the calls of a peer, and an idle relay frees its place",
+  "[PE16] a node limits the relays and the calls of a peer, and an idle relay makes room",
   () =>
     story(
       function* () {
         const [ana, ben, cyd] = yield* Effect.forEach(["ana", "ben", "cyd"], (name) =>
           serving(name, { direct: false })
         )
-        yield* ana!.call(ben!.id, Greet, "hi")
-        assert.include(
-          (yield* fails("PeerUnreachable", ana!.call(cyd!.id, Greet, "hi"))).message,
-          "PeerLimits"
-        )
+        const refusal = (from: typeof ana, to: typeof ana) =>
+          Effect.map(
+            fails("PeerUnreachable", from!.call(to!.id, Greet, "hi")),
+            ({ message }) => message
+          )
+        for (const other of [cyd, ben]) yield* ana!.call(other!.id, Greet, "hi")
+        yield* Effect.forkScoped(ana!.call(ben!.id, SlowOnce, undefined))
+        assert.include(yield* refusal(ana, cyd), "relaysOfPeerMax")
         yield* fails("RateLimited", ana!.call(cyd!.id, Greet, "hi"))
         yield* ben!.call(ana!.id, Greet, "hi")
-        yield* fails("PeerUnreachable", cyd!.call(ana!.id, Greet, "hi"))
+        assert.include(yield* refusal(cyd, ana), "relaysMax")
         yield* Effect.delay(ana!.call(cyd!.id, Greet, "hi"), "1 minute")
       },
-      { limits: { relaysMax: 2, relaysOfPeerMax: 1, connectsPerMinute: 3 } }
+      { limits: { relaysMax: 2, relaysOfPeerMax: 1, connectsPerMinute: 5 } }
     )
+)
+
+it.effect("one peer has only its share of the calls that wait on a node", () =>
+  story(function* () {
+    const eve = yield* join("eve")
+    const { token } = yield* eve.cloud(FollowCalls, {})
+    yield* Effect.replicateEffect(Effect.forkScoped(eve.cloud(FollowCalls, { after: token })), 64)
+    yield* fails("Overloaded", Effect.delay(eve.inboxQueue, "1 second"))
+    yield* (yield* granted(1)).view
+    yield* Effect.delay(eve.inboxQueue, "20 seconds")
+  })
+)
+
+it.effect("an attempt that failed after its caller had left does not fail the next call", () =>
+  story(function* () {
+    const [ana, ben] = [yield* serving("ana"), yield* serving("ben")]
+    yield* ana.stop
+    yield* fails("DeadlineExceeded", ben.call(ana.id, Greet, "hi", { timeout: "2 seconds" }))
+    yield* Effect.delay(serving("ana"), "5 seconds")
+    yield* ben.call(ana.id, Greet, "hi")
+  })
+)
+
+it.effect("a handler calls its caller back", () =>
+  story(function* () {
+    const ben = yield* serving("ben")
+    const Back = Greet.toLayer((text) =>
+      Effect.flatMap(Peer.self, ({ call }) => Effect.orDie(call(ben.id, Greet, text)))
+    )
+    const ana = yield* Effect.provide(join("ana", { services: RpcGroup.make(Greet) }), Back)
+    assert.strictEqual(yield* ben.call(ana.id, Greet, "hi"), "hi, ana")
+  })
+)
+
+it.effect("[PE9] the words with which a peer refuses a connection cannot control a terminal", () =>
+  story(function* () {
+    const swap = wiretap((connection) =>
+      Effect.as(Effect.delay(refuse(connection, { reason: "a\u001b[2J\nb" }), 100), connection)
+    )
+    const { view } = yield* granted(1, { ana: { direct: false, swap } })
+    assert.include((yield* fails("PeerUnreachable", view)).message, "a [2J b")
+  })
 )
 
 it.effect.each([true, false])(
@@ -235,7 +282,7 @@ it.effect.each([true, false])(
         photo("cat.jpg", 16_000_000)
       )
       let most = 0
-      for (const afterMs of [30, 60, 250]) {
+      for (const afterMs of [30, 60, 110]) {
         yield* fails("TimeoutError", Effect.timeout(view, afterMs))
         most = Math.max(most, open.size)
         yield* Effect.sleep("30 seconds")

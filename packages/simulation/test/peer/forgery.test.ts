@@ -184,13 +184,18 @@ it.effect("[PE8] a viewer shows nothing for a grant or a share that a node has s
         Effect.map((answer) => ({ ...answer, ...taken }))
       )
     )
-    const { ana, ben, used, view } = yield* granted(3, { ben: { swap } })
+    const { ana, ben, grant, used, view } = yield* granted(3, { ben: { swap } })
     taken = { share }
     assert.include(yield* fails("GrantUnusable", view), { owner: "ana" })
     assert.strictEqual(yield* used, 1)
 
     taken = {}
     const eve = yield* join("eve")
+    const terms = yield* ben.as(
+      Terms.verify((yield* ben.cloud(FindGrant, grant)).terms, ana.id, "distri")
+    )
+    found = { terms: yield* eve.as(sign(terms)) }
+    yield* fails("BadSignature", view)
     for (const [owner, viewer, name] of [
       [eve, ben, "cat.jpg"],
       [ana, ben, "dog"],

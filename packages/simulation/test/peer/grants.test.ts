@@ -69,6 +69,21 @@ it.effect("a denied request leaves the inbox, and its viewer sees it as denied",
     yield* ana.grantResource(ben.id, "cat.jpg", 0)
     assert.isEmpty(yield* ana.inboxQueue)
     assert.strictEqual((yield* ben.pendingApproval)[0]?.state, "denied")
+    yield* ana.publishInfo([])
+    assert.isEmpty(yield* ben.pendingApproval)
+    yield* fails("NoSuchResource", ben.accessResource(ana.id, "cat.jpg"))
+  })
+)
+
+it.effect("an option that would be ignored is refused", () =>
+  story(function* () {
+    const { ana, ben, grant } = yield* granted(1)
+    const date = DateTime.toDate(yield* inSeconds(60))
+    yield* fails("InvalidPayload", ana.updatePermissions(grant, { revoked: true } as never))
+    for (const options of [date, { expires: "1 hour" }])
+      yield* fails("InvalidPayload", ana.grantResource(ben.id, "cat.jpg", 1, options as never))
+    yield* fails("InvalidPayload", ana.publishInfo([], { keep: true } as never))
+    yield* ana.grantResource(ben.id, "cat.jpg", 1, { expires: date })
   })
 )
 

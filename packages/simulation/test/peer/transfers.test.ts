@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Connection, Envelope } from "@distri/core"
 import { Disk, type DiskFailed } from "@distri/core/log/storage/Disk"
+import { FindGrant, ReadResource } from "@distri/core/peer/Protocol"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -43,7 +44,7 @@ describe.each([
       const swap = Layer.merge(
         wiretap((connection) => Effect.sync(() => (open.push(connection), connection))),
         reading((bytes, offset) => {
-          if (offset >= 15_000_000 && offset < 15_250_000 && mishaps.length > 0)
+          if (offset <= 15_000_000 && offset + bytes.length > 15_000_000 && mishaps.length > 0)
             return mishaps.shift()!(bytes)
           if (cuts.length === 0 || (cuts[0]! -= bytes.length) > -1_000_000)
             return Effect.succeed(bytes)
@@ -103,7 +104,7 @@ it.effect(
         onProgress: ({ received }) => progress.push(received)
       })
       assert.isTrue(isSame(bytes, medium.bytes))
-      assert.strictEqual(progress[0], 1024 * 1024)
+      assert.isAtLeast(progress[0]!, 1_000_000)
     })
 )
 
@@ -148,5 +149,53 @@ it.effect("[PE16] a relay holds to its speed, and a download outlasts its limit 
       assert.isAbove(tunnels, 1)
     },
     { limits: { relayBytesPerSecond: 200_000, relayBytesMax: 1_200_000 } }
+  )
+)
+
+it.effect("a download gets through a link of 4 kB/s", () =>
+  story(
+    function* () {
+      const { view } = yield* granted(1, { ana: { direct: false } }, photo("cat.jpg", 300_000))
+      assert.lengthOf((yield* view).bytes, 300_000)
+    },
+    { limits: { relayBytesPerSecond: 4000 } }
+  )
+)
+
+it.effect(
+  "a viewer that does not read holds 32 answers of the owner, and keeps no other viewer out",
+  () =>
+    story(function* () {
+      let held = 0
+      const stuck = Effect.suspend(() => (held++, Effect.never))
+      const swap = wiretap((connection) => {
+        const send: Connection["send"] = (head, body) =>
+          (body?.length ?? 0) > 1000 ? stuck : connection.send(head, body)
+        const isEve = connection.proof?._tag === "Client" && connection.proof.name === "eve"
+        return Effect.succeed(isEve ? { ...connection, send } : connection)
+      })
+      const { ana, view } = yield* granted(1, { ana: { swap } }, medium)
+      const eve = yield* join("eve")
+      const { terms } = yield* eve.cloud(FindGrant, yield* ana.grantResource(eve.id, "cat.jpg", 1))
+      yield* Effect.replicateEffect(
+        Effect.forkScoped(eve.call(ana.id, ReadResource, { terms, offset: 0, length: 1 << 20 })),
+        300
+      )
+      yield* Effect.delay(view, "3 seconds")
+      assert.strictEqual(held, 32)
+    })
+)
+
+it.effect("a view follows what the owner changes during its download", () =>
+  story(
+    function* () {
+      const { ana, ben, view } = yield* granted(1, { ana: { direct: false } }, medium)
+      const grant = ana.grantResource(ben.id, "cat.jpg", 1)
+      yield* Effect.forkScoped(Effect.delay(grant, "1 second"))
+      yield* Effect.andThen(view, grant)
+      yield* Effect.forkScoped(Effect.delay(ana.publishInfo([photo()]), "1 second"))
+      yield* fails("ContentReplaced", view)
+    },
+    { limits: { relayBytesPerSecond: 200_000 } }
   )
 )

@@ -14,7 +14,7 @@ export const publish = Effect.fnUntraced(function* ({
   put,
   remove
 }: Payload<typeof Publish>) {
-  const { commit, peers, resources } = yield* Directory
+  const { commit, peers, requests, resources } = yield* Directory
   const { resourcesMax } = yield* PeerLimits
   const { id: owner, name: ownerName } = yield* caller
   const { document, rev } = yield* memberOf(owner)
@@ -24,6 +24,9 @@ export const publish = Effect.fnUntraced(function* ({
   const others = yield* resources.count({ owner, _id: { $nin: touched } })
   if (added.size > 0 && others + added.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
+  // The owner could not grant these any more. A batch takes only one deletion by filter.
+  if (remove.length > 0)
+    yield* requests.deleteAll({ owner, name: { $in: remove } }, { limit: 10_000 })
   yield* commit(
     peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: rev }),
     resources.operations.deleteAll({ owner, _id: { $in: touched } }),

@@ -12,7 +12,7 @@ import type { Connection } from "../../transport/Transport.ts"
 import { utf8 } from "../internal/bytes.ts"
 import type { PeerId } from "../PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
-import { type Call, paired } from "../Protocol.ts"
+import { type Call, paired, tooManyRelayed } from "../Protocol.ts"
 import { Directory, find, monotonicMs } from "./Directory.ts"
 
 const pairMax = "5 seconds"
@@ -35,8 +35,8 @@ export const layer = Layer.effect(
 
     const open = Effect.fnUntraced(function* (call: Call, first: PeerId, connection: Connection) {
       const own = Array.from(sessions.values()).filter(({ caller }) => caller === call.from)
-      if (sessions.size >= limits.relaysMax || own.length >= limits.relaysOfPeerMax)
-        return yield* Effect.fail("it relays as many connections as PeerLimits allows")
+      if (own.length >= limits.relaysOfPeerMax) return yield* Effect.fail(tooManyRelayed)
+      if (sessions.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
       const second = Deferred.makeUnsafe<Connection>()
       const ended = Deferred.makeUnsafe<void>()
       sessions.set(call.session, { caller: call.from, first, second, ended })

@@ -72,6 +72,8 @@ export const open = Effect.fnUntraced(function* (directory: string) {
       Effect.gen(function* () {
         const name = nameOf(terms)
         filling.add(name)
+        // A person may have deleted it.
+        yield* disk.makeDirectory(directory)
         yield* use(name, terms.bytes)
         const file = yield* withFile(`${name}.part`, (part) =>
           Effect.andThen(download(part), part.readAt(0, terms.bytes))

@@ -18,7 +18,7 @@ import { randomId } from "../internal/bytes.ts"
 import type { Path } from "../Operations.ts"
 import { PeerUnreachable } from "../PeerError.ts"
 import type { PeerId } from "../PeerId.ts"
-import { ConnectPeer } from "../Protocol.ts"
+import { ConnectPeer, tooManyRelayed } from "../Protocol.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
 /** A body of 16 MiB, and its encoding. */
@@ -38,17 +38,33 @@ export interface Link {
 export type Connections = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
+  const scope = yield* Effect.scope
+  const relayed = new Set<PeerId>()
+  /** The next call connects anew. Calls that run keep the connection that they have. */
+  const drop = (peer: PeerId): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      relayed.delete(peer)
+      return RcMap.invalidate(links, peer)
+    })
+  const freeRelays = Effect.suspend(() => Effect.forEach([...relayed], drop, { discard: true }))
   const links = yield* RcMap.make({
-    lookup: (peer: PeerId) => connect(rendezvous, peer),
+    lookup: (peer: PeerId) =>
+      connect(rendezvous, peer, freeRelays).pipe(
+        Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayed.add(peer))),
+        // The map would keep the failure. Forked, because `drop` ends this very fiber.
+        Effect.tapError(() => Effect.forkIn(drop(peer), scope, { startImmediately: true }))
+      ),
     idleTimeToLive: idleMax
   })
-  /** The next call connects anew. Calls that run keep the connection that they have. */
-  const drop = (peer: PeerId) => RcMap.invalidate(links, peer)
-  return { drop, to: (peer: PeerId) => Effect.tapError(RcMap.get(links, peer), () => drop(peer)) }
+  return { drop, to: (peer: PeerId) => RcMap.get(links, peer) }
 })
 
 /** Rings the peer through the cloud. The first way on which it greets is kept until the scope closes. */
-const connect = Effect.fnUntraced(function* ({ addresses, expect }: Rendezvous, peer: PeerId) {
+const connect = Effect.fnUntraced(function* (
+  { addresses, expect }: Rendezvous,
+  peer: PeerId,
+  freeRelays: Effect.Effect<void>
+) {
   const { call } = yield* Client
   const first = yield* Deferred.make<Link>()
   const released = Latch.makeUnsafe(false)
@@ -84,6 +100,7 @@ const connect = Effect.fnUntraced(function* ({ addresses, expect }: Rendezvous, 
     const outcome = yield* Effect.race(Deferred.await(first), failed)
     if ("connection" in outcome) return outcome
     for (const { way, why } of outcome) tried.set(way, why)
+    if (outcome.some(({ why }) => why === tooManyRelayed)) yield* freeRelays
   }
   return yield* new PeerUnreachable({
     peer: name,

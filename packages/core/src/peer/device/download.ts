@@ -4,21 +4,25 @@
  * Pieces are appended to a part on the disk, so a download goes on where a cut or a restart has left it.
  * The owner is not trusted: only the hash in the grant says that the file is right.
  */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type { DiskFile } from "../../log/storage/Disk.ts"
 import type { Terms } from "../Grant.ts"
 import type { AccessOptions, Viewed } from "../Operations.ts"
 import { ContentDamaged, PeerUnreachable } from "../PeerError.ts"
-import { ReadResource } from "../Protocol.ts"
+import { pieceMaxBytes, ReadResource } from "../Protocol.ts"
 import type { Signed } from "../Signed.ts"
 import type { Cache } from "./cache.ts"
-import { ask, type Connections } from "./connections.ts"
+import { ask, type Connections, type Link } from "./connections.ts"
 
-const pieceBytes = 256 * 1024
 /** Pieces that are asked for at once. */
 const window = 4
-/** An owner that takes longer for a window has stalled. That allows for links down to 35 kB/s. */
+const pieceMinBytes = 16 * 1024
+/** A piece should take about this long. Only a whole frame is a sign of life, so slow links need small ones. */
+const pieceTargetMs = 1000
+/** An owner that takes longer for a piece has stalled. That allows for links down to 3 kB/s. */
 const pieceMaxMs = 30_000
 /** Connections in a row that may end without a piece. */
 const fruitlessMax = 3
@@ -41,31 +45,16 @@ export const download = Effect.fnUntraced(function* (
   const append = Effect.fnUntraced(function* (part: DiskFile, from: number) {
     const link = yield* connections.to(owner)
     path = link.path
-    const piece = (offset: number) => {
-      const length = Math.min(pieceBytes, total - offset)
-      return ask(link, ReadResource, { terms: signed, offset, length }, pieceMaxMs).pipe(
-        Effect.filterOrFail(
-          (bytes) => bytes.length === length,
-          () => new ContentDamaged({ resource: name })
-        ),
-        Effect.mapError((error) =>
-          error._tag === "ContentDamaged"
-            ? error
-            : ({ _tag: "Broken", link, why: error.message } as const)
-        ),
-        Effect.map((bytes) => ({ bytes, offset })),
-        // A failure waits for its turn, so that the pieces before it are kept.
-        Effect.exit
-      )
-    }
     const report = (received: number) => onProgress?.({ received, total, path: link.path })
     report(from)
-    yield* Stream.range(0, Math.ceil((total - from) / pieceBytes) - 1).pipe(
-      Stream.mapEffect((at) => piece(from + at * pieceBytes), { concurrency: window }),
-      Stream.runForEach(
-        Effect.flatMap(({ bytes, offset }) =>
-          Effect.map(part.writeAt(offset, bytes), () => report(offset + bytes.length))
-        )
+    yield* pieces(link, { signed, terms }, from).pipe(
+      Stream.mapError((error) =>
+        error._tag === "ContentDamaged"
+          ? error
+          : ({ _tag: "Broken", link, why: error.message } as const)
+      ),
+      Stream.runForEach(({ bytes, offset }) =>
+        Effect.map(part.writeAt(offset, bytes), () => report(offset + bytes.length))
       )
     )
   }, Effect.scoped)
@@ -91,3 +80,39 @@ export const download = Effect.fnUntraced(function* (
   const file = (yield* fetch) ?? (yield* fetch)
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
 })
+
+/** The rest of the file, in order. The size of the pieces follows the speed of the link. */
+const pieces = (
+  link: Link,
+  { signed, terms }: Pick<Download, "signed" | "terms">,
+  from: number
+) => {
+  let size = pieceMinBytes
+  const piece = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
+    const [took, bytes] = yield* ask(
+      link,
+      ReadResource,
+      { terms: signed, ...range },
+      pieceMaxMs
+    ).pipe(
+      Effect.retry({
+        while: ({ _tag }) => _tag === "Overloaded",
+        schedule: Schedule.spaced("1 second"),
+        times: 10
+      }),
+      Effect.timed
+    )
+    if (bytes.length !== range.length) return yield* new ContentDamaged({ resource: terms.name })
+    const fitting = bytes.length * Math.min(4, pieceTargetMs / Duration.toMillis(took))
+    size = Math.min(Math.max(Math.floor(fitting), pieceMinBytes), pieceMaxBytes)
+    return { bytes, offset: range.offset }
+  })
+  const ranges = Stream.unfold(from, (offset) => {
+    const length = Math.min(size, terms.bytes - offset)
+    return Effect.succeed(length > 0 ? ([{ offset, length }, offset + length] as const) : undefined)
+  })
+  // A failure waits for its turn, so that the pieces before it are kept.
+  return Stream.flattenEffect(
+    Stream.mapEffect(ranges, (range) => Effect.exit(piece(range)), { concurrency: window })
+  )
+}

@@ -3,9 +3,11 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Client } from "../../client/Client.ts"
 import { PeerIdentity } from "../../service/Access.ts"
+import { Overloaded } from "../../service/Refusal.ts"
 import type { Payload } from "../../service/Service.ts"
 import { InvalidPayload } from "../../service/ServiceBytes.ts"
 import * as Grant from "../Grant.ts"
@@ -40,15 +42,19 @@ export interface Owner {
 export const publish = Effect.fnUntraced(function* (
   { files, id }: Owner,
   resources: ReadonlyArray<ResourceSource>,
-  { keep = () => false }: PublishOptions = {}
+  options: PublishOptions = {}
 ) {
+  const { keep = () => false } = yield* withOnly("publishInfo", options, "keep")
+  if (typeof keep !== "function")
+    return yield* invalid("publishInfo", "keep is a function, such as () => true")
   const { call } = yield* Client
   const wanted = new Map<string, Content>()
   for (const [name, bytes] of yield* checked(resources))
     wanted.set(name, yield* files.put(name, bytes))
 
   const [changed, removed] = [new Set<string>(), new Set<string>()]
-  while (true) {
+  /** Returns whether all is done. */
+  const step = Effect.gen(function* () {
     const { edition } = yield* call(Protocol.FindPeer, id)
     const catalog = yield* Stream.runCollect(
       pages((after) => call(Protocol.ListCatalog, { owner: id, after }))
@@ -61,16 +67,16 @@ export const publish = Effect.fnUntraced(function* (
       .slice(0, Protocol.publishMax)
     const isDone = put.length + remove.length === 0
     const unused = isDone ? yield* files.unused(listed) : []
-    if (isDone && unused.length === 0)
-      return { changed: [...changed], removed: [...removed] } satisfies Published
+    if (isDone && unused.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
     // Also before files are deleted: the new edition voids a late call that would list one of them.
-    yield* call(Protocol.Publish, { edition, put, remove }).pipe(
-      Effect.andThen(Effect.forEach(unused, files.remove)),
-      Effect.catchTag("Conflict", () => Effect.void)
-    )
-  }
+    yield* call(Protocol.Publish, { edition, put, remove })
+    yield* Effect.forEach(unused, files.remove)
+    return isDone
+  })
+  yield* Effect.repeat(untilNoConflict(step), { until: (isDone) => isDone })
+  return { changed: [...changed], removed: [...removed] } satisfies Published
 })
 
 const checked = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
@@ -93,8 +99,9 @@ export const grant = Effect.fnUntraced(function* (
   viewer: PeerId,
   given: string,
   views: number,
-  { expires = null }: GrantOptions = {}
+  options: GrantOptions = {}
 ) {
+  const { expires = null } = yield* withOnly("grantResource", options, "expires")
   const { call } = yield* Client
   const keys = yield* PeerKeys
   const name = yield* resourceName(given)
@@ -132,10 +139,14 @@ export const grant = Effect.fnUntraced(function* (
   )
 })
 
-export const update = Effect.fnUntraced(function* (
-  grant: GrantId,
-  { expires, revoke, views }: GrantChange
-) {
+export const update = Effect.fnUntraced(function* (grant: GrantId, change: GrantChange) {
+  const { expires, revoke, views } = yield* withOnly(
+    "updatePermissions",
+    change,
+    "views",
+    "expires",
+    "revoke"
+  )
   const { call } = yield* Client
   const expiresMs =
     expires === undefined ? undefined : yield* millisOf("updatePermissions", expires)
@@ -164,12 +175,32 @@ export const read = Effect.fnUntraced(function* (
   )
 })
 
+const isConflict = (error: unknown) => error instanceof Protocol.Conflict
+
 const untilNoConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
-  Effect.retry(write, { while: (error) => error instanceof Protocol.Conflict }) as Effect.Effect<
-    A,
-    Exclude<E, Protocol.Conflict>,
-    R
-  >
+  Effect.retry(write, {
+    while: isConflict,
+    schedule: Schedule.jittered(Schedule.spaced("50 millis")),
+    times: 50
+  }).pipe(
+    Effect.mapError((error) =>
+      isConflict(error)
+        ? new Overloaded({ reason: "queue", retryAfterMs: 1000 })
+        : (error as Exclude<E, Protocol.Conflict>)
+    )
+  )
+
+/** Without types, `{ revoked: true }` would succeed and revoke nothing. */
+const withOnly = <A extends object>(
+  operation: string,
+  options: A,
+  ...known: ReadonlyArray<keyof A>
+) =>
+  Predicate.isObject(options) &&
+  !Predicate.isDate(options) &&
+  Object.keys(options).every((key) => known.includes(key as keyof A))
+    ? Effect.succeed<A>(options)
+    : Effect.fail(invalid(operation, `its options are { ${known.join(", ")} }`))
 
 const invalid = (service: string, issue: string) => new InvalidPayload({ service, issue })
 

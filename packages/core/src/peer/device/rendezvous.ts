@@ -17,6 +17,7 @@ import { IdentityMismatch, type PeerUnreachable } from "../PeerError.ts"
 import type { PeerId } from "../PeerId.ts"
 import { PeerTransport } from "../PeerPlatform.ts"
 import { addressesMax, type Call, paired } from "../Protocol.ts"
+import { isRoutable } from "../pure/isRoutable.ts"
 
 const relayAfter = "1 second"
 /** For a way to open. */
@@ -50,17 +51,7 @@ export const make = Effect.fnUntraced(function* ({
     const meeting = expected.get(session)
     if (meeting !== undefined) yield* meeting.use(yield* checked(rest, meeting), "direct")
   })
-  const listening = Effect.gen(function* () {
-    const advertised = yield* Effect.fromResult(Address.seeds(advertise ?? []))
-    const listener = yield* transport.listen(home)
-    yield* Effect.forkScoped(listener.run(accept))
-    return () =>
-      (advertise === undefined ? transport.addressesOf(listener.address) : advertised).slice(
-        0,
-        addressesMax
-      )
-  })
-  const addresses = direct ? yield* listening : () => []
+  const addresses = direct ? yield* listening(home, advertise, accept) : () => []
 
   const dial = Effect.fnUntraced(function* (meeting: Meeting, address: Address.Address) {
     const connection = yield* checked(yield* transport.dial(address), meeting)
@@ -77,7 +68,7 @@ export const make = Effect.fnUntraced(function* ({
 
   /** The other peer's loopback is this one's only if all peers are on one machine. */
   const mayDial = (address: Address.Address) =>
-    direct && (!Address.isLoopback(address) || Address.isLoopback(home))
+    direct && (isRoutable(address) || (Address.isLoopback(address) && Address.isLoopback(home)))
 
   /**
    * Lets the other peer dial this one until the scope closes. Returns the function that dials the other
@@ -110,6 +101,29 @@ export const make = Effect.fnUntraced(function* ({
   })
 
   return { addresses, expect }
+})
+
+/** Listens, and returns what gives the addresses for other peers. */
+const listening = Effect.fnUntraced(function* (
+  home: Address.Address,
+  advertise: PeerOptions["advertise"],
+  accept: (connection: Connection) => Effect.Effect<void, Error>
+) {
+  const transport = yield* PeerTransport
+  const advertised = yield* Effect.fromResult(Address.seeds(advertise ?? []))
+  const text = advertised.find((address) => !isRoutable(address) && !Address.isLoopback(address))
+  if (text !== undefined)
+    return yield* new Address.InvalidAddress({
+      text,
+      issue: "peers dial only the IP address of a machine"
+    })
+  const listener = yield* transport.listen(home)
+  yield* Effect.forkScoped(listener.run(accept))
+  return () =>
+    (advertise === undefined ? transport.addressesOf(listener.address) : advertised).slice(
+      0,
+      addressesMax
+    )
 })
 
 const failureOf = (way: string, attempt: Effect.Effect<void, Error>) =>

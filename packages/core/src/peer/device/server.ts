@@ -1,31 +1,58 @@
 /** Answers the calls of other peers, and serves their connections as a node serves those of its clients. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import { constUndefined, identity } from "effect/Function"
+import * as Layer from "effect/Layer"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { Client } from "../../client/Client.ts"
 import { NodeId } from "../../cloud/UpdateInfo.ts"
+import { Halt } from "../../Halt.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
-import type { ServiceRouter } from "../../service/ServiceRouter.ts"
+import { defaultLimits } from "../../service/pure/AdmissionState.ts"
+import { ServiceLimits, ServiceRouter } from "../../service/ServiceRouter.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import type { PeerId } from "../PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
-import { AnswerPeer, type Call, FollowCalls } from "../Protocol.ts"
+import { AnswerPeer, type Call, FollowCalls, ReadResource } from "../Protocol.ts"
+import { eachItem } from "../Records.ts"
 import * as Lists from "./lists.ts"
+import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
 /** Of one other peer. A call may open 17 for a moment: to and from each address, and the relay. */
 const connectionsMax = 32
+/** Of one other peer. If it does not read its answers, it holds this many of them, and no more. */
+const requestsMax = 32
 /** For so long after the answer the caller may dial. */
 const expectFor = "15 seconds"
 
+/** When the peer stops, handlers that run have so long to answer. */
+const finishMax = "2 seconds"
+
 /** Serves until the scope closes. */
 export const start = Effect.fnUntraced(function* (
-  router: ServiceRouter["Service"],
+  services: RpcGroup.RpcGroup<never>,
+  owner: Owner.Owner,
   { addresses, expect }: Rendezvous
 ) {
   const { call } = yield* Client
+  const router = yield* ServiceRouter.layer(
+    services.add(ReadResource),
+    (yield* PeerKeys).name
+  ).pipe(
+    Layer.provide([
+      ReadResource.toLayer((piece) => Owner.read(owner, piece)),
+      Layer.succeed(ServiceLimits, { ...defaultLimits, connectionMax: requestsMax }),
+      Halt.layer
+    ]),
+    Layer.fresh,
+    Layer.build,
+    Effect.map(Context.get(ServiceRouter))
+  )
   const serve = yield* makeServe(router)
   const sessions = yield* FiberMap.make<string>()
 
@@ -44,11 +71,10 @@ export const start = Effect.fnUntraced(function* (
   }, Effect.scoped)
 
   yield* router.open
+  const idle = Effect.timeoutOption(router.idle, finishMax)
+  yield* Effect.addFinalizer(() => Effect.all([router.drain, idle, router.stop]))
   yield* Lists.changes((after) => call(FollowCalls, { after })).pipe(
-    Stream.map((change) =>
-      change.kind === "list" ? change.items : change.kind === "entered" ? [change.item] : []
-    ),
-    Stream.flattenIterable,
+    eachItem,
     Stream.runForEach((call) =>
       FiberMap.run(sessions, call.session, answer(call), { onlyIfMissing: true })
     ),
@@ -74,17 +100,16 @@ const makeServe = Effect.fnUntraced(function* (router: ServiceRouter["Service"])
     onAlive: constUndefined,
     onEnd: constUndefined
   }
-  const open = new Map<number, PeerId>()
-  let last = 0
-  return (peer: PeerId, connection: Connection) =>
-    Effect.suspend(() => {
-      if ([...open.values()].filter((other) => other === peer).length >= connectionsMax)
-        return Effect.void
-      const number = ++last
-      open.set(number, peer)
-      return Effect.ensuring(
-        ServerConnection.serve(context, connection, number),
-        Effect.sync(() => open.delete(number))
-      )
-    })
+  // The connections of one peer have one number, so that they share the limits of admission.
+  const peers = new Map<PeerId, { readonly number: number; readonly places: Semaphore.Semaphore }>()
+  return (peer: PeerId, connection: Connection) => {
+    const own = peers.get(peer) ?? {
+      number: peers.size,
+      places: Semaphore.makeUnsafe(connectionsMax)
+    }
+    peers.set(peer, own)
+    return Effect.asVoid(
+      own.places.withPermitsIfAvailable(1)(ServerConnection.serve(context, connection, own.number))
+    )
+  }
 })

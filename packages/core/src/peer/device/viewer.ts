@@ -20,15 +20,16 @@ import {
   removeFile,
   replaceFile
 } from "../../log/storage/internal/folder.ts"
+import type { Success } from "../../service/Service.ts"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"
 import { keyOf, randomId, textOf, utf8 } from "../internal/bytes.ts"
-import type { AccessOptions, Viewed } from "../Operations.ts"
+import type { AccessError, AccessOptions, Viewed } from "../Operations.ts"
 import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
 import type { PeerId } from "../PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
-import { errorOfEnd, FindGrant, TakeView } from "../Protocol.ts"
+import { errorOfEnd, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"
 import { RandomId, resourceName } from "../Records.ts"
 import * as Cache from "./cache.ts"
 import type { Connections } from "./connections.ts"
@@ -41,19 +42,24 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const { call } = yield* Client
   const { cloud, exchange } = yield* PeerKeys
-  const cache = yield* Cache.open(directory)
+  const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
   const transfers = yield* Semaphore.make((yield* PeerLimits).transfersMax)
   const locks = yield* RcMap.make({ lookup: (_resource: string) => Semaphore.make(1) })
 
-  const view = Effect.fnUntraced(function* (owner: PeerId, name: string, options: AccessOptions) {
-    const { contentId, status, terms: signed } = yield* call(FindGrant, { owner, viewer, name })
+  const view = Effect.fnUntraced(function* (
+    owner: PeerId,
+    name: string,
+    found: Success<typeof FindGrant>,
+    options: AccessOptions
+  ) {
+    const { contentId, status, terms: signed } = found
     const terms = yield* Grant.Terms.verify(signed, owner, cloud)
     if (terms.owner !== owner || terms.viewer !== viewer || terms.name !== name)
       return yield* new BadSignature({ kind: "grant" })
 
     const nonce = nonceIn(folder, `${keyOf(owner, name)}.nonce`)
-    const forget = Effect.andThen(nonce.remove, cache.remove(terms))
+    const forget = Effect.andThen(cache.remove(terms), nonce.remove)
     const unanswered = yield* nonce.read
     // A view whose answer was lost may be the one that ended the grant.
     if (unanswered === undefined && status.state !== "active")
@@ -88,8 +94,33 @@ export const make = Effect.fnUntraced(function* (
   return Effect.fnUntraced(function* (owner: PeerId, given: string, options: AccessOptions = {}) {
     const name = yield* resourceName(given)
     const lock = yield* RcMap.get(locks, keyOf(owner, name))
-    return yield* lock.withPermit(view(owner, name, options))
+    return yield* lock.withPermit(
+      withGrant({ owner, viewer, name }, (found) => view(owner, name, found, options))
+    )
   }, Effect.scoped)
+})
+
+/** Runs `use` once more if it has failed because the owner replaced the grant or the resource meanwhile. */
+const withGrant = Effect.fnUntraced(function* <A, R>(
+  which: { readonly owner: PeerId; readonly viewer: PeerId; readonly name: string },
+  use: (found: Success<typeof FindGrant>) => Effect.Effect<A, AccessError, R>
+) {
+  const { call } = yield* Client
+  const { name, owner } = which
+  const isPublished = Effect.filterOrFail(
+    call(ListCatalog, { owner, name }),
+    ({ items }) => items.length > 0,
+    () => new NoSuchResource({ resource: name })
+  )
+  const find = Effect.tapErrorTag(call(FindGrant, which), "NoSuchGrant", () => isPublished)
+  const before = yield* find
+  return yield* Effect.catchTag(use(before), ["NoSuchGrant", "ContentDamaged"], (error) =>
+    Effect.flatMap(find, (now) =>
+      now.status.id === before.status.id && now.contentId === before.contentId
+        ? Effect.fail(error)
+        : use(now)
+    )
+  )
 })
 
 const nonceIn = (folder: Folder, file: string) => ({
