@@ -1,5 +1,5 @@
 /** What a person can type at the prompt of a peer. Each command returns what to show. */
-import { unusable } from "@distri/cli/Program"
+import { errorLine, unusable } from "@distri/cli/Program"
 import { type GrantStatus, Peer, type ResourceRequest, Service } from "@distri/core"
 import { Effect, FileSystem, Schema, Stream } from "effect"
 import { hash } from "node:crypto"
@@ -105,5 +105,5 @@ export const run = Effect.fnUntraced(
     const needed = usage.match(/ [A-Z]/g)?.length ?? 0
     return words.length < needed ? `usage: ${usage}` : yield* command(yield* Peer, ...words)
   },
-  Effect.catch(({ message }) => Effect.succeed(`error: ${message}`))
+  Effect.catch((error) => Effect.succeed(errorLine(error)))
 )

@@ -1,5 +1,5 @@
 /** One peer in a terminal: runs what is typed, and shows what other peers do as it happens. */
-import { type CloudError, type ListChange, Peer, PeerIdentity } from "@distri/core"
+import { type CloudError, eachItem, type ListChange, Peer, PeerIdentity } from "@distri/core"
 import { NodePeer } from "@distri/node"
 import { Effect, Layer, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -12,10 +12,7 @@ const hear = Effect.fnUntraced(function* (text: string) {
 })
 
 const news = <A>(changes: Stream.Stream<ListChange<A>, CloudError>, show: (item: A) => string) =>
-  changes.pipe(
-    Stream.filter(({ kind }) => kind !== "left"),
-    Stream.map((change) => (change.kind === "list" ? change.items : [change.item])),
-    Stream.flattenIterable,
+  eachItem(changes).pipe(
     Stream.runForEach((item) => Screen.use(({ say }) => say(`* ${show(item)}`))),
     Effect.forkScoped
   )

@@ -1,5 +1,5 @@
 /** The program of docs/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
-import { Peer, PeerIdentity, Service } from "@distri/core"
+import { eachItem, Peer, PeerIdentity, Service } from "@distri/core"
 import { DistriNode, NodePeer } from "@distri/node"
 import { Console, Effect, Layer, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -22,11 +22,10 @@ const Ana = NodePeer.layer({ folder: "ana", services: RpcGroup.make(Greet) }).pi
 const owner = Effect.gen(function* () {
   const peer = yield* Peer
   yield* peer.publishInfo([{ name: "lake.jpg", bytes: readFileSync("lake.jpg") }])
-  yield* peer.inboxQueueChanges.pipe(
-    Stream.filter(({ kind }) => kind !== "left"),
-    Stream.map((change) => (change.kind === "list" ? change.items : [change.item])),
-    Stream.flattenIterable,
-    Stream.runForEach(({ name, viewer }) => peer.grantResource(viewer, name, 3)),
+  yield* eachItem(peer.inboxQueueChanges).pipe(
+    Stream.runForEach(({ name, viewer }) =>
+      peer.grantResource(viewer, name, 3).pipe(Effect.catch(Effect.logWarning))
+    ),
     Effect.forkScoped
   )
 })
@@ -35,10 +34,7 @@ const viewer = Effect.gen(function* () {
   const peer = yield* Peer
   const ana = yield* peer.findPeer("ana")
   yield* peer.requestResource(ana.id, "lake.jpg", 10, "for my mother")
-  yield* peer.availableResourcesChanges.pipe(
-    Stream.filter((change) => change.kind !== "list" || change.items.length > 0),
-    Stream.runHead // waits for the first grant
-  )
+  yield* Stream.runHead(eachItem(peer.availableResourcesChanges)) // waits for the first grant
   const { bytes, path, remaining } = yield* peer.accessResource(ana.id, "lake.jpg")
   yield* Console.log(`${bytes.length} bytes, ${path}, ${remaining} views left`)
   yield* Console.log(yield* peer.call(ana.id, Greet, "Hello"))

@@ -2,9 +2,12 @@
 import { NodePeer } from "@distri/node"
 import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as os from "node:os"
 import * as path from "node:path"
+import { unusable } from "./Program.ts"
 
 export const folder = Flag.String("folder").pipe(
   Flag.optional,
@@ -36,7 +39,16 @@ export const running = {
 export const layerOf = (flags: {
   readonly folder: Option.Option<string>
   readonly relayed: boolean
-}) => NodePeer.layer({ ...homeOf(flags.folder), direct: !flags.relayed })
+}) =>
+  NodePeer.layer({ ...homeOf(flags.folder), direct: !flags.relayed }).pipe(
+    Layer.tapError((error) =>
+      error._tag === "DiskFailed" && error.reason === "InUse"
+        ? unusable(
+            `another process runs the peer in ${error.path}, perhaps distri share; stop that one first`
+          )
+        : Effect.void
+    )
+  )
 
 export const viewsFlag = (name: string) =>
   Flag.Int(name).pipe(

@@ -54,16 +54,20 @@ export const enrol = Command.make(
       Argument.variadic(),
       Argument.withDescription("The line that distri invite printed. Default: standard input")
     ),
-    folder
+    folder,
+    again: Flag.Boolean("again").pipe(
+      Flag.withDefault(false),
+      Flag.withDescription("The folder has this peer already, and its cloud has a new key")
+    )
   },
-  Effect.fnUntraced(function* ({ folder, words }) {
+  Effect.fnUntraced(function* ({ again, folder, words }) {
     if (words.length === 0 && process.stdin.isTTY)
       return yield* unusable("give the invite: distri enrol INVITE, or distri enrol < FILE")
     // What PowerShell writes into a file is UTF-16.
     const line =
       words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
     const home = homeOf(folder)
-    const { id, name } = yield* NodePeer.enrol(line, home)
+    const { id, name } = yield* NodePeer.enrol(line, { ...home, again })
     yield* print(
       `enrolled as ${name}, with the id ${id}\nits keys are in ${home.folder}, and nowhere else`
     )

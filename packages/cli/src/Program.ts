@@ -5,6 +5,7 @@
  * printed with its stack.
  */
 import { release } from "@distri/core"
+import { printable } from "@distri/core/peer/pure/printable"
 import { KeyFileDamaged } from "@distri/node/KeyFile"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -77,8 +78,12 @@ const explain = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
     return warn(`a bug of this program:\n${Cause.pretty(cause)}`)
   // What was wrong with the command line has been printed by the presenter.
   const told = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
-  return told ? Effect.void : warn(`error: ${error instanceof Error ? error.message : error}`)
+  return told ? Effect.void : warn(errorLine(error))
 }
+
+/** Another process may have written a part of the message, so it gets no control of the terminal. */
+export const errorLine = (error: unknown): string =>
+  `error: ${error instanceof Error ? error.message : error}`.split("\n").map(printable).join("\n  ")
 
 const oneLine = (text: string) => text.replaceAll(/\s+/g, " ")
 

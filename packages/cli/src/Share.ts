@@ -1,23 +1,17 @@
 /** `distri share`: publishes files, grants views of them, and serves them until it is stopped. */
-import {
-  Envelope,
-  type GrantOptions,
-  type ListChange,
-  Peer,
-  type ResourceRequest
-} from "@distri/core"
+import { eachItem, Envelope, type GrantOptions, Peer, type ResourceRequest } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
-import * as Prompt from "effect/cli/Prompt"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
+import { createInterface } from "node:readline"
 import { durationFlag, layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
-import { print, unusable, warn } from "./Program.ts"
+import { errorLine, print, unusable, warn } from "./Program.ts"
 
 const caveat = "A quota binds honest programs only: a viewer can keep what it has seen once."
 
@@ -81,11 +75,11 @@ export const share = Command.make(
       }
 
     yield* print(`${caveat}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
-    const requests = Stream.runForEach(current(peer.inboxQueueChanges), (request) =>
+    const requests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
       answer(request, terms)
     )
     const grants = Stream.runForEach(
-      current(peer.sharedImagesChanges),
+      eachItem(peer.sharedImagesChanges),
       ({ limit, name, state, used, viewerName }) =>
         print(`${viewerName} has used ${used} of ${viewsText(limit)} of ${name} (${state})`)
     )
@@ -141,14 +135,6 @@ const publish = Effect.fnUntraced(function* (
 
 const nameOf = (file: string) => path.basename(file).normalize()
 
-/** Each item of a list, and each one that enters it or changes. */
-const current = <A, E>(changes: Stream.Stream<ListChange<A>, E>) =>
-  Stream.flattenIterable(
-    Stream.map(changes, (change) =>
-      change.kind === "list" ? change.items : change.kind === "left" ? [] : [change.item]
-    )
-  )
-
 const answer = Effect.fnUntraced(function* (
   { name, note, viewer, viewerName, views }: ResourceRequest,
   terms: Effect.Effect<GrantOptions>
@@ -157,14 +143,35 @@ const answer = Effect.fnUntraced(function* (
   yield* print(
     `${viewerName} (${viewer}) asks for ${viewsText(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
   )
-  if (!process.stdin.isTTY) return
-  const question = Prompt.Int({
-    message: "How many do you grant? 0 denies",
-    min: 0,
-    max: 1_000_000
-  })
-  const granted = yield* Effect.catchTag(Prompt.run(question), "QuitError", () => Effect.interrupt)
+  const granted = yield* askViews
+  if (granted === undefined) return
   yield* grantResource(viewer, name, granted, yield* terms).pipe(
-    Effect.catch(({ message }) => warn(`error: ${message}`))
+    Effect.catch((error) => warn(errorLine(error)))
   )
 })
+
+/** Undefined: the request stays open. What was typed before the question was shown does not answer it. */
+const askViews = Effect.gen(function* () {
+  if (!process.stdin.isTTY) return undefined
+  const reader = yield* Effect.acquireRelease(
+    Effect.sync(() =>
+      createInterface({ input: process.stdin, output: process.stderr, prompt: "" })
+    ),
+    (reader) => Effect.sync(() => reader.close())
+  )
+  const closed = Effect.callback<never>(
+    (resume) => void reader.once("close", () => resume(Effect.interrupt))
+  )
+  const question = Effect.callback<string>((resume) => {
+    reader.write(null, { ctrl: true, name: "u" })
+    reader.question("How many views do you grant? 0 denies, Enter skips: ", (line) =>
+      resume(Effect.succeed(line.trim()))
+    )
+  })
+  const answered = question.pipe(
+    Effect.repeat({ until: (line) => /^\d*$/.test(line) }),
+    Effect.delay("500 millis")
+  )
+  const line = yield* Effect.raceFirst(closed, answered)
+  return line === "" ? undefined : Number(line)
+}).pipe(Effect.scoped)

@@ -4,10 +4,8 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
-import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
 import { unusable, warn } from "./Program.ts"
@@ -49,11 +47,15 @@ export const view = Command.make(
           ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
         )
       )
-    yield* write(bytes)
+    yield* write(bytes).pipe(
+      Effect.catch(({ message }) =>
+        unusable(`the view is spent, but its bytes could not be written: ${message}`)
+      )
+    )
     yield* warn(
       `${name} of ${owner.name}: ${sizeText(bytes.length)}, ${path}, ${viewsText(remaining)} left`
     )
-  }, Effect.scoped)
+  })
 ).pipe(
   Command.withDescription(
     "Takes one view of a file that another peer shares. A download that fails costs no view, and resumes"
@@ -65,36 +67,34 @@ export const view = Command.make(
   Command.provide((flags) => layerOf(flags))
 )
 
-/** Opened before the view, so that a wrong path costs none. */
+/** Tried before the view, so that a wrong path costs none. */
 type Output = Effect.Effect<
   (bytes: Uint8Array) => Effect.Effect<void, Error>,
   Error,
-  FileSystem.FileSystem | Scope.Scope
+  FileSystem.FileSystem
 >
 
 const toFile = (path: string): Output =>
   Effect.gen(function* () {
     const fs = yield* FileSystem.FileSystem
-    const file = yield* fs
-      .open(path, { flag: "wx", mode: 0o600 })
-      .pipe(
-        Effect.catch(({ reason }) =>
-          unusable(`cannot create ${path} (${reason._tag}); give another --out`)
-        )
+    const write = (bytes: Uint8Array) => fs.writeFile(path, bytes, { flag: "wx", mode: 0o600 })
+    yield* Effect.andThen(write(new Uint8Array()), fs.remove(path)).pipe(
+      Effect.catch(({ reason }) =>
+        unusable(`cannot create ${path} (${reason._tag}); give another --out`)
       )
-    yield* Effect.addFinalizer((exit) =>
-      Exit.isFailure(exit) ? Effect.ignore(fs.remove(path)) : Effect.void
     )
-    return (bytes) => file.writeAll(bytes)
+    return write
   })
 
 const toStdout: Output = Effect.suspend(() =>
   process.stdout.isTTY
     ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
     : Effect.succeed((bytes) =>
-        Effect.callback<void>(
-          (resume) => void process.stdout.write(bytes, () => resume(Effect.void))
-        )
+        Effect.callback<void, Error>((resume) => {
+          // The failure is reported here, and must not end the program in silence.
+          process.stdout.removeAllListeners("error").on("error", () => {})
+          process.stdout.write(bytes, (error) => resume(error ? Effect.fail(error) : Effect.void))
+        })
       )
 )
 

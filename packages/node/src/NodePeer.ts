@@ -50,29 +50,26 @@ export interface Home {
 /**
  * Makes the keys of a peer in `folder`, and has the cloud certify them.
  *
- * The keys are stored first, so after any failure the same call may be repeated. With a new invite for the
- * same name, a peer that has missed a change of the cloud key keeps its identity.
+ * The keys are stored first, so after any failure the same call may be repeated. `again`: the folder has
+ * this peer already, which has missed a change of the cloud key. It keeps its identity.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const enrol = Effect.fnUntraced(
-  function* (text: string, { folder, seeds }: Home) {
+  function* (text: string, { again = false, folder, seeds }: Home & { readonly again?: boolean }) {
     const line = Invite.lineIn(String(text)) ?? ""
     const invite = Invite.read(line)
     if (invite === undefined) return yield* new InviteInvalid()
     const { name } = invite
     const nodes = yield* Effect.fromResult(Address.list(String(seeds ?? invite.nodes)))
+    yield* checkFolder(folder)
     const disk = yield* Disk
     yield* disk.makeDirectory(folder)
     yield* disk.lock(folder)
     const before = yield* PeerFile.read(folder)
-    const isSame =
-      before?.name === name && before.nodes.some((node) => nodes.map(hostOf).includes(hostOf(node)))
-    if (before?.credential !== undefined && !isSame) {
-      const issue = `belongs to the peer ${before.name} of the cloud at ${before.nodes.join(", ")}; choose another folder`
-      return yield* new PeerFile.PeerFolderRefused({ folder, issue })
-    }
+    const issue = before && takenBy(before, invite, again)
+    if (issue !== undefined) return yield* new PeerFile.PeerFolderRefused({ folder, issue })
 
     const { call } = yield* anonymousClient(nodes, invite)
     const cloud = yield* call(CloudName, undefined)
@@ -142,9 +139,22 @@ const anonymousClient = Effect.fnUntraced(function* (
   return Context.get(services, Client)
 })
 
-const hostOf = (address: Address.Address) => Address.parts(address).host
+/** Why the invite may not replace what the folder has. A new cloud key looks just like another cloud. */
+const takenBy = (
+  { credential, name, nodes }: PeerFile.PeerFile,
+  invite: Invite.Invite,
+  again: boolean
+) => {
+  if (credential === undefined) return undefined
+  const taken = `belongs to the peer ${name} of the cloud at ${nodes.join(", ")}; choose another folder`
+  if (name !== invite.name) return taken
+  return again || credential.includes(invite.authority)
+    ? undefined
+    : `${taken}, or use the option "again" if that cloud has a new key`
+}
 
 const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
+  yield* checkFolder(folder)
   const disk = yield* Disk
   const file = yield* PeerFile.read(folder)
   if (file?.credential === undefined) {
@@ -183,6 +193,11 @@ const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
   const Cloud = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), Identity)
   return { Cloud, Identity, seeds }
 })
+
+const checkFolder = (folder: unknown) =>
+  typeof folder === "string" && folder !== ""
+    ? Effect.void
+    : Effect.die(new TypeError('a peer needs a folder for its keys: { folder: "ana" }'))
 
 const toNodes = (credentials: () => Credentials.Credentials) =>
   Layer.effect(

@@ -93,8 +93,11 @@ it.live(
           assert.deepStrictEqual((yield* ben.accessResource(id, photo.name)).bytes, photo.bytes)
         }).pipe(Effect.scoped)
 
-      const { join } = yield* startCloud(root, third)
-      const [ana, ben] = [yield* join("ana"), yield* join("ben")]
+      const { enrol, home, invite, start } = yield* startCloud(root, third)
+      assert.strictEqual(yield* tagOf(enrol("ana")), "PeerFolderRefused")
+      for (const name of ["ana", "ben"])
+        yield* NodePeer.enrol(yield* invite(name), { ...home(name), again: true })
+      const [ana, ben] = [yield* start("ana"), yield* start("ben")]
       assert.strictEqual(ana.id, id)
       assert.strictEqual(yield* tagOf(ben.accessResource(id, photo.name)), "GrantUnusable")
       yield* ana.grantResource(ben.id, photo.name, 1)
