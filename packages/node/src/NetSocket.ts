@@ -83,6 +83,8 @@ export const fromNet = (
     Effect.succeed<ByteSocket>({
       proof,
       start: ({ onBroken, onBytes, onDrain, onEnd }) => {
+        // On Node.js 22.19, `tls.connect` ignores the option `noDelay`.
+        socket.setNoDelay(true)
         socket.pause()
         if (reads === undefined) socket.on("data", onBytes)
         else reads.onBytes = onBytes
