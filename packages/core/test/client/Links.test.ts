@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
@@ -11,7 +12,7 @@ import { Halt } from "../../src/Halt.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import { Address } from "../../src/transport/Address.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { type Connection, Transport } from "../../src/transport/Transport.ts"
+import { type Connection, DialFailed, Transport } from "../../src/transport/Transport.ts"
 import { reportOf } from "../cloud/support.ts"
 
 it.effect("[CL1] a node of which nothing was heard for long is still an address to try", () =>
@@ -38,6 +39,34 @@ it.effect("a node that reports no address is not dialled", () =>
     assert.deepStrictEqual(yield* Effect.flip(links.node(info.node)), [])
   }).pipe(Effect.scoped, Effect.provide(Client))
 )
+
+it.effect("[SE6] a node logs a mismatch once, also if the other node started later", () => {
+  const address = Address.make("127.0.0.1:7402")
+  const absent = new DialFailed({ address, reason: "nothing listens there", isRefused: true })
+  const mismatch = new DialFailed({ address, reason: "another key", isMismatch: true })
+  let dials = 0
+  const dial = () => Effect.fail(dials++ === 0 ? absent : mismatch)
+  const lines: Array<string> = []
+  return Effect.gen(function* () {
+    const links = yield* Links
+    for (let round = 0; round < 3; round++) {
+      yield* Effect.flip(links.to(address))
+      yield* TestClock.adjust("10 seconds")
+    }
+    assert.deepStrictEqual(lines, [`this node gets nothing from ${address}: ${mismatch.message}`])
+  }).pipe(
+    Effect.provide(
+      Links.layer({ seeds: [address], hello: { node: NodeId.make("a") } }).pipe(
+        Layer.provide(NodeTable.layer),
+        Layer.provide(Halt.layer),
+        Layer.provide(Layer.succeed(Transport, { dial, listen: () => Effect.never })),
+        Layer.provideMerge(
+          Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+        )
+      )
+    )
+  )
+})
 
 it.effect("[CL1] an address where nothing answers holds up none of the others", () => {
   const [here, silent] = [Address.make("127.0.0.1:7401"), Address.make("127.0.0.1:7402")]

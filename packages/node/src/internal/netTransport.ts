@@ -85,13 +85,21 @@ export const connected = (
   reasonOf: (error: Error) => string = dialReason
 ): Effect.Effect<void, DialFailed> =>
   Effect.callback((resume) => {
+    let isReached = false
+    socket.once("connect", () => (isReached = true))
     socket.once(event, () => resume(Effect.void))
     // Stays: an error that nobody listens to would end the process.
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
-      resume(Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused })))
+      const isMismatch = isReached && !isBroken(error)
+      resume(
+        Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused, isMismatch }))
+      )
     })
   })
+
+/** The connection broke, as when a node stops during the handshake. Other errors come from TLS itself. */
+const isBroken = (error: Error) => "syscall" in error || codeOf(error) === "ECONNRESET"
 
 export const codeOf = (cause: unknown): string =>
   Predicate.hasProperty(cause, "code") && typeof cause.code === "string" ? cause.code : ""

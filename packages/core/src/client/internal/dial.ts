@@ -20,8 +20,15 @@ const greetingMax = "5 seconds"
 /** A connection that breaks sooner does not shorten the pause before the next one. */
 const provenAfter = "5 seconds"
 
-/** There is another cloud, another release or another kind of server. */
-const isOfNoUse: ReadonlySet<string> = new Set(["VersionMismatch", "FrameTooLarge", "HelloRefused"])
+const mismatches: ReadonlySet<string> = new Set([
+  "VersionMismatch",
+  "FrameTooLarge",
+  "HelloRefused"
+])
+
+/** There is another cloud, another key, another release or another kind of server. */
+const isOfNoUse = (why: ClientConnection.OpenError): boolean =>
+  why._tag === "DialFailed" ? why.isMismatch === true : mismatches.has(why._tag)
 
 export const make = Effect.fnUntraced(function* (
   hello: Pick<Hello, "cluster" | "node">,
@@ -41,11 +48,11 @@ export const make = Effect.fnUntraced(function* (
     open(entry).pipe(
       Effect.tapError((why) =>
         Effect.suspend(() => {
-          const isNews = entry.failures === 0
+          const isNews = entry.why === undefined || !isOfNoUse(entry.why)
           book.failed(entry, why, nowMs())
           if (isOwnName(why)) told.openUnsafe()
           // A client hears it from its calls.
-          return isNews && hello.node !== undefined && isOfNoUse.has(why._tag)
+          return isNews && hello.node !== undefined && isOfNoUse(why)
             ? Effect.logWarning(`this node gets nothing from ${entry.address}: ${why.message}`)
             : Effect.void
         })
