@@ -64,7 +64,9 @@ describe("the simulated cloud finds", () => {
         const { broken, seed } = yield* firstBroken(run, 10)
         // A writer finds another count than it was told, while it writes or in the end; or a node does not find
         // what had been committed, and ends.
-        assert.include(["Verify", "ClientFailed", "NodeEnded"], broken[0]!.rule)
+        const { detail, rule } = broken[0]!
+        if (rule === "NodeEnded") assert.include(detail, "RA4")
+        else assert.include(["Verify", "ClientFailed"], rule)
         assert.deepStrictEqual((yield* blackedOut({})(seed)).broken, [])
       }),
     300_000
