@@ -29,7 +29,11 @@ export const share = Command.make(
       Argument.variadic(),
       Argument.withDescription("Up to 16 MiB each. Files that were shared before stay")
     ),
-    viewers: many("with", "PEER", "Grants views of the files to this name or id, counted from 0"),
+    viewers: many(
+      "with",
+      "PEER",
+      "Grants views of the files to this name or id, in the place of earlier grants"
+    ),
     views: viewsFlag("views").pipe(
       Flag.withDefault(1),
       Flag.withDescription("How many views --with grants. Default 1")

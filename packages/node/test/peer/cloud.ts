@@ -29,7 +29,7 @@ export const startCloud = Effect.fnUntraced(function* (given?: string, secret = 
     listen: "127.0.0.1:0",
     data,
     leaveOnStop: false,
-    log: { segmentBytes: 1024 * 1024 }
+    log: { segmentBytes: 128 * 1024 }
   }
   const services = yield* CloudNode.layer(PeerServices, options).pipe(
     Layer.provide(PeerServices.layer),
