@@ -20,6 +20,9 @@ export const newFolder = Effect.acquireRelease(
   (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true }))
 )
 
+/** The relay cuts a download of 16 MiB several times. */
+const limits = { ...defaultPeerLimits, relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }
+
 /** All folders lie in `root`: with the same one, it is the same cloud with the same peers. */
 export const startCloud = Effect.fnUntraced(function* (given?: string, secret = newSecret()) {
   const root = given ?? (yield* newFolder)
@@ -33,9 +36,7 @@ export const startCloud = Effect.fnUntraced(function* (given?: string, secret = 
   }
   const services = yield* CloudNode.layer(PeerServices, options).pipe(
     Layer.provide(PeerServices.layer),
-    Layer.provide(
-      Layer.succeed(PeerLimits, { ...defaultPeerLimits, relayBytesPerSecond: Infinity })
-    ),
+    Layer.provide(Layer.succeed(PeerLimits, limits)),
     Layer.provideMerge(DistriNode.layerKey(secret)),
     Layer.build
   )
