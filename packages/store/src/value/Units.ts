@@ -65,8 +65,9 @@ const putPlain = ({ length, units }: Units, text: string): boolean => {
 /** As `putPlain`: the runtime hands out a long text faster than its units one by one. */
 const putLong = ({ length, units }: Units, text: string): boolean => {
   const size = text.length
-  // Else it is not of ASCII.
-  if (utf8.encodeInto(text, bytes).written !== size) return false
+  const { read, written } = utf8.encodeInto(text, bytes)
+  // Else it is not of ASCII. A part of such a text may fill `bytes` with just as many.
+  if (read !== size || written !== size) return false
   for (let at = 0; at < size; at += 1) {
     const unit = bytes[at]!
     if (isEscaped(unit)) return false

@@ -182,3 +182,11 @@ describe("a filter's text", () => {
     assert.deepStrictEqual(textOfFilter(proto), ["__proto__", "a field named __proto__"])
   })
 })
+
+it.each([16_382, 16_383, 16_384])("a text of %i units beyond ASCII keeps its form", (length) => {
+  for (const unit of ["é", "€"]) {
+    const text = JSON.stringify(unit.repeat(length))
+    const bytes = Canonical.utf8Bytes(text)
+    assert.deepStrictEqual(Canonical.of(unit.repeat(length)), { _tag: "Canonical", text, bytes })
+  }
+})
