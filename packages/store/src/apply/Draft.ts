@@ -12,14 +12,15 @@
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
 import { invariant } from "../invariant.ts"
-import type { Collection, State, Stored } from "../state/State.ts"
+import type { Collection, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { next, type LogIndex, type LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
 export interface Draft {
-  state: State
+  /** The draft's own copy, so its fields are changed in place. */
+  state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
 }
@@ -51,41 +52,32 @@ export const collection = ({ state }: Draft, name: string): Collection | undefin
 export const keep = (draft: Draft, before: Collection | undefined, changed: Collection): void => {
   const { edit, state } = draft
   const dated = { ...changed, version: state.index }
-  draft.state = {
-    ...state,
-    collections: Tree.set(state.collections, changed.name, dated, edit),
-    documents: state.documents + changed.documents.size - (before?.documents.size ?? 0),
-    bytes: state.bytes + changed.bytes - (before?.bytes ?? 0)
-  }
+  state.collections = Tree.set(state.collections, changed.name, dated, edit)
+  state.documents += changed.documents.size - (before?.documents.size ?? 0)
+  state.bytes += changed.bytes - (before?.bytes ?? 0)
 }
 
 /** Takes a collection away, with all that is in it. @category combinators */
 export const drop = (draft: Draft, { bytes, documents, name, uid }: Collection): void => {
   const { changes, edit, state } = draft
-  draft.state = {
-    ...state,
-    collections: Tree.remove(state.collections, name, edit),
-    documents: state.documents - documents.size,
-    bytes: state.bytes - bytes
-  }
+  state.collections = Tree.remove(state.collections, name, edit)
+  state.documents -= documents.size
+  state.bytes -= bytes
   changes.push({ index: state.index, op: changes.length, collection: name, uid, kind: "dropped" })
 }
 
 /** Notes what was done to one document. @category combinators */
 export const note = (
   { changes, state: { index } }: Draft,
-  { name, uid }: Collection,
-  change: Pick<Change, "kind" | "before" | "after">
+  { name: collection, uid }: Collection,
+  { after, before, kind }: Pick<Change, "kind" | "before" | "after">
 ): void => {
-  const { _id: id } = ((change.after ?? change.before) as Stored).document
-  changes.push({
-    index,
-    op: changes.length,
-    collection: name,
-    uid,
-    id,
-    ...change
-  })
+  const { _id: id } = (after ?? before)!.document
+  const op = changes.length
+  // Written out: a spread of the optional fields is slow, and gives each change a second object.
+  if (before === undefined) changes.push({ index, op, collection, uid, id, kind, after: after! })
+  else if (after === undefined) changes.push({ index, op, collection, uid, id, kind, before })
+  else changes.push({ index, op, collection, uid, id, kind, before, after })
 }
 
 /** @category constructors */

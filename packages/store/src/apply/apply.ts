@@ -85,9 +85,10 @@ const applyAll = (
 ) => {
   let state = before
   const applied = entries.map((entry): Effects => {
-    const { state: after, ...effects } = one(state, entry)
+    const { changes, defect, result, state: after } = one(state, entry)
     state = after
-    return effects
+    if (result === undefined) return { changes }
+    return defect === undefined ? { result, changes } : { result, changes, defect }
   })
   return { state, applied }
 }
@@ -148,10 +149,7 @@ const run = (draft: Draft.Draft, { language, operation }: Command): Result => {
     case "ExpireDocuments":
       return expireDocuments(draft)
     case "SetLanguage":
-      draft.state = {
-        ...draft.state,
-        language: Math.max(draft.state.language, operation.language)
-      }
+      draft.state.language = Math.max(draft.state.language, operation.language)
       return Draft.written(draft, 0, 0)
     default:
       return single(draft, operation)

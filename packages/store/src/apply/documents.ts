@@ -139,11 +139,8 @@ const changed = (
 }
 
 /** A document as it came in a command, which is only copied when nothing is wrong with it. */
-const keptForm = (draft: Draft.Draft, collection: Collection, document: Document) => {
-  const made = Collections.store(collection, document, draft.state.index)
-  if (made._tag !== "Stored") return made
-  return { ...made, stored: { ...made.stored, document: normalize(document) as Document } }
-}
+const keptForm = (draft: Draft.Draft, collection: Collection, document: Document) =>
+  Collections.store(collection, document, draft.state.index, normalize)
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)

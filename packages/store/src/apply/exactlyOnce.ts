@@ -102,12 +102,9 @@ const rememberKey = (draft: Draft, sender: OfKey, result: Result) => {
   const { index, time } = state
   const name = keyName(sender)
   const kept: Remembered = { index, time, fingerprint: sender.fingerprint, result }
-  draft.state = {
-    ...state,
-    keys: Tree.set(state.keys, name, kept, edit),
-    keyOrder: Tree.set(state.keyOrder, index, name, edit),
-    keysSum: Fingerprint.add(state.keysSum, ofKey(name, kept))
-  }
+  state.keys = Tree.set(state.keys, name, kept, edit)
+  state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
+  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, kept))
 }
 
 const rememberInSession = (draft: Draft, { ack, seq, session: id }: OfSession, result: Result) => {
@@ -126,11 +123,8 @@ const rememberInSession = (draft: Draft, { ack, seq, session: id }: OfSession, r
   }
   const { lowest, owner } = before
   const session: Session = { owner, lowest: Math.max(lowest, ack + 1), results, seen: state.time }
-  draft.state = {
-    ...state,
-    sessions: Tree.set(state.sessions, id, session, edit),
-    resultBytes: bytes
-  }
+  state.sessions = Tree.set(state.sessions, id, session, edit)
+  state.resultBytes = bytes
 }
 
 /** How many results stand after number `ack`. */

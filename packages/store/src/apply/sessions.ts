@@ -17,7 +17,7 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
   if (known !== undefined) return Draft.written(draft, 0, 0)
   const session: Session = { owner, lowest: 1, results: emptyResults, seen: state.time }
-  draft.state = { ...state, sessions: Tree.set(state.sessions, id, session, edit) }
+  state.sessions = Tree.set(state.sessions, id, session, edit)
   return Draft.written(draft, 0, 0)
 }
 

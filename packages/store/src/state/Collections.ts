@@ -11,7 +11,7 @@ import * as Canonical from "../value/Canonical.ts"
 import { isDate } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
-import type { Document } from "../value/Value.ts"
+import type { Document, Fields } from "../value/Value.ts"
 import { place } from "./Digest.ts"
 import * as IndexKeys from "./IndexKeys.ts"
 import * as Indexes from "./Indexes.ts"
@@ -84,15 +84,16 @@ export const restore = (
 }
 
 /**
- * What `collection` would keep of the document, which whoever puts it has normalized. What is stored
- * can be `put`, as far as its contents go.
+ * What `collection` would keep of the document, which is in normal form unless `normalize` is given. What is
+ * stored can be `put`, as far as its contents go.
  *
  * @category constructors
  */
 export const store = (
   collection: Collection,
   document: Document,
-  rev: LogIndex
+  rev: LogIndex,
+  normalize?: (document: Document) => Fields
 ): { readonly _tag: "Stored"; readonly stored: Stored } | OperationRefused => {
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
@@ -114,7 +115,8 @@ export const store = (
     const found = IndexKeys.keysOf(index, document)
     if (found._tag !== "Keys") return found
   }
-  return { _tag: "Stored", stored: { document, rev, bytes, fingerprint, expiresMs } }
+  const kept = (normalize?.(document) ?? document) as Document
+  return { _tag: "Stored", stored: { document: kept, rev, bytes, fingerprint, expiresMs } }
 }
 
 /**

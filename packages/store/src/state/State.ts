@@ -116,7 +116,7 @@ export interface State {
 }
 
 /** Strings by UTF-16 code unit, numbers by size. */
-export const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
+export const byText = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
 const byNumber = (a: number, b: number): number => a - b
 
 /** @category constructors */

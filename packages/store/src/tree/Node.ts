@@ -75,12 +75,14 @@ export const find = <K>(
 ): number => {
   let low = 0
   let high = keys.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (compare(keys[middle] as K, key) < 0) low = middle + 1
-    else high = middle
+  // The last key is tried first: ids, times and sequence numbers mostly arrive in order.
+  for (let at = high - 1; low < high; at = (low + high) >>> 1) {
+    const order = compare(keys[at] as K, key)
+    if (order === 0) return at
+    if (order < 0) low = at + 1
+    else high = at
   }
-  return low < keys.length && compare(keys[low] as K, key) === 0 ? low : ~low
+  return ~low
 }
 
 /** Which child of an inner node with these keys has the entry of `key`, if there is one. */

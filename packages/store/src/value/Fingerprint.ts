@@ -40,11 +40,14 @@ export const ofUnits = (units: Uint16Array, length: number): number => {
 }
 
 /** @category combinators */
-export const add = (sum: number, fingerprint: number): number => (sum + fingerprint) % modulus
+export const add = (sum: number, fingerprint: number): number => wrapped(sum + fingerprint)
 
 /** Takes back an `add`. @category combinators */
 export const subtract = (sum: number, fingerprint: number): number =>
-  (sum - fingerprint + modulus) % modulus
+  wrapped(sum - fingerprint + modulus)
+
+/** `sum % modulus` of a sum below twice the modulus, without a division of floats. */
+const wrapped = (sum: number) => (sum < modulus ? sum : sum - modulus)
 
 /** 13 hexadecimal digits. @category getters */
 export const toHex = (fingerprint: number): string => fingerprint.toString(16).padStart(13, "0")
