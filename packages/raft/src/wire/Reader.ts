@@ -7,6 +7,11 @@
  */
 import type { Malformed } from "./Malformed.ts"
 
+/** The last texts of ASCII that were read. Every message names two of the same few nodes. */
+let recent: ReadonlyArray<string> = []
+const recentMax = 16
+const recentMaxBytes = 256
+
 export class Reader {
   problem: string | undefined = undefined
   private readonly bytes: Uint8Array
@@ -81,6 +86,12 @@ export class Reader {
 
   text(): string {
     const end = this.count(1) + this.at
+    const known = recent.find((text) => this.isNext(text, end))
+    if (known !== undefined) {
+      this.at = end
+      return known
+    }
+    const length = end - this.at
     let text = ""
     while (this.at < end && this.problem === undefined) {
       const byte = this.bytes[this.at]!
@@ -89,6 +100,8 @@ export class Reader {
         text += String.fromCharCode(byte)
       } else text += this.beyondAscii(end, text)
     }
+    if (this.problem === undefined && text.length === length && length <= recentMaxBytes)
+      recent = [text, ...recent.slice(0, recentMax - 1)]
     return text
   }
 
@@ -96,6 +109,14 @@ export class Reader {
   finish<A>(value: A): A | Malformed {
     if (this.remaining > 0) this.fail("goes on after its end")
     return this.problem === undefined ? value : { _tag: "Malformed", problem: this.problem }
+  }
+
+  /** Whether the bytes up to `end` are those of `ascii`. Ids differ most at their ends. */
+  private isNext(ascii: string, end: number): boolean {
+    if (ascii.length !== end - this.at) return false
+    for (let at = ascii.length - 1; at >= 0; at--)
+      if (ascii.charCodeAt(at) !== this.bytes[this.at + at]) return false
+    return true
   }
 
   private bounded(value: number): number {

@@ -9,13 +9,16 @@
  * The buffer grows when `size` was guessed too low, so a guess only costs time.
  */
 import { invariant } from "../invariant.ts"
+import { Slab } from "./Slab.ts"
+
+const slab = new Slab()
 
 export class Writer {
   private bytes: Uint8Array<ArrayBuffer>
   private length = 0
 
   constructor(size: number) {
-    this.bytes = new Uint8Array(size)
+    this.bytes = slab.take(size)
   }
 
   byte(value: number): void {

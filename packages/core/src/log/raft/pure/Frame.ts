@@ -7,6 +7,7 @@
  */
 import type { Message } from "@distri/raft/Message"
 import { decodeMessage, encodeMessage } from "@distri/raft/wire/MessageCodec"
+import { Slab } from "@distri/raft/wire/Slab"
 
 /** @category models */
 export interface Frame {
@@ -22,7 +23,7 @@ export const encode = (
   messages: ReadonlyArray<Message>,
   maxBytes: number
 ): ReadonlyArray<Uint8Array> => {
-  const name = new TextEncoder().encode(log)
+  const name = nameOf(log)
   const frames: Array<Uint8Array> = []
   let parts: Array<Uint8Array> = []
   let bytes = 1 + name.length
@@ -43,13 +44,29 @@ export const encode = (
 
 /** A frame that says nothing. */
 export const empty = (log: string): Uint8Array => {
-  const name = new TextEncoder().encode(log)
+  const name = nameOf(log)
   return join(name, [], 1 + name.length)
 }
 
+const slab = new Slab()
+
+/** The log of the last frame that was encoded. A node names the same one in all its frames. */
+let last = { log: "", name: new Uint8Array() }
+
+const nameOf = (log: string): Uint8Array => {
+  if (log !== last.log) last = { log, name: new TextEncoder().encode(log) }
+  return last.name
+}
+
+const logOf = (name: Uint8Array): string => {
+  let isLast = name.length === last.name.length
+  for (let at = 0; isLast && at < name.length; at += 1) isLast = name[at] === last.name[at]
+  return isLast ? last.log : new TextDecoder().decode(name)
+}
+
 const join = (name: Uint8Array, parts: ReadonlyArray<Uint8Array>, bytes: number): Uint8Array => {
-  const frame = new Uint8Array(bytes)
-  const view = new DataView(frame.buffer)
+  const frame = slab.take(bytes)
+  const view = new DataView(frame.buffer, frame.byteOffset)
   frame[0] = name.length
   frame.set(name, 1)
   let at = 1 + name.length
@@ -66,7 +83,7 @@ export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } =>
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const nameLength = bytes[0]
   if (nameLength === undefined || bytes.length < 1 + nameLength) return { issue: "it is cut short" }
-  const log = new TextDecoder().decode(bytes.subarray(1, 1 + nameLength))
+  const log = logOf(bytes.subarray(1, 1 + nameLength))
   const messages: Array<Message> = []
   for (let at = 1 + nameLength; at < bytes.length;) {
     if (at + 4 > bytes.length) return { issue: "a length is cut short" }

@@ -1,0 +1,13 @@
+import { assert, it } from "@effect/vitest"
+import { Slab } from "../../src/wire/Slab.ts"
+
+it("hands out zeros, and no byte twice", () => {
+  const slab = new Slab()
+  const arrays = Array.from({ length: 100 }, (_, at) => {
+    const bytes = slab.take(at * 101)
+    assert.lengthOf(bytes, at * 101)
+    assert.isTrue(bytes.every((byte) => byte === 0))
+    return bytes.fill(at)
+  })
+  for (const [at, bytes] of arrays.entries()) assert.isTrue(bytes.every((byte) => byte === at))
+})
