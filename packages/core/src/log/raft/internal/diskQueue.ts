@@ -42,7 +42,7 @@ export class DiskQueue {
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
   readonly #wake = Latch.makeUnsafe(false)
-  #jobs: Array<Batch | Compaction> = []
+  readonly #jobs: Array<Batch | Compaction> = []
   /** Batches that are not durable yet. */
   #pending = 0
   #slowMs: ReadonlyArray<number> = []
@@ -102,18 +102,21 @@ export class DiskQueue {
   }
 
   /** Never ends by itself. Fails when the storage does: then the node must stop. */
-  readonly run: Effect.Effect<never, StorageFailed> = Effect.suspend(() =>
-    Effect.andThen(this.#wake.await, () => {
+  readonly run: Effect.Effect<never, StorageFailed> = Effect.suspend(() => this.#next()).pipe(
+    Effect.forever({ disableYield: true })
+  )
+
+  /** Does the next job, or waits for one. Batches that follow each other go together. */
+  #next(): Effect.Effect<unknown, StorageFailed> {
+    const jobs = this.#jobs
+    if (jobs.length === 0) {
       this.#wake.closeUnsafe()
-      const jobs = this.#jobs
-      this.#jobs = []
-      return Effect.forEach(
-        groups(jobs),
-        (group) => (isBatches(group) ? this.#write(group) : this.#compact(group)),
-        { discard: true }
-      )
-    })
-  ).pipe(Effect.forever)
+      return this.#wake.await
+    }
+    const end = jobs.findIndex((job) => "done" in job)
+    if (end === 0) return this.#compact(jobs.shift() as Compaction)
+    return this.#write(jobs.splice(0, end === -1 ? jobs.length : end) as Array<Batch>)
+  }
 
   #write(batches: ReadonlyArray<Batch>): Effect.Effect<void, StorageFailed> {
     const snapshot = batches.findLast((batch) => batch.snapshot !== undefined)?.snapshot
@@ -155,20 +158,3 @@ export class DiskQueue {
     )
   }
 }
-
-/** Batches that follow each other go together; the order stays. */
-const groups = (
-  jobs: ReadonlyArray<Batch | Compaction>
-): ReadonlyArray<ReadonlyArray<Batch> | Compaction> => {
-  const found: Array<Array<Batch> | Compaction> = []
-  for (const job of jobs) {
-    const last = found.at(-1)
-    if ("done" in job) found.push(job)
-    else if (Array.isArray(last)) last.push(job)
-    else found.push([job])
-  }
-  return found
-}
-
-const isBatches = (group: ReadonlyArray<Batch> | Compaction): group is ReadonlyArray<Batch> =>
-  Array.isArray(group)

@@ -11,6 +11,7 @@ export class Turns {
   /** Runs a task after all that happens at this moment. */
   readonly #soon: (task: () => void) => void
   #isDue = false
+  #isInTurn = false
   /** Ends `run`. Undefined while `run` does not run. */
   #fail: ((defect: unknown) => void) | undefined
 
@@ -35,15 +36,23 @@ export class Turns {
     this.#soon(this.#take)
   }
 
+  /** Takes a turn at once, unless one is running or has been asked for. */
+  now(): void {
+    if (this.#isDue || this.#isInTurn) this.ask()
+    else this.#take()
+  }
+
   readonly #take = (): void => {
     this.#isDue = false
     const fail = this.#fail
     if (fail === undefined) return
+    this.#isInTurn = true
     try {
       this.#turn()
     } catch (defect) {
       this.#fail = undefined
       fail(defect)
     }
+    this.#isInTurn = false
   }
 }
