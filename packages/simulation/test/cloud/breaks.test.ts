@@ -10,7 +10,7 @@ const faults = { partitions: true, slowness: true, resets: true, crashes: true, 
 /** With so many clients, some read while others write. */
 const inMemory = { nodes: 3, seconds: 10, clients: 8, rounds: 200, faults }
 /** The power fails for all nodes at once, again and again. */
-const blackouts = [7_000, 8_500, 10_000, 11_500].flatMap((at) =>
+const blackouts = [7_000, 8_500, 10_000, 11_500, 18_000, 24_000, 30_000].flatMap((at) =>
   ["n1", "n2", "n3"].map((node): Fault => ({
     kind: "crash",
     at,
@@ -76,7 +76,7 @@ describe("the simulated cloud finds", () => {
 /** Many writers are surprised by the end of all nodes. */
 const blackedOut = (breaks: CloudBreaks) => (seed: number) => {
   const crowd = makeCrowd(6)
-  const cloud = { seed, nodes: 3, seconds: 13, clients: 1, hasDisk: true, breaks }
+  const cloud = { seed, nodes: 3, seconds: 32, clients: 1, hasDisk: true, breaks }
   const options = cloudOptions({ ...cloud, faults: blackouts })
   return Sim.run({
     ...options,
