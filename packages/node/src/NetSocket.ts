@@ -67,6 +67,40 @@ export class ReadBuffer {
   }
 }
 
+/** A smaller read holds too few requests to be worth a turn of the event loop. */
+const batchBytes = 2048
+
+/**
+ * Reads a socket as a stream, and lets the answers to a large read leave before the next read is handed out.
+ *
+ * TLS hands out all records that have arrived in one turn, but sends only the first write of that turn at once.
+ * Without a break between records, the caller would idle until the node had answered all of them.
+ */
+const makeReader = (socket: net.Socket) => {
+  let isPaused = true
+  const goOn = () => {
+    if (!isPaused) socket.resume()
+  }
+  return {
+    start: (onBytes: (chunk: Uint8Array) => void) =>
+      socket.on("data", (chunk: Buffer) => {
+        const unsent = socket.writableLength
+        onBytes(chunk)
+        if (chunk.length < batchBytes || socket.writableLength <= unsent) return
+        socket.pause()
+        setImmediate(goOn)
+      }),
+    resume: () => {
+      isPaused = false
+      socket.resume()
+    },
+    pause: () => {
+      isPaused = true
+      socket.pause()
+    }
+  }
+}
+
 /**
  * Takes over a connected socket, which is paused or has not begun to read. `reads`: what it was opened
  * with, if anything. `proof`: what is proved of the other end.
@@ -78,15 +112,16 @@ export const fromNet = (
   socket: net.Socket,
   reads?: ReadBuffer,
   proof: Proof = local
-): Effect.Effect<ByteSocket, never, Scope.Scope> =>
-  Effect.acquireRelease(
+): Effect.Effect<ByteSocket, never, Scope.Scope> => {
+  const reader = makeReader(socket)
+  return Effect.acquireRelease(
     Effect.succeed<ByteSocket>({
       proof,
       start: ({ onBroken, onBytes, onDrain, onEnd }) => {
         // On Node.js 22.19, `tls.connect` ignores the option `noDelay`.
         socket.setNoDelay(true)
         socket.pause()
-        if (reads === undefined) socket.on("data", onBytes)
+        if (reads === undefined) reader.start(onBytes)
         else reads.onBytes = onBytes
         socket.on("drain", onDrain)
         socket.on("end", onEnd)
@@ -95,8 +130,8 @@ export const fromNet = (
         // Its last event was before this call.
         if (socket.destroyed) onBroken("it was cut")
       },
-      resume: () => void socket.resume(),
-      pause: () => void socket.pause(),
+      resume: reader.resume,
+      pause: reader.pause,
       write: (pieces) => {
         if (pieces.length === 1) return socket.write(pieces[0])
         socket.cork()
@@ -112,3 +147,4 @@ export const fromNet = (
     }),
     () => Effect.sync(() => socket.destroySoon())
   )
+}
