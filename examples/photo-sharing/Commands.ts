@@ -1,7 +1,10 @@
 /** What a person can type at the prompt of a peer. Each command returns what to show. */
 import { errorLine, unusable } from "@distri/cli/Program"
 import { type GrantStatus, Peer, type ResourceRequest, Service } from "@distri/core"
-import { Effect, FileSystem, Schema, Stream } from "effect"
+import * as Effect from "effect/Effect"
+import * as FileSystem from "effect/FileSystem"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import { hash } from "node:crypto"
 import { basename } from "node:path"
 import { draw, Screen } from "./Screen.ts"

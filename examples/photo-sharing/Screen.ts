@@ -1,5 +1,8 @@
 /** A prompt with lines that appear above it, and pictures made of characters. */
-import { Context, Effect, Layer, Stream } from "effect"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import { createInterface } from "node:readline"
 import sharp from "sharp"
 

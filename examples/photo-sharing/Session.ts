@@ -1,8 +1,10 @@
 /** One peer in a terminal: runs what is typed, and shows what other peers do as it happens. */
 import { type CloudError, eachItem, type ListChange, Peer, PeerIdentity } from "@distri/core"
 import { NodePeer } from "@distri/node"
-import { Effect, Layer, Stream } from "effect"
-import { RpcGroup } from "effect/rpc"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { run, Say, showGrant, showRequest } from "./Commands.ts"
 import { Screen } from "./Screen.ts"
 

@@ -1,6 +1,6 @@
 /** Types the story into the terminals of two peers, and checks each answer. */
 import { unusable } from "@distri/cli/Program"
-import { Effect } from "effect"
+import * as Effect from "effect/Effect"
 import { type Cloud, type Machine, start } from "./Cloud.ts"
 import { fingerprint } from "./Commands.ts"
 

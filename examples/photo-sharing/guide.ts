@@ -1,8 +1,12 @@
 /** The program of docs/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
 import { eachItem, Peer, PeerIdentity, Service } from "@distri/core"
 import { DistriNode, NodePeer } from "@distri/node"
-import { Console, Effect, Layer, Schema, Stream } from "effect"
-import { RpcGroup } from "effect/rpc"
+import * as Console from "effect/Console"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { readFileSync } from "node:fs"
 
 const [inviteOfAna = "", inviteOfBen = ""] = process.argv.slice(2)

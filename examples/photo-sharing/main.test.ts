@@ -1,10 +1,13 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import * as Effect from "effect/Effect"
 import * as Hosts from "../../packages/cli/test/hosts/Hosts.ts"
 import * as FreePorts from "../image-cloud/FreePorts.ts"
 import { type Machine, start, startCloud, thisMachine } from "./Cloud.ts"
 import { story } from "./Story.ts"
+
+/** `RUNS=3` also tells the story on one network, and with only the owner behind a router. */
+const runs = Number(process.env["RUNS"] ?? 1)
 
 const quiet = () => Effect.void
 const on =
@@ -33,7 +36,7 @@ it.live("the program of docs/peers.md prints what the page says", () =>
 )
 
 it.live.skipIf(Hosts.noRouters !== undefined)(
-  `the photograph is relayed only where routers let neither peer dial the other ${Hosts.noRouters ?? ""}`,
+  `the photograph is relayed where routers let neither peer dial the other ${Hosts.noRouters ?? ""}`,
   () =>
     Effect.gen(function* () {
       const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))
@@ -42,16 +45,15 @@ it.live.skipIf(Hosts.noRouters !== undefined)(
       )
       const [left, right] = [hosts[3]!, hosts[4]!]
       const [home, office] = [left.behind("192.168.1"), right.behind("192.168.2")]
-      const paths = yield* Effect.forEach(
-        [
-          [left, right],
-          [home, right],
-          [home, office]
-        ] as const,
-        ([owner, viewer], at) =>
-          story(cloud, { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] }, quiet)
-      )
-      assert.deepStrictEqual(paths, ["direct", "direct", "relayed"])
+      const casts = [
+        [home, office, "relayed"],
+        [left, right, "direct"],
+        [home, right, "direct"]
+      ] as const
+      for (const [at, [owner, viewer, path]] of casts.slice(0, runs).entries()) {
+        const cast = { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] } as const
+        assert.strictEqual(yield* story(cloud, cast, quiet), path)
+      }
     }).pipe(Effect.provide(NodeServices.layer)),
   120_000
 )

@@ -1,8 +1,11 @@
 /** Two people share a photograph through a cloud of three nodes. See `--help`. */
 import { print, run } from "@distri/cli/Program"
 import { NodePeer } from "@distri/node"
-import { Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
 import { join } from "node:path"
 import * as FreePorts from "../image-cloud/FreePorts.ts"
 import { startCloud, thisMachine } from "./Cloud.ts"

@@ -1,7 +1,9 @@
 /** A node that serves peers. It takes DISTRI_KEY, DISTRI_NODES and DISTRI_DATA from the environment. */
 import { CloudNode, PeerServices } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Console, Effect, Layer } from "effect"
+import * as Console from "effect/Console"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 
 const settings = await DistriNode.settings()
 // A peer is a client, and by default clients may use the database.

@@ -31,8 +31,11 @@ export type Test = (
 ) => void
 
 /** `length` bytes that differ from their neighbours and from those of another length. */
-export const pattern = (length: number): Uint8Array =>
-  Uint8Array.from({ length }, (_, index) => (index * 31 + length) & 255)
+export const pattern = (length: number): Uint8Array => {
+  const bytes = new Uint8Array(length)
+  for (let index = 0; index < length; index++) bytes[index] = index * 31 + length
+  return bytes
+}
 
 export const bulk = pattern(256 * 1024)
 
