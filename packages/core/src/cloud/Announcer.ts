@@ -13,6 +13,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
@@ -135,14 +136,14 @@ const makeTelling = Effect.fnUntraced(function* (
     if (isNews) self = { info, sinceMs: nowMs() }
   }
 
-  /** What strangers hear of a report. They all hear the same. */
-  const partOf = onceEach((info) =>
+  /** What strangers hear of a report. Memoized, since `tell` knows a repeat by its identity. */
+  const partOf = memoize((info: UpdateInfo) =>
     UpdateInfo.forStrangers(
       info,
       info.services.filter(({ name }) => mayCall(name, stranger))
     )
   )
-  const withoutCollections = onceEach(UpdateInfo.withoutCollections)
+  const withoutCollections = memoize(UpdateInfo.withoutCollections)
   const toldOf = (info: UpdateInfo, { isStranger, knowsCollections }: Client) =>
     isStranger ? partOf(info) : knowsCollections ? info : withoutCollections(info)
 
@@ -191,18 +192,6 @@ const makeTelling = Effect.fnUntraced(function* (
 
   return { lookAtSelf, refresh, tellAll }
 })
-
-/** Makes of each report one other, so that whoever was told it is not told again. */
-const onceEach = (make: (info: UpdateInfo) => UpdateInfo) => {
-  const made = new WeakMap<UpdateInfo, UpdateInfo>()
-  return (info: UpdateInfo): UpdateInfo => {
-    const known = made.get(info)
-    if (known !== undefined) return known
-    const part = make(info)
-    made.set(info, part)
-    return part
-  }
-}
 
 const stranger: Asking = { identity: { _tag: "Anonymous" } }
 const localCaller: Asking = { ...stranger, isLocal: true }

@@ -129,7 +129,7 @@ export interface CloudNodeOptions {
   /** How long stopping may take. Default 25 s, below the usual 30 s before a SIGKILL. */
   readonly drainTimeout?: Duration.Input
   /**
-   * Who may use the database from outside. Default `clients`; with `nodes` it is reached only through your
+   * The callers that may use the database. Default `clients`; with `nodes` it is reached only through your
    * services.
    */
   readonly database?: Callers | undefined

@@ -55,7 +55,7 @@ export const layerStats = StatsService.toLayer(() =>
 )
 
 /**
- * The answer to Stats, for the caller of the handler that runs: of the collections only who may use them hears.
+ * The answer to Stats, for the caller of the handler that runs: it names collections only if the caller may use them.
  *
  * @category combinators
  */

@@ -68,6 +68,6 @@ export class RaftPeers extends Context.Service<
 export const callAt = ({ at, call }: RaftPeers["Service"], address: string): Caller =>
   (at ?? call)(address)
 
-/** The name of the node at `address`, as far as anybody has said. */
+/** The name of the node at `address`, as far as any node has reported it. */
 export const nodeAt = ({ nodeAt }: RaftPeers["Service"], address: string): string | undefined =>
   nodeAt === undefined ? address : nodeAt(address)

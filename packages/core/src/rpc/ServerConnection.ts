@@ -243,7 +243,7 @@ class Requests {
       case "Alive":
         return this.#alive()
       case "Probe":
-        // Who may not call a service hears nothing of it, and of the node what each answer says.
+        // If the caller may not call the service, it gets only the load of the node.
         return Effect.flatMap(this.#router.load(this.#known(message.service)), (load) =>
           this.#connection.send(Wire.encodeLoad(message.id, load))
         )

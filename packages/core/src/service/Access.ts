@@ -62,7 +62,7 @@ export type Identity =
  * Who may call a service.
  *
  * - `anyone`: also a client without a key.
- * - `clients`: whoever has a client key or the cloud key. The default.
+ * - `clients`: a caller with a client key or the cloud key. The default.
  * - `nodes`: only the nodes of the cloud.
  * - a function: returns why the caller may not, or `undefined`. One that throws refuses.
  *

@@ -31,7 +31,7 @@ export class Refusals extends Collection.make(refusedNames, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
-/** Also under any load: whoever makes that may be the one to refuse. */
+/** Also under any load: the client that causes it may be the one to refuse. */
 const always = true
 
 const ofNode = nodeName("")

@@ -86,7 +86,7 @@ it.live.each<readonly [what: string, group: unknown, options: unknown, cure: str
   ["a name with a space", none, { listen, name: "node a" }, "1 to 128 letters"],
   ["a name with a slash", none, { listen, name: "rack/a" }, "1 to 128 letters"],
   ["a host as the address for others", none, { listen, advertise: "a" }, "the port is missing"],
-  ["port 0 for others", none, { listen, advertise: "a:0" }, "nobody can dial port 0"],
+  ["port 0 for others", none, { listen, advertise: "a:0" }, "port 0 cannot be dialled"],
   ["an empty folder", none, { listen, data: "" }, '["data"]'],
   ["a database for nobody it knows", none, { listen, database: "client" }, 'write "anyone"'],
   ["a text as capacity", none, { listen, capacity: "4" }, '["capacity"]'],

@@ -88,7 +88,7 @@ export const connected = (
     let isReached = false
     socket.once("connect", () => (isReached = true))
     socket.once(event, () => resume(Effect.void))
-    // Stays: an error that nobody listens to would end the process.
+    // Stays: an error without a listener would end the process.
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
       const isMismatch = isReached && !isBroken(error)

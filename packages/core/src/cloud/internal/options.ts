@@ -47,5 +47,5 @@ export const advertised = (
     : Result.filterOrFail(
         Address.parse(text),
         (address) => Address.parts(address).port > 0,
-        () => new Address.InvalidAddress({ text, issue: "nobody can dial port 0" })
+        () => new Address.InvalidAddress({ text, issue: "port 0 cannot be dialled" })
       )

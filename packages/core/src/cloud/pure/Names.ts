@@ -1,7 +1,7 @@
 /** Tells processes of one name apart, and says which of two has to end. */
 import type { UpdateInfo } from "../UpdateInfo.ts"
 
-/** Who was silent for so long has its name no longer. */
+/** A process that was silent for so long loses its name. */
 export const silentAfterMs = 10_000
 
 type Process = Pick<UpdateInfo, "address" | "incarnation" | "state">

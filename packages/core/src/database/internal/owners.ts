@@ -9,7 +9,7 @@ import { isOfCloud, ofCloudPrefix } from "./ofCloud.ts"
 /** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */
 export const anyone = "anyone"
 
-/** A caller has keys and sessions of its own, so that nobody can guess those of another. */
+/** A caller has keys and sessions of its own, so a guessed key reaches no other caller's write. */
 export const ownerOf = ({ sent }: Request): string => sent?.owner ?? anyone
 
 /** Whether `owner` has opened the session. One that is not known here is the log's to judge. */
@@ -20,7 +20,7 @@ export const owns = ({ sessions }: State, owner: string, session: string): boole
 
 export const expired = (session: string): Refused => ({ _tag: "SessionExpired", session })
 
-/** Why nobody outside may do that: it concerns a collection of the cloud itself. */
+/** Why a caller from outside may not do that: it concerns a collection of the cloud itself. */
 export const ofCloud = (operation: Operation): Refused | undefined => {
   if (operation._tag === "Batch") return operation.operations.map(ofCloud).find(isDefined)
   return "collection" in operation && isOfCloud(operation.collection)

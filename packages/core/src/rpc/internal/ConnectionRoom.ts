@@ -6,7 +6,7 @@ const anonymousMax = 256
 const keptForNodes = 64
 
 /**
- * Counts the connections of a node that has a key, so that those who have proved nothing leave room for
+ * Counts the connections of a node that has a key, so that callers without a key leave room for
  * the others, and clients for nodes. Without a key all are `Local`, and alike.
  */
 export class ConnectionRoom {

@@ -179,7 +179,7 @@ const consume = (options: Options): NonNullable<Log["consume"]> => {
         if (next > published.last && !isClosed()) return
         const isHere = next >= published.first && !isClosed()
         const left = isHere ? takeSome(published.from(next)) : Effect.void
-        // Who was just taken out of the members is sent nothing more.
+        // A node that was just taken out of the members is sent nothing more.
         if (left === undefined && next > published.last && found.follows) return
         published.listeners.delete(onNew)
         resume(left === undefined ? Effect.yieldNow : Effect.asVoid(left))
