@@ -3,6 +3,8 @@
  *
  * A handler reads linearizably, decides, and commits one batch whose `ifRev` and unique keys fail if what it
  * read has changed. `transaction` then runs it again. The database services do not reach these collections.
+ *
+ * A refusal commits nothing, so its reads are not checked: it has to be right whatever was written between them.
  */
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"

@@ -66,7 +66,7 @@ export const createGrant = Effect.fnUntraced(function* (wanted: Payload<typeof C
   if (same !== undefined || before !== wanted.replaces) return yield* new Conflict()
   yield* checkContent(terms)
   if (expiresMs !== null && expiresMs <= (yield* nowMs)) return yield* new Expired()
-  if (before === null && (yield* grants.count({ owner })) >= grantsMax)
+  if (before === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
   const parties = { owner, ownerName, viewer, viewerName: (yield* memberOf(viewer)).document.name }

@@ -35,10 +35,12 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payloa
   const invite = readInvite(line)
   if (invite === undefined) return yield* new InviteInvalid()
   const peer = { id: signerOf(card), name: invite.name }
+  // In this order: if another key has just taken the name with this invite, the invite says so.
+  const checked = yield* Effect.result(addCard(peer, card))
   const use = yield* find(invites.get(invite.id))
   if (use !== undefined && use.document.peer !== peer.id) return yield* new InviteUsed()
   if (invite.expiresMs <= (yield* nowMs)) return yield* new InviteExpired()
-  const adding = yield* addCard(peer, card)
+  const adding = yield* Effect.fromResult(checked)
   if (use === undefined)
     yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...adding)
   return certify(peer.name, card.by)
