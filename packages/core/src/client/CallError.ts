@@ -72,10 +72,10 @@ export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceErr
 }
 
 /**
- * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`, `VersionMismatch`,
+ * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
  * - Ran and broke: `ServiceFailed`. - Nobody knows: `UnknownOutcome`.
- * - `DeadlineExceeded` says itself whether it started.
+ * - `DeadlineExceeded` and `VersionMismatch` say whether the call started.
  *
  * @category models
  * @since 0.1.0
@@ -94,3 +94,35 @@ export type CallError =
   | DeadlineExceeded
   | ServiceFailed
   | InvalidPayload
+
+/**
+ * A stream has ended early, and its handler was interrupted. A new call can go on from here, on another node.
+ *
+ * - `reason`: the node stops or has handed the call back (`Draining`), its connection broke (`Lost`), or no
+ *   item moved within the timeout (`Idle`).
+ * - `received`: the items that the caller got.
+ * - `taken`: the caller's items after which the handler asked for more. It may have seen later ones.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class StreamBroken extends Schema.TaggedError<StreamBroken>()("StreamBroken", {
+  service: Schema.String,
+  node: Schema.String,
+  reason: Schema.Literals(["Draining", "Lost", "Idle"]),
+  received: Schema.Number,
+  taken: Schema.Number
+}) {
+  override get message() {
+    const { node, reason, received, service, taken } = this
+    const why = {
+      Draining: `${node} serves it no longer; call again to go on from there`,
+      Lost: `the connection to ${node} broke; call again to go on from there`,
+      Idle: `no item moved to or from ${node} in time; if the stream has such pauses, give it a longer timeout`
+    }
+    return `the stream of ${service} broke (items received: ${received}, taken by the handler: ${taken}): ${why[reason]}`
+  }
+}
+
+/** An item that is invalid or too large ends a stream that has started. @category models */
+export type StreamError = CallError | StreamBroken

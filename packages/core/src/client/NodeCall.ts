@@ -16,16 +16,15 @@ export const callNode =
   (to: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
-      const { decode, encode } = Typed.of(service)
       const node = yield* Effect.mapError(to, notStarted)
-      const { body, target } = yield* Effect.orDie(encode(payload, node.protocol))
+      const { body, codecs, target } = yield* Effect.orDie(Typed.of(service).encode(payload, node))
       const reply = yield* ask(node, { target, body, remainingMs }).pipe(
         Effect.mapError(({ started }) => new LinkFailed({ started }))
       )
       const { refusal } = reply.head
       if (refusal !== undefined) return yield* new LinkFailed({ started: mayHaveStarted(refusal) })
       return yield* Effect.catchIf(
-        decode(reply, target.mode),
+        codecs.decode(reply),
         (error) => isInvalid(error),
         () => Effect.fail(new LinkFailed({ started: true }))
       )

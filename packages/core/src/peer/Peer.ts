@@ -24,6 +24,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Semaphore from "effect/Semaphore"
 import type * as Stream from "effect/Stream"
+import type { StreamBroken } from "../client/CallError.ts"
 import { type CallOptions, Client } from "../client/Client.ts"
 import type { Load } from "../cloud/Load.ts"
 import type { ResumeToken } from "../database/Documents.ts"
@@ -155,6 +156,28 @@ export class Peer extends Context.Service<
       payload: Service.Payload<S>,
       options?: Pick<CallOptions, "timeout">
     ) => Effect.Effect<Service.Success<S>, Service.Error<S> | Operations.ConnectError>
+    /** As `Client.stream`, with a service that the other peer offers. */
+    readonly stream: <S extends Service.Any, P extends Service.Sent<S>>(
+      peer: PeerId,
+      service: S,
+      payload: P,
+      options?: Pick<CallOptions, "timeout">
+    ) => Stream.Stream<
+      Service.Item<S>,
+      Service.StreamError<S, P> | StreamBroken | Operations.ConnectError,
+      Service.StreamServices<P>
+    >
+    /** As `Client.upload`, likewise. */
+    readonly upload: <S extends Service.Any, P extends Service.Sent<S>>(
+      peer: PeerId,
+      service: S,
+      payload: P,
+      options?: Pick<CallOptions, "timeout">
+    ) => Effect.Effect<
+      Service.Success<S>,
+      Service.StreamError<S, P> | StreamBroken | Operations.ConnectError,
+      Service.StreamServices<P>
+    >
   }
   // Where there is none, Effect says only this name.
 >()("@distri/core/peer/Peer, which NodePeer.layer({ folder }) provides") {
@@ -209,6 +232,7 @@ const make = Effect.fnUntraced(function* (
       Signature
     )(yield* Effect.context<Client | Cryptography | PeerKeys>())
   )
+  const calls = Connections.calls({ ...connections, to: (other) => own(connections.to(other)) })
   const peer: Peer["Service"] = Peer.of({
     id,
     name,
@@ -229,7 +253,7 @@ const make = Effect.fnUntraced(function* (
       own(Effect.map(Owner.grant(owner, ...given), (grant) => grant as GrantId)),
     updatePermissions: (...given) => own(Owner.update(...given)),
     accessResource: (...given) => own(view(...given)),
-    call: (...given) => own(Connections.call(connections, ...given))
+    ...(calls as Pick<Peer["Service"], "call" | "stream" | "upload">)
   })
   yield* Effect.provideService(Server.start(services, owner, rendezvous), Peer, peer)
   return peer

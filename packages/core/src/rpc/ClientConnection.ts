@@ -25,6 +25,7 @@ import {
   Transport
 } from "../transport/Transport.ts"
 import * as Body from "./Body.ts"
+import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { inOrder } from "./internal/inOrder.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
@@ -73,6 +74,17 @@ export interface Request {
   readonly head: () => Wire.RequestHead
   readonly answered: (reply: Reply) => void
   readonly failed: (lost: RequestLost) => void
+  /** Of a call that streams: the node has opened it. `answered` hears of this reply and of the last one. */
+  readonly opened?: ((stream: OpenStream) => void) | undefined
+}
+
+/** @category models */
+export interface OpenStream {
+  readonly node: NodeId
+  readonly duplex: Duplex<unknown>
+  /** The reply that ends it. `undefined`: the connection broke. */
+  readonly last: Deferred.Deferred<Reply | undefined>
+  readonly cancel: () => void
 }
 
 /**
@@ -195,7 +207,7 @@ const serve = Effect.fnUntraced(function* (
     if (connection.offer?.(frame, length, body) === true) return
     fork(Effect.ignore(connection.send(frame.slice(0, length), body)))
   }
-  const pending = new PendingRequests({
+  const pending: PendingRequests = new PendingRequests({
     heads,
     limits,
     replyMaxBytes,
@@ -208,6 +220,12 @@ const serve = Effect.fnUntraced(function* (
       const length = Wire.writeRequest(heads, id, request.head())
       push(Wire.written, body.length <= Body.inlineMaxBytes ? body : nothing, length)
     },
+    open: (id) => ({
+      node,
+      duplex: new Duplex(connection, id),
+      last: Deferred.makeUnsafe(),
+      cancel: () => client.cancel(id)
+    }),
     upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
   })
   connection.placeLarge?.((first, bytes) => pending.place(Wire.chunkOf(first), bytes))
@@ -232,15 +250,8 @@ const serve = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
 
-  const client = make({
-    connection,
-    lost,
-    node,
-    pending,
-    protocol,
-    push,
-    tellsPart: theirs.tellsPart === true
-  })
+  const tellsPart = theirs.tellsPart === true
+  const client = make({ connection, lost, node, pending, protocol, push, tellsPart })
   // No request has the number 0: it only says that somebody is here.
   const speak = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
@@ -324,14 +335,16 @@ export const ask = (
     readonly remainingMs: number
     readonly isLoad?: boolean
     readonly mayLeave?: () => boolean
+    readonly opened?: Request["opened"]
   }
 ): Effect.Effect<Reply, RequestLost> =>
   Effect.callback((resume) => {
-    const { body, isLoad = false, mayLeave, remainingMs, target } = request
+    const { body, isLoad = false, mayLeave, opened, remainingMs, target } = request
     const id = to.send({
       body,
       isLoad,
       mayLeave,
+      opened,
       head: () => ({
         target,
         size: body.length,

@@ -22,11 +22,11 @@ import { interpreted, type ObjectCode, objectCode } from "./internal/objectCode.
  * @category models
  * @since 0.1.0
  */
-export interface Codec {
+export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
-  /** Any bytes give a valid value or a `SchemaError`. The value does not share memory with `bytes`. */
-  readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, Schema.SchemaError>
+  /** Any bytes give a valid value or an error. The value does not share memory with `bytes`. */
+  readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
 
 type Plain<Encoded> = Schema.Codec<unknown, Encoded>

@@ -19,13 +19,17 @@ const Count = Schema.Number.check(
  * written.
  *
  * `mode`: the form of the body. `bytes`: the caller's own. `typed`: the schema's in `SchemaBinary`,
- * which every release reads. `compact`: the schema's in `CompactCodec`. The answer has the same form.
+ * which every release reads. `compact`: the schema's in `CompactCodec`. `tolerant`: in `TolerantCodec`, for a
+ * node with other schemas. The answer has the same form.
+ *
+ * `fingerprint`: of the schemas. In the modes `bytes` and `tolerant` only the `Flow`, if the call streams. So a
+ * node of an earlier release refuses every stream, and gets no frame that it does not know.
  *
  * @category schemas
  */
 export const Target = Schema.Struct({
   service: Name,
-  mode: Schema.Literals(["typed", "bytes", "compact"]),
+  mode: Schema.Literals(["typed", "bytes", "compact", "tolerant"]),
   params: Schema.optionalKey(Schema.Array(Schema.String)),
   fingerprint: Schema.optionalKey(Name)
 })
@@ -70,12 +74,13 @@ export type LoadHead = typeof LoadHead.Type
 
 /**
  * `outcome`: `success` and `failure` have a body, the encoded result or typed error; `refused` has
- * a `refusal` instead.
+ * a `refusal`, and the `Shape` of the service as its body if the fingerprint differs. `open`: the handler of a
+ * stream starts, and another reply will end it.
  *
  * @category schemas
  */
 export const ReplyHead = Schema.Struct({
-  outcome: Schema.Literals(["success", "failure", "refused"]),
+  outcome: Schema.Literals(["success", "failure", "refused", "open"]),
   size: Count,
   load: LoadHead,
   refusal: Schema.optionalKey(Refusal)

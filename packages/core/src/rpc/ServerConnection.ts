@@ -7,19 +7,17 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
 import type { Received } from "../log/LogMember.ts"
 import type { PeerId } from "../peer/PeerId.ts"
-import type { Answer } from "../service/Endpoint.ts"
 import * as Handshake from "./Handshake.ts"
 import { type Asking, identify, type Identity } from "../service/Access.ts"
-import type { Caller, Respond, ServiceRouter } from "../service/ServiceRouter.ts"
+import type { Caller, ServiceRouter } from "../service/ServiceRouter.ts"
 import { local } from "../transport/Proof.ts"
-import * as Body from "./Body.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
 import type { ConnectionRoom } from "./internal/ConnectionRoom.ts"
 import { inOrder } from "./internal/inOrder.ts"
+import { malformed, replyMax, ServedRequests, type Taken } from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
 import type { Way } from "../cloud/Names.ts"
 import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
@@ -137,7 +135,7 @@ const run = Effect.fnUntraced(function* (
   caller: Caller
 ) {
   const way: Way = { connection, heardMs: () => heardMs }
-  const requests = new Requests(connection, Wire.headsOf(protocol), router, caller, {
+  const requests = new ServedRequests(connection, Wire.headsOf(protocol), router, caller, {
     onAlive,
     onLog,
     onReport: (from, report) => onReport(from, report, way)
@@ -185,203 +183,3 @@ const run = Effect.fnUntraced(function* (
       )
     : counted(session)
 })
-
-interface Upload {
-  readonly id: number
-  readonly assembly: Body.Assembly
-}
-
-/** What is still to do for a frame, if anything. */
-type Taken = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
-
-/** What only nodes send. */
-interface OfNodes extends Pick<SessionContext, "onAlive" | "onLog"> {
-  readonly onReport: (from: NodeId, report: UpdateInfo) => Taken
-}
-
-/** The requests of one connection that are not answered yet, by the number the caller gave them. */
-class Requests {
-  readonly #connection: Connection
-  readonly #heads: Wire.Heads
-  readonly #router: ServiceRouter["Service"]
-  readonly #caller: Caller
-  readonly #ofNodes: OfNodes
-  readonly #ids = new Map<number, number>()
-  readonly #uploads = new Map<number, Upload>()
-  /** Requests that the caller gave up in this read. */
-  readonly #givenUp: Array<number> = []
-
-  constructor(
-    connection: Connection,
-    heads: Wire.Heads,
-    router: ServiceRouter["Service"],
-    caller: Caller,
-    ofNodes: OfNodes
-  ) {
-    this.#connection = connection
-    this.#heads = heads
-    this.#router = router
-    this.#caller = caller
-    this.#ofNodes = ofNodes
-  }
-
-  take(frame: Uint8Array): Taken {
-    const decoded = Wire.decode(this.#heads, frame)
-    if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
-    const message = decoded.success
-    switch (message._tag) {
-      case "Request":
-        return this.#request(message.id, message.head, message.body)
-      case "Chunk":
-        return this.#chunk(message.id, message.body)
-      case "Interrupt":
-        return void this.#interrupt(message.id)
-      case "Log":
-        return this.#log(message.body)
-      case "Node":
-        return this.#report(message.info)
-      case "Alive":
-        return this.#alive()
-      case "Probe":
-        // If the caller may not call the service, it gets only the load of the node.
-        return Effect.flatMap(this.#router.load(this.#known(message.service)), (load) =>
-          this.#connection.send(Wire.encodeLoad(message.id, load))
-        )
-      default:
-        return malformed(`a client sent ${message._tag}`)
-    }
-  }
-
-  #known(service: string): string {
-    return this.#router.mayCall(service, this.#caller) ? service : ""
-  }
-
-  #log(messages: Uint8Array): Taken {
-    const { identity } = this.#caller
-    if (identity._tag !== "Node") return malformed("a client sent Log")
-    const issue = this.#ofNodes.onLog(identity.node as NodeId, messages)
-    return issue === undefined ? undefined : malformed(issue.issue)
-  }
-
-  #alive(): Taken {
-    const { identity } = this.#caller
-    return identity._tag === "Node"
-      ? this.#ofNodes.onAlive(identity.node as NodeId)
-      : malformed("a client sent Alive")
-  }
-
-  #report(report: UpdateInfo): Taken {
-    const { identity } = this.#caller
-    return identity._tag === "Node"
-      ? this.#ofNodes.onReport(identity.node as NodeId, report)
-      : malformed("a client sent Node")
-  }
-
-  cancelAll(): void {
-    this.#givenUp.push(...this.#ids.values())
-    this.endGivenUp()
-  }
-
-  /** The newest first: the end of one that runs would start the next, only to end that as well. */
-  endGivenUp(): void {
-    const ids = this.#givenUp
-    if (ids.length > 1) ids.sort((one, other) => one - other)
-    while (ids.length > 0) this.#router.cancel(ids.pop()!)
-  }
-
-  #request(wireId: number, head: Wire.RequestHead, body: Uint8Array): Taken {
-    if (this.#ids.has(wireId)) return malformed("a request number is used twice")
-    const inline = head.size <= Body.inlineMaxBytes
-    if (body.length !== (inline ? head.size : 0)) return malformed("a body of another size")
-    let id = 0
-    const respond: Respond = (answer, load) => {
-      // The caller may have given the number to another request after an interrupt.
-      if (this.#ids.get(wireId) === id) {
-        this.#ids.delete(wireId)
-        this.#uploads.delete(wireId)
-      }
-      return this.#replyNow(wireId, answer, load) ? undefined : this.#reply(wireId, answer, load)
-    }
-    const taken = this.#router.arrive(this.#caller, head, respond)
-    if ("refusal" in taken) {
-      const { refusal } = taken
-      const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
-      return Effect.flatMap(this.#router.load(service), (load) =>
-        this.#reply(wireId, { outcome: "refused", refusal }, load)
-      )
-    }
-    id = taken.id
-    this.#ids.set(wireId, id)
-    if (!inline) {
-      this.#uploads.set(wireId, { id: taken.id, assembly: new Body.Assembly(head.size) })
-      return this.#connection.send(Wire.encodeProceed(wireId))
-    }
-    this.#router.start(taken.id, body, taken.arrivedMs)
-  }
-
-  /** Where a part of an upload goes. */
-  place(wireId: number, bytes: number): Uint8Array | undefined {
-    return this.#uploads.get(wireId)?.assembly.place(bytes)
-  }
-
-  #chunk(wireId: number, part: Uint8Array): Taken {
-    const upload = this.#uploads.get(wireId)
-    // The rest of a body whose request was already answered.
-    if (upload === undefined) return
-    const body = upload.assembly.add(part)
-    if (body === "Incomplete") return this.#router.progress(upload.id) as undefined
-    if (body === "WrongSize") return malformed("a part of another size")
-    this.#uploads.delete(wireId)
-    this.#router.start(upload.id, body)
-  }
-
-  #interrupt(wireId: number): void {
-    const id = this.#ids.get(wireId)
-    this.#ids.delete(wireId)
-    this.#uploads.delete(wireId)
-    if (id !== undefined) this.#givenUp.push(id)
-  }
-
-  /** Queues a small answer at once. `false`: it has to be sent. */
-  #replyNow(wireId: number, answer: Answer, load: Wire.LoadHead): boolean {
-    const { offer } = this.#connection
-    if (offer === undefined || answer.outcome === "refused") return false
-    const { body, outcome } = answer
-    if (body.length > Body.inlineMaxBytes) return false
-    const length = Wire.writeReply(this.#heads, wireId, { outcome, size: body.length, load })
-    return offer(Wire.written, length, body)
-  }
-
-  #reply(wireId: number, answer: Answer, load: Wire.LoadHead): Effect.Effect<void, ConnectionLost> {
-    return Effect.timeoutOrElse(this.#send(wireId, answer, load), {
-      duration: replyMax,
-      orElse: () => this.#connection.close
-    })
-  }
-
-  #send(wireId: number, answer: Answer, load: Wire.LoadHead): Effect.Effect<void, ConnectionLost> {
-    const { send } = this.#connection
-    const encode = (head: Omit<Wire.ReplyHead, "load">) =>
-      Wire.encodeReply(this.#heads, wireId, { ...head, load })
-    if (answer.outcome === "refused") return send(encode({ ...answer, size: 0 }))
-    const { body, outcome } = answer
-    const head = encode({ outcome, size: body.length })
-    if (body.length <= Body.inlineMaxBytes) return send(head, body)
-    const { bytesWithReply } = this.#heads
-    return Effect.andThen(
-      send(head, body.subarray(0, bytesWithReply)),
-      Effect.forEach(
-        Body.chunks(body, bytesWithReply),
-        (part) => send(Wire.encodeChunk(wireId), part),
-        {
-          discard: true
-        }
-      )
-    )
-  }
-}
-
-const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
-
-/** A client that does not read its answers for this long is cut off. */
-const replyMax = "30 seconds"

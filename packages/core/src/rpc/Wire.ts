@@ -9,6 +9,7 @@
  *                                       <--    Proceed      only for a larger body
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
+ *   Items, Credit, End                  <->                 between the two replies of a stream: `Duplex.ts`
  *   Interrupt                           -->                 the caller has gone
  *   Probe                               -->
  *                                       <--    Load         answered by the connection, no handler
@@ -31,6 +32,7 @@ import { crc32 } from "../peer/pure/crc32.ts"
 import { LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as Bytes from "./internal/headBytes.ts"
 import { codec, type Heads } from "./internal/heads.ts"
+import type { Amount } from "./pure/Window.ts"
 
 export * from "./Head.ts"
 export { type Heads, of as headsOf } from "./internal/heads.ts"
@@ -61,6 +63,18 @@ export type Message =
   | { readonly _tag: "Node"; readonly info: UpdateInfo; readonly ageMs: number }
   | { readonly _tag: "Log"; readonly body: Uint8Array }
   | { readonly _tag: "Alive" }
+  | StreamMessage
+
+/** @category models */
+export type StreamMessage =
+  | {
+      readonly _tag: "Items"
+      readonly id: number
+      readonly items: number
+      readonly body: Uint8Array
+    }
+  | { readonly _tag: "Credit"; readonly id: number; readonly items: number; readonly bytes: number }
+  | { readonly _tag: "End"; readonly id: number }
 
 /**
  * The bytes are no frame of this protocol. Framing is lost: the connection closes.
@@ -86,7 +100,10 @@ const kinds = [
   "Load",
   "Node",
   "Log",
-  "Alive"
+  "Alive",
+  "Items",
+  "Credit",
+  "End"
 ] as const
 const requestKind = kinds.indexOf("Request") + 1
 const replyKind = kinds.indexOf("Reply") + 1
@@ -151,6 +168,17 @@ export const encodeProbe = (id: number, service: string): Uint8Array =>
 export const encodeLoad = (id: number, head: LoadHead): Uint8Array =>
   frame("Load", id, load.encode(head))
 
+/** A frame whose head is these numbers. */
+const counts = (kind: "Items" | "Credit", id: number, ...numbers: ReadonlyArray<number>) => {
+  const end = numbers.reduce((at, number) => Bytes.putNumber(at, number), prefixBytes)
+  return written.slice(0, writePrefix(kinds.indexOf(kind) + 1, id, end))
+}
+/** The batch follows as the body. */
+export const encodeItems = (id: number, items: number): Uint8Array => counts("Items", id, items)
+export const encodeCredit = (id: number, { bytes, items }: Amount): Uint8Array =>
+  counts("Credit", id, items, bytes)
+export const encodeEnd = (id: number): Uint8Array => frame("End", id, empty)
+
 /** Nobody answers it, so it needs no id. */
 const logHead = frame("Log", 0, empty)
 /** Messages of the log to the node at the other end, which are the body. */
@@ -208,14 +236,10 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
   if (headEnd > bytes.length) return malformed("head is cut short")
   // Not `subarray`, which asks for the constructor each time.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
-  if (kind === "Request" || kind === "Reply") {
+  if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
     Bytes.open(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(
-        kind === "Request"
-          ? { _tag: kind, id, head: heads.takeRequest(), body }
-          : { _tag: kind, id, head: heads.takeReply(), body }
-      )
+      return Result.succeed(byHand(heads, kind, id, body))
     } catch (error) {
       return malformed(Bytes.issueOf(error))
     }
@@ -234,9 +258,29 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
       return Result.succeed({ _tag: kind })
     case "Chunk":
       return Result.succeed({ _tag: kind, id, body })
+    case "End":
     case "Proceed":
     case "Interrupt":
       return Result.succeed({ _tag: kind, id })
+  }
+}
+
+/** The frequent frames, whose heads are read from `Bytes.open`. */
+const byHand = (
+  heads: Heads,
+  _tag: "Request" | "Reply" | "Items" | "Credit",
+  id: number,
+  body: Uint8Array
+): Message => {
+  switch (_tag) {
+    case "Request":
+      return { _tag, id, head: heads.takeRequest(), body }
+    case "Reply":
+      return { _tag, id, head: heads.takeReply(), body }
+    case "Items":
+      return { _tag, id, items: Bytes.takeNumber(), body }
+    case "Credit":
+      return { _tag, id, items: Bytes.takeNumber(), bytes: Bytes.takeNumber() }
   }
 }
 

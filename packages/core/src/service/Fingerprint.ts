@@ -2,11 +2,12 @@
  * Names the shape of a service on the wire, so that two releases notice when it differs.
  *
  * The fingerprint covers the encoded side of payload, success and error. Documentation and checks
- * that do not change the bytes do not change it. A call whose fingerprint differs is refused as
- * `VersionMismatch`; other services of the same node go on working.
+ * that do not change the bytes do not change it. Two sides with the same fingerprint use the compact form;
+ * others compare their shapes (`Compatibility.ts`).
  */
 import * as Hash from "effect/Hash"
 import * as Schema from "effect/Schema"
+import * as Parts from "./Parts.ts"
 import type { Any } from "./Service.ts"
 
 const cache = new WeakMap<Any, string>()
@@ -20,17 +21,19 @@ const cache = new WeakMap<Any, string>()
 export const of = (service: Any): string => {
   const known = cache.get(service)
   if (known !== undefined) return known
-  const fingerprint = [service.payloadSchema, service.successSchema, service.errorSchema]
-    .map(shape)
-    .join("")
+  const { error, input, output, payload, success } = Parts.of(service)
+  const fingerprint = digits(payload, input) + digits(success, output) + digits(error)
   cache.set(service, fingerprint)
   return fingerprint
 }
 
-const shape = (schema: Schema.Top): string => {
-  const text = JSON.stringify(Schema.toRepresentation(Schema.toEncoded(schema)), covered)
+const digits = (value: Schema.Top, item?: Schema.Top): string => {
+  const text = textOf(value) + (item === undefined ? "" : textOf(item))
   return (Hash.string(text) >>> 0).toString(16).padStart(8, "0")
 }
+
+const textOf = (schema: Schema.Top) =>
+  JSON.stringify(Schema.toRepresentation(Schema.toEncoded(schema)), covered)
 
 const covered = (key: string, value: unknown): unknown => {
   if (key === "annotations" || key === "checks") return undefined

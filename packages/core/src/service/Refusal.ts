@@ -2,7 +2,8 @@
  * The typed refusals of a node, and what a caller may conclude from each.
  *
  * A refusal means that no handler code ran (CL9), so the request may go elsewhere at once. Only
- * `DeadlineExceeded`, `ServiceFailed` and `NotReady` can come after the start, and say so.
+ * `DeadlineExceeded`, `ServiceFailed`, `NotReady` and `VersionMismatch` can come after the start, and say so.
+ * A stream that was opened has started, whatever ends it.
  */
 import * as Schema from "effect/Schema"
 import { InvalidPayload } from "./ServiceBytes.ts"
@@ -90,7 +91,8 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 }
 
 /**
- * The two sides cannot talk: `what` differs (protocol, cloud, or the schemas of a service).
+ * The two sides cannot talk: `what` differs (protocol, cloud, or a path in the schemas of a service).
+ * `started`: the handler ran, and its result, its error or an item did not fit.
  *
  * @category errors
  * @since 0.1.0
@@ -98,15 +100,23 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 export class VersionMismatch extends Schema.TaggedError<VersionMismatch>()("VersionMismatch", {
   what: Schema.String,
   ours: Schema.String,
-  theirs: Schema.String
+  theirs: Schema.String,
+  started: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    const cure =
-      this.what === "cloud"
-        ? "give both sides the same name of the cloud (cluster)"
-        : "run the same release on both sides"
-    return `${this.what} differs: we have ${this.ours}, the other side has ${this.theirs}; ${cure}`
+    const { ours, started, theirs, what } = this
+    const ran = started === true ? " (the handler has run)" : ""
+    return `${what} differs: we have ${ours}, the other side has ${theirs}${ran}; ${cureOf(what)}`
   }
+}
+
+const cureOf = (what: string): string => {
+  if (what === "cloud") return "give both sides the same name of the cloud (cluster)"
+  if (what.startsWith("the kind"))
+    return "call it as the other side defines it: by name, a stream goes in as the data, and comes out of streamData"
+  return /^(payload|input|result|error)/.test(what)
+    ? "upgrade the older side, or change the schema so that both fit (distri compat compares two releases)"
+    : "run the same release on both sides"
 }
 
 /**

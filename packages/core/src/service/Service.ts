@@ -21,9 +21,12 @@ import type * as Scope from "effect/Scope"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
+import type * as Stream from "effect/Stream"
 import type { Database } from "../database/Database.ts"
 import type { AccessKind, Callers, Concurrency, Repeat } from "./Access.ts"
+import * as Parts from "./Parts.ts"
 import * as ServiceBytes from "./ServiceBytes.ts"
 
 /**
@@ -97,6 +100,24 @@ export interface Service<
   ) => Layer.Layer<Rpc.Handler<Tag>, never, Exclude<R, Scope.Scope | Database>>
 }
 
+/**
+ * A service that gives a stream.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Streaming<
+  Tag extends string,
+  Payload extends Schema.Top,
+  Item extends Schema.Top,
+  Error extends Schema.Top
+> extends Rpc.Rpc<Tag, Payload, RpcSchema.Stream<Item, Error>, typeof Schema.Never, GivenByNode> {
+  /** The layer that serves this service with `handler`. */
+  readonly toLayer: <R>(
+    handler: (payload: Payload["Type"]) => Stream.Stream<Item["Type"], Error["Type"], R>
+  ) => Layer.Layer<Rpc.Handler<Tag>, never, Exclude<R, Scope.Scope | Database>>
+}
+
 /** @category models */
 export type Any = Rpc.AnyWithProps
 
@@ -107,10 +128,44 @@ export type Success<S extends Any> = S["successSchema"]["Type"]
 /** What the handler may fail with. @category models */
 export type Error<S extends Any> = S["errorSchema"]["Type"]
 
+/** An item of the stream that a service gives. @category models */
+export type Item<S extends Any> = Stream.Success<StreamIn<Success<S>>>
+/** The payload as a caller passes it: its stream may fail, and need services. @category models */
+export type Sent<S extends Any> = [StreamOf<Payload<S>>] extends [never]
+  ? Payload<S>
+  : Payload<S> extends AnyStream
+    ? Loose<Payload<S>>
+    : { readonly [Field in keyof Payload<S>]: Loose<Payload<S>[Field]> }
+/** What a call that streams may fail with: errors of the handler, and of the stream in `P`. @category models */
+export type StreamError<S extends Any, P> =
+  | Error<S>
+  | Stream.Error<StreamIn<Success<S>> | StreamOf<P>>
+/** What the stream in the payload `P` needs. @category models */
+export type StreamServices<P> = Stream.Services<StreamOf<P>>
+
+type AnyStream = Stream.Stream<unknown, unknown, unknown>
+type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
+type StreamOf<P> = P extends AnyStream ? P : StreamIn<P[keyof P]>
+type Loose<A> = A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
+/** What `bytes` makes of the data of `sendData`. */
+type Data<P> = [StreamOf<P>] extends [never] ? P : Stream.Success<StreamOf<P>>
+
+/**
+ * A stream that a service takes: as its `payload`, or as one field of a `Schema.Struct` that is its payload.
+ * To the handler it never fails: if it breaks, the handler is interrupted.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const input = <Item extends Schema.Top>(
+  item: Item
+): RpcSchema.Stream<Item, typeof Schema.Never> => RpcSchema.Stream(item, Schema.Never)
+
 /**
  * Makes a service.
  *
  * - `payload`, `success`, `error`: schemas; default `Void`, `Void`, `Never`.
+ * - `stream`: the handler gives a `Stream` of `success`. To take one, see `input`.
  * - `callers`: who may call it; default `clients`. `access` is the older word for it, and gives way.
  * - `repeat`: default `once`, the careful one.
  * - `concurrency`: handlers that run at once on one node; default 256. Use `cores` for work that
@@ -121,7 +176,8 @@ export type Error<S extends Any> = S["errorSchema"]["Type"]
  *   counted as others, but is no load, and a node that stops hands its requests back while they
  *   wait. Default `false`.
  * - `bodyBytesMax`: bytes of one body, if less than the node takes (16 MiB).
- * - `bytes`: how `sendData` reaches it. Default: bytes as they are for a `Uint8Array`, else JSON.
+ * - `bytes`: how `sendData` reaches it. Default: bytes as they are for a `Uint8Array`, else JSON. Of a
+ *   stream it turns each item.
  *
  * @category constructors
  * @since 0.1.0
@@ -130,13 +186,15 @@ export const make = <
   const Tag extends string,
   Payload extends Schema.Top = typeof Schema.Void,
   Success extends Schema.Top = typeof Schema.Void,
-  Error extends Schema.Top = typeof Schema.Never
+  Error extends Schema.Top = typeof Schema.Never,
+  const IsStream extends boolean = false
 >(
   tag: Tag,
   options: {
     readonly payload?: Payload
     readonly success?: Success
     readonly error?: Error
+    readonly stream?: IsStream
     readonly callers?: Callers
     readonly access?: AccessKind
     readonly repeat?: Repeat
@@ -144,9 +202,11 @@ export const make = <
     readonly always?: boolean
     readonly waits?: boolean
     readonly bodyBytesMax?: number
-    readonly bytes?: Partial<ServiceBytes.Of<Payload["Type"], Success["Type"]>>
+    readonly bytes?: Partial<ServiceBytes.Of<Data<Payload["Type"]>, Success["Type"]>>
   } = {}
-): Service<Tag, Payload, Success, Error> => {
+): IsStream extends true
+  ? Streaming<Tag, Payload, Success, Error>
+  : Service<Tag, Payload, Success, Error> => {
   const payload = options.payload ?? Schema.Void
   const success = options.success ?? Schema.Void
   const error = options.error ?? Schema.Never
@@ -157,7 +217,8 @@ export const make = <
       `payload, success and error of ${tag} are schemas: Schema.String, and not String; Schema.Struct({ ... }), and not { ... }`
     )
   const { access = "public", callers } = options
-  const rpc = Rpc.make(tag, { payload, success, error }).annotate(ServiceTraits, {
+  const plain = Rpc.make(tag, { payload, success, error, stream: options.stream === true })
+  const rpc = plain.annotate(ServiceTraits, {
     access,
     callers: callersOf({ access, callers }),
     repeat: options.repeat ?? "once",
@@ -165,7 +226,7 @@ export const make = <
     always: options.always ?? access === "internal",
     waits: options.waits ?? false,
     bodyBytesMax: options.bodyBytesMax ?? Infinity,
-    bytes: { ...ServiceBytes.fromSchemas(payload, success), ...options.bytes }
+    bytes: { ...bytesOf(plain), ...options.bytes }
   })
   const toLayer = (handler: (payload: unknown) => Effect.Effect<unknown, unknown, unknown>) =>
     RpcGroup.make(rpc).toLayerHandler(tag, handler as never)
@@ -186,8 +247,13 @@ export const traits = (service: Any): Traits =>
     always: false,
     waits: false,
     bodyBytesMax: Infinity,
-    bytes: ServiceBytes.fromSchemas(service.payloadSchema, service.successSchema)
+    bytes: bytesOf(service)
   }
+
+const bytesOf = (service: Any) => {
+  const { input, output, payload, success } = Parts.of(service)
+  return ServiceBytes.fromSchemas(input ?? payload, output ?? success)
+}
 
 /**
  * Who may call a service with these traits.

@@ -26,7 +26,11 @@ it.effect.each([
   ([, ends, started]) =>
     Effect.gen(function* () {
       const carryOut = yield* Caller.make
-      const form = { target: { service: "Read", mode: "bytes" }, body: new Uint8Array() } as const
+      const form = {
+        target: { service: "Read", mode: "bytes" },
+        codecs: { decode: Effect.succeed },
+        body: new Uint8Array()
+      } as const
       const call = carried(
         carryOut,
         { form, isLoad: true, repeat: "read" },

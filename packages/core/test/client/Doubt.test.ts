@@ -68,7 +68,11 @@ it.effect("[CL15] a call under which two nodes were lost names both", () =>
 /** Calls the service, and gives the answer as it came. */
 const call = Effect.fnUntraced(function* (service: string) {
   const carryOut = yield* Caller.make
-  const form = { target: { service, mode: "bytes" }, body: new Uint8Array() } as const
+  const form = {
+    target: { service, mode: "bytes" },
+    codecs: { decode: Effect.succeed },
+    body: new Uint8Array()
+  } as const
   const answering = carried(
     carryOut,
     { form, isLoad: true, repeat: "keyed" },

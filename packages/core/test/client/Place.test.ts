@@ -92,7 +92,11 @@ const overload = Effect.fnUntraced(function* (name: string, retryAfterMs: number
 /** A write that whoever gets it answers. */
 const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: number }) {
   const carryOut = yield* Caller.make
-  const form = { target: { service: "Execute", mode: "bytes" }, body: new Uint8Array() } as const
+  const form = {
+    target: { service: "Execute", mode: "bytes" },
+    codecs: { decode: Effect.succeed },
+    body: new Uint8Array()
+  } as const
   return yield* carried(carryOut, { form, isLoad: true, repeat: "keyed" }, { timeout: timeoutMs })
 }, Effect.scoped)
 

@@ -19,6 +19,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
     heads,
     limits,
     leave: (id) => left.push(id),
+    open: () => assert.fail("no request streams"),
     upload: () => {},
     onNode: () => Effect.void,
     onAlive: () => undefined,

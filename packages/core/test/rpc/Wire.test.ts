@@ -34,8 +34,8 @@ describe("Wire", () => {
     const heads = Wire.headsOf(protocol)
 
     it.prop("[WI1] a request reads back", { head: Wire.RequestHead }, ({ head }) => {
-      // Who speaks protocol 1 knows no compact form.
-      if (protocol === 1 && head.target.mode === "compact") return
+      // Protocol 1 knows no other form.
+      if (protocol === 1 && !["typed", "bytes"].includes(head.target.mode)) return
       const id = head.size >>> 0
       const body = new TextEncoder().encode(head.target.service)
       const frame = Wire.encodeRequest(heads, id, { ...head, target: { ...head.target } })
@@ -67,6 +67,20 @@ describe("Wire", () => {
       fc.property(someId, someBytes(100), fc.string(), (id, body, service) => {
         assert.deepStrictEqual(read(Wire.encodeProceed(id)), { _tag: "Proceed", id })
         assert.deepStrictEqual(read(Wire.encodeInterrupt(id)), { _tag: "Interrupt", id })
+        assert.deepStrictEqual(read(Wire.encodeEnd(id)), { _tag: "End", id })
+        const [items, bytes] = [body.length, id]
+        assert.deepStrictEqual(read(Wire.encodeItems(id, items), body), {
+          _tag: "Items",
+          id,
+          items,
+          body
+        })
+        assert.deepStrictEqual(read(Wire.encodeCredit(id, { items, bytes })), {
+          _tag: "Credit",
+          id,
+          items,
+          bytes
+        })
         assert.deepStrictEqual(read(Wire.encodeProbe(id, service)), { _tag: "Probe", id, service })
         assert.deepStrictEqual(read(Wire.encodeChunk(id), body), { _tag: "Chunk", id, body })
       })

@@ -55,7 +55,7 @@ const field = (schema: fc.Arbitrary<Schema.Top>) =>
     ])
 
 /** Random schemas that have a compact form. */
-const schemas = fc.letrec<{ readonly any: Schema.Top }>((tie) => {
+export const schemas = fc.letrec<{ readonly any: Schema.Top }>((tie) => {
   const any = tie("any")
   const leaf = fc.constantFrom<Schema.Top>(
     Schema.Number,

@@ -23,7 +23,7 @@ import {
   type Request,
   RequestLost
 } from "../../rpc/ClientConnection.ts"
-import type { RequestHead, Target } from "../../rpc/Wire.ts"
+import type { RequestHead } from "../../rpc/Wire.ts"
 import type { Repeat } from "../../service/Access.ts"
 import { DatabaseServices } from "../../service/DatabaseServices.ts"
 import { DeadlineExceeded, type Refusal } from "../../service/Refusal.ts"
@@ -35,6 +35,7 @@ import * as Seen from "../pure/Seen.ts"
 import type { Deadlines, Due } from "./deadlines.ts"
 import * as Missed from "./missed.ts"
 import type { Place, Places } from "./place.ts"
+import type { Form, Typed } from "./typed.ts"
 
 /** What all calls of a client share. */
 export interface Shared {
@@ -47,21 +48,21 @@ export interface Shared {
   seen: Seen.Seen
 }
 
-/** A body in one of its forms, and what its request begins with. */
-export interface Form {
-  readonly target: Target
-  readonly body: Uint8Array
+/** A call as it is asked for. */
+export interface ToCall extends Pick<Request, "isLoad" | "opened"> {
+  readonly form: Form
+  /** Absent: the call is by name, and the nodes say. */
+  readonly repeat?: Repeat | undefined
+  /** Encodes `payload` for a node that takes another form. */
+  readonly typed?: Typed
+  readonly payload?: unknown
 }
 
 /** What the caller wants done. */
 export interface Wanted {
   readonly service: string
   readonly repeat: Repeat
-  /** See `Request`. */
-  readonly isLoad: boolean
-  readonly form: Form
-  /** The form for a node that speaks protocol 1 only, where that differs. */
-  readonly oldForm: (() => Effect.Effect<Form, CallError>) | undefined
+  readonly call: ToCall
   readonly idempotencyKey: string | undefined
   /** The one node that is asked. */
   readonly node: Address | undefined
@@ -75,7 +76,7 @@ export interface Wanted {
  */
 export type Finish<A, E> = (
   reply: Reply,
-  mode: Target["mode"],
+  form: Form,
   doubt: CallError | undefined
 ) => Effect.Effect<A, E>
 
@@ -86,6 +87,7 @@ const lastWordMs = 100
 
 export class Call<A, E> implements Request, Due {
   readonly isLoad: boolean
+  readonly opened: Request["opened"]
   deadlineMs: number
   place = -1
   body: Uint8Array
@@ -122,13 +124,14 @@ export class Call<A, E> implements Request, Due {
     this.#context = context
     this.#finish = finish
     this.#resume = resume
-    this.isLoad = wanted.isLoad
+    this.isLoad = wanted.call.isLoad
+    this.opened = wanted.call.opened
     this.deadlineMs = wanted.deadlineMs
     this.#state = Attempts.initial(wanted.repeat, {
       isOwn: DatabaseServices.requests.has(wanted.service)
     })
-    this.#form = wanted.form
-    this.body = wanted.form.body
+    this.#form = wanted.call.form
+    this.body = this.#form.body
   }
 
   begin(): void {
@@ -174,10 +177,14 @@ export class Call<A, E> implements Request, Due {
 
   #attempt({ ticket, to }: Place): void {
     if (this.#isOver) return ticket?.done({ _tag: "Refused" })
-    const { form, oldForm } = this.#wanted
     this.#ticket = ticket
-    if (to.protocol > 1 || oldForm === undefined) this.#send(to, form)
-    else this.#await(oldForm(), (form) => this.#isOver || this.#send(to, form))
+    const { form, payload, typed } = this.#wanted.call
+    if (typed === undefined || typed.takesCompact(to)) return this.#send(to, form)
+    this.#await(Effect.result(typed.encode(payload, to)), (encoded) => {
+      if (this.#isOver) return
+      if (encoded._tag === "Success") this.#send(to, encoded.success)
+      else this.#miss(Missed.refused(to.node, this.#named(), encoded.failure))
+    })
   }
 
   #send(to: ClientConnection, form: Form): void {
@@ -215,16 +222,25 @@ export class Call<A, E> implements Request, Due {
   answered(reply: Reply): void {
     const shared = this.#shared
     const { load, refusal } = reply.head
-    if (refusal !== undefined)
-      return this.#miss(Missed.refused(this.#at!.node, this.#named(), refusal))
+    if (refusal !== undefined && !this.#isOver) return this.#refused(reply, refusal)
     if (load.version !== shared.seen.version || load.log !== shared.seen.log)
       shared.seen = Seen.later(shared.seen, load, shared.nowMs())
+    // The last reply of a stream.
+    if (this.#isOver) return
     this.#ticket?.done(
       answered,
       load.meanMs === undefined ? undefined : { load, meanMs: load.meanMs }
     )
     this.#at = undefined
     this.#end(this.#finished(reply))
+  }
+
+  #refused(reply: Reply, refusal: Refusal): void {
+    const to = this.#at!
+    this.#at = undefined
+    if (this.#wanted.call.typed?.learn(to, this.#form, reply) === true)
+      this.#attempt({ to, ticket: this.#ticket })
+    else this.#miss(Missed.refused(to.node, this.#named(), refusal))
   }
 
   failed({ started }: RequestLost): void {
@@ -315,7 +331,7 @@ export class Call<A, E> implements Request, Due {
   /** A defect is its caller's, and not that of the connection. */
   #finished(reply: Reply): Effect.Effect<A, E> {
     try {
-      return this.#finish(reply, this.#form.target.mode, this.#doubt)
+      return this.#finish(reply, this.#form, this.#doubt)
     } catch (defect) {
       return Effect.die(defect)
     }

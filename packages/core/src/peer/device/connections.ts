@@ -4,8 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as RcMap from "effect/RcMap"
+import type * as Scope from "effect/Scope"
 import { UnknownOutcome } from "../../client/CallError.ts"
 import { type CallOptions, Client } from "../../client/Client.ts"
+import * as Streaming from "../../client/internal/streaming.ts"
 import * as Typed from "../../client/internal/typed.ts"
 import { millisOf } from "../../millisOf.ts"
 import * as ClientConnection from "../../rpc/ClientConnection.ts"
@@ -108,43 +110,84 @@ const connect = Effect.fnUntraced(function* (
   })
 })
 
-/** Sends one request on a link. */
-export const ask = <S extends Service.Any>(
+/** Sends one request on a link, in the form that the other peer takes. */
+const exchange = (
   { connection }: Link,
+  service: Service.Any,
+  payload: unknown,
+  rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "opened">
+) =>
+  Effect.gen(function* () {
+    const { encode, isLoad, learn } = Typed.of(service)
+    while (true) {
+      const form = yield* encode(payload, connection)
+      const reply = yield* ClientConnection.ask(connection, { ...form, ...rest, isLoad })
+      if (reply.head.refusal === undefined) return { form, reply }
+      if (!learn(connection, form, reply)) return yield* reply.head.refusal
+    }
+  })
+
+/** Calls a service on a link. */
+export const ask = <S extends Service.Any>(
+  link: Link,
   service: S,
   payload: Service.Payload<S>,
   remainingMs: number
 ): Effect.Effect<Service.Success<S>, Service.Error<S> | Refusal | ClientConnection.RequestLost> =>
-  Effect.gen(function* () {
-    const { decode, encode, isLoad } = Typed.of(service)
-    const { body, target } = yield* encode(payload, connection.protocol)
-    const reply = yield* ClientConnection.ask(connection, { target, body, remainingMs, isLoad })
-    return yield* reply.head.refusal ?? decode(reply, target.mode)
-  }).pipe(
+  exchange(link, service, payload, { remainingMs }).pipe(
+    Effect.flatMap(({ form, reply }) => form.codecs.decode(reply)),
     Effect.timeoutOrElse({
       duration: remainingMs,
       orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started: true }))
     })
   )
 
-/** If the connection breaks, connects once more, unless the call may have had an effect. */
-export const call = Effect.fnUntraced(function* (
-  { drop, to }: Connections,
+type Given = [
   peer: PeerId,
   service: Service.Any,
   payload: unknown,
-  { timeout = "30 seconds" }: Pick<CallOptions, "timeout"> = {}
+  options?: Pick<CallOptions, "timeout"> | undefined
+]
+
+/** `call`, `stream` and `upload` of a `Peer`. */
+export const calls = (connections: Connections) => {
+  const streamed = (method: "stream" | "upload", [peer, service, payload, options]: Given) =>
+    Effect.map(
+      Streaming.split(method, service, payload),
+      ({ fields, input }): Streaming.Streamed => ({
+        input,
+        timeout: options?.timeout,
+        open: (opened) =>
+          Effect.map(
+            send(connections, [peer, service, fields, options], opened),
+            ({ form }) => form
+          )
+      })
+    )
+  const upload = (...given: Given) => Streaming.result(streamed("upload", given))
+  const call = Effect.fnUntraced(function* (...given: Given) {
+    if (Typed.of(given[1]).flow !== undefined) return yield* upload(...given)
+    const { form, reply } = yield* Effect.scoped(send(connections, given))
+    return yield* form.codecs.decode(reply)
+  })
+  return { call, upload, stream: (...given: Given) => Streaming.items(streamed("stream", given)) }
+}
+
+/** If the connection breaks, connects once more, unless the call may have had an effect. */
+const send = Effect.fnUntraced(function* (
+  { drop, to }: Connections,
+  [peer, service, payload, { timeout = "30 seconds" } = {}]: Given,
+  opened?: ClientConnection.Request["opened"]
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = Typed.of(service)
   let started = false
-  const attempt = (isLast: boolean): Effect.Effect<unknown, unknown> =>
-    Effect.scoped(
-      Effect.flatMap(to(peer), (link) => {
-        started = true
-        return ask(link, service, payload, timeoutMs)
-      })
-    ).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), afterLoss(lost, isLast))))
+  type Exchanged = Effect.Success<ReturnType<typeof exchange>>
+  const attempt = (isLast: boolean): Effect.Effect<Exchanged, unknown, Scope.Scope> =>
+    Effect.flatMap(to(peer), (link) => {
+      started = true
+      return exchange(link, service, payload, { remainingMs: timeoutMs, opened })
+    }).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), afterLoss(lost, isLast))))
   const afterLoss = (
     { message: why, node, started }: ClientConnection.RequestLost,
     isLast: boolean

@@ -46,7 +46,11 @@ export const start = Effect.fnUntraced(function* (
   ).pipe(
     Layer.provide([
       ReadResource.toLayer((piece) => Owner.read(owner, piece)),
-      Layer.succeed(ServiceLimits, { ...defaultLimits, connectionMax: requestsMax }),
+      Layer.succeed(ServiceLimits, {
+        ...defaultLimits,
+        connectionMax: requestsMax,
+        connectionWaitsMax: requestsMax
+      }),
       Halt.layer
     ]),
     Layer.fresh,

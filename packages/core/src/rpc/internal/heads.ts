@@ -63,7 +63,7 @@ const oldReply = codec(ReplyHead)
 const first: Heads = {
   putRequest: (at, { idempotencyKey, target, ...rest }) => {
     const { fingerprint, mode, params, service } = target
-    invariant(mode !== "compact", "WI5: who speaks protocol 1 gets no compact body")
+    invariant(mode === "typed" || mode === "bytes", "WI5: protocol 1 has two forms of bodies")
     return Bytes.put(
       at,
       oldRequest.encode({
@@ -86,7 +86,7 @@ const first: Heads = {
   bytesWithReply: chunkBytes
 }
 
-const modes = ["typed", "bytes", "compact"] as const
+const modes = ["typed", "bytes", "compact", "tolerant"] as const
 const hasFingerprint = 4
 const hasParams = 8
 
@@ -108,7 +108,7 @@ const targetBytes = ({ fingerprint, mode, params, service }: Target): Uint8Array
 /** Both sides see the same few targets again and again. */
 const targets = new Bytes.Repeated((): Target => {
   const has = Bytes.takeByte()
-  const mode = modes[has & 3] ?? Bytes.malformed("unknown mode")
+  const mode = modes[has & 3]!
   const service = Bytes.takeText(nameMaxLength)
   const fingerprint = (has & hasFingerprint) === 0 ? undefined : Bytes.takeText(nameMaxLength)
   const params =
@@ -129,7 +129,7 @@ const takeLog = () => logs.take(Bytes.peekLength() + 2)
 
 const refusals = codec(Refusal)
 const none = new Uint8Array()
-const outcomes = ["success", "failure", "refused"] as const
+const outcomes = ["success", "failure", "refused", "open"] as const
 
 const second: Heads = {
   putRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {

@@ -12,6 +12,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { compact } from "../CompactCodec.ts"
 import { isDone } from "./bodies.ts"
+import { isOpen, mapParts } from "./schemaParts.ts"
 
 /** Fails with the path of what would be lost, and says what to send in its place. */
 export type Check = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>
@@ -21,7 +22,7 @@ export const nothingLost: Check = () => Exit.void
 
 export const checkOf = (schema: Schema.Top): Check => {
   const encoded = Schema.toEncoded(schema)
-  if (compact(schema) !== undefined || !isOpen(encoded)) return nothingLost
+  if (compact(schema) !== undefined || !hasOpenPart(encoded)) return nothingLost
   const encode = Schema.encodeUnknownEffect(schema as unknown as Schema.Codec<unknown>)
   const check = Schema.decodeUnknownEffect(
     Schema.make<Schema.Codec<unknown>>(withChecks(encoded.ast))
@@ -35,26 +36,19 @@ export const checkOf = (schema: Schema.Top): Check => {
   }
 }
 
-const open: ReadonlyArray<SchemaAST.AST["_tag"]> = ["Unknown", "Any", "ObjectKeyword"]
-
-const isOpen = (schema: Schema.Top): boolean => {
+const hasOpenPart = (schema: Schema.Top): boolean => {
   let found = false
   JSON.stringify(Schema.toRepresentation(schema), (key, value: unknown) => {
-    found ||= key === "_tag" && open.some((tag) => tag === value)
+    found ||= key === "_tag" && isOpen({ _tag: value })
     return typeof value === "bigint" ? undefined : value
   })
   return found
 }
 
 const withChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
-  open.includes(ast._tag)
+  isOpen(ast)
     ? Schema.make<typeof Schema.Unknown>(ast as never).check(keptByJson).ast
-    : ((ast as Parts).recur?.(withChecks) ?? ast)
-
-/** What the parts of a schema can do, internally: make the same of other parts. */
-interface Parts {
-  readonly recur?: (change: (part: SchemaAST.AST) => SchemaAST.AST) => SchemaAST.AST
-}
+    : mapParts(ast, withChecks)
 
 type Path = ReadonlyArray<string | number>
 

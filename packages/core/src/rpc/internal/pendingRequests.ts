@@ -12,7 +12,7 @@ import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import type { UpdateInfo } from "../../cloud/UpdateInfo.ts"
 import * as Body from "../Body.ts"
-import type { RequestLost, Reply, Request } from "../ClientConnection.ts"
+import type { OpenStream, RequestLost, Reply, Request } from "../ClientConnection.ts"
 import type { ConnectionLimits } from "../Handshake.ts"
 import * as Wire from "../Wire.ts"
 import { Numbered } from "./Numbered.ts"
@@ -23,6 +23,7 @@ interface Entry {
   /** False while it waits for room. */
   hasLeft: boolean
   isUploading?: true
+  stream?: OpenStream
   reply: { readonly head: Wire.ReplyHead; readonly assembly: Body.Assembly } | undefined
 }
 
@@ -38,6 +39,8 @@ export interface Options {
   readonly leave: (id: number, request: Request) => void
   /** The node has taken a large request and wants its body. */
   readonly upload: (id: number, body: Uint8Array) => void
+  /** The node has started the handler of a stream. */
+  readonly open: (id: number) => OpenStream
   readonly onNode: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
   readonly onAlive: () => Effect.Effect<void> | undefined
   readonly lost: (started: boolean) => RequestLost
@@ -88,7 +91,8 @@ export class PendingRequests {
   }
 
   get hasLeavable(): boolean {
-    for (const { request } of this.#entries) if (request.mayLeave !== undefined) return true
+    for (const { request, stream } of this.#entries)
+      if (stream === undefined && request.mayLeave !== undefined) return true
     return false
   }
 
@@ -135,6 +139,11 @@ export class PendingRequests {
         this.#options.upload(message.id, entry.request.body)
         return
       }
+      case "Items":
+      case "Credit": {
+        const issue = this.#entries.get(message.id)?.stream?.duplex.take(message)
+        return issue === undefined ? undefined : malformed(issue)
+      }
       case "Load": {
         const probe = this.#probes.get(message.id)
         if (probe !== undefined) Deferred.doneUnsafe(probe, Exit.succeed(message.head))
@@ -151,8 +160,9 @@ export class PendingRequests {
 
   /** They stay here until who made them forgets them, and tells the node. */
   failLeavable(): void {
-    for (const { hasLeft, request } of Array.from(this.#entries)) {
-      if (request.mayLeave?.() === true) request.failed(this.#options.lost(hasLeft))
+    for (const { hasLeft, request, stream } of Array.from(this.#entries)) {
+      if (stream === undefined && request.mayLeave?.() === true)
+        request.failed(this.#options.lost(hasLeft))
     }
   }
 
@@ -161,13 +171,25 @@ export class PendingRequests {
     this.#queue.clear()
     for (const probe of this.#probes.takeAll())
       Deferred.doneUnsafe(probe, Exit.fail(this.#options.lost(true)))
-    for (const { hasLeft, request } of entries) request.failed(this.#options.lost(hasLeft))
+    for (const { hasLeft, request, stream } of entries) {
+      if (stream === undefined) request.failed(this.#options.lost(hasLeft))
+      else Deferred.doneUnsafe(stream.last, Exit.succeed(undefined))
+    }
   }
 
   // An answer to a request that was given up is nobody's.
   #reply(id: number, head: Wire.ReplyHead, body: Uint8Array): Taken {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
+    const { request } = entry
+    const opens = request.opened !== undefined && entry.stream === undefined
+    if (head.refusal === undefined) {
+      if (opens !== (head.outcome === "open")) return malformed("a reply out of order")
+      if (opens) {
+        request.opened((entry.stream = this.#options.open(id)))
+        return void request.answered({ head, body })
+      }
+    }
     if (body.length === head.size) {
       this.#answer(id, entry, { head, body })
       return
@@ -193,6 +215,7 @@ export class PendingRequests {
     this.#end(id, entry)
     if (this.#queue.size > 0) this.#fillRoom()
     entry.request.answered(reply)
+    if (entry.stream !== undefined) Deferred.doneUnsafe(entry.stream.last, Exit.succeed(reply))
   }
 
   #hasRoom({ bytes }: Entry): boolean {

@@ -1,0 +1,107 @@
+/**
+ * The caller's end of a call that takes or gives a stream.
+ *
+ * Until a node has opened it, it is a call as any other: it goes elsewhere, and its input is not touched.
+ * From then on it stays with that node, and `StreamBroken` says how far it came.
+ */
+import * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { millisOf } from "../../millisOf.ts"
+import type { OpenStream, Reply } from "../../rpc/ClientConnection.ts"
+import type { Decoder } from "../../rpc/Duplex.ts"
+import * as Parts from "../../service/Parts.ts"
+import type * as Service from "../../service/Service.ts"
+import { InvalidPayload } from "../../service/ServiceBytes.ts"
+import { StreamBroken } from "../CallError.ts"
+import type { Form } from "./typed.ts"
+
+export interface Streamed {
+  /** Makes the request, and gives the form in which a node has opened it. */
+  readonly open: (opened: (stream: OpenStream) => void) => Effect.Effect<Form, unknown, Scope.Scope>
+  readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
+  /** The longest time without an item in either direction. */
+  readonly timeout: Duration.Input | undefined
+}
+
+/** The items of a service that gives a stream. */
+export const items = (call: Effect.Effect<Streamed, unknown>) =>
+  Stream.unwrap(Effect.map(Effect.flatMap(call, begin), ({ items }) => items))
+
+/** The result of a service that only takes a stream. */
+export const result = (call: Effect.Effect<Streamed, unknown>) =>
+  Effect.flatMap(call, begin).pipe(
+    Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
+    Effect.scoped
+  )
+
+const begin = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds" }: Streamed) {
+  const idleMs = millisOf(timeout)
+  let opened: OpenStream | undefined
+  yield* Effect.addFinalizer(() => Effect.sync(() => opened?.cancel()))
+  const { codecs, target } = yield* open((stream) => (opened = stream))
+  const { cancel, duplex, last, node } = opened!
+  const broken = (reason: StreamBroken["reason"]) =>
+    Effect.failSync(() => {
+      const { confirmed: taken, received } = duplex
+      return new StreamBroken({ service: target.service, node, reason, received, taken })
+    })
+  const outcomeOf = (reply: Reply | undefined) => {
+    if (reply === undefined) return broken("Lost")
+    const { refusal } = reply.head
+    if (refusal === undefined) return codecs.decode(reply)
+    const isHandedBack = refusal._tag === "Draining" || refusal._tag === "NotReady"
+    return isHandedBack ? broken("Draining") : Effect.fail(refusal)
+  }
+  const result = yield* Effect.cached(Effect.flatMap(Deferred.await(last), outcomeOf))
+
+  const writing =
+    input === undefined
+      ? Effect.void
+      : Effect.andThen(
+          duplex.write<unknown, unknown, unknown>(input, codecs.input!, identity),
+          duplex.close
+        )
+  yield* Effect.raceFirst(Deferred.await(last), Effect.andThen(writing, Effect.never)).pipe(
+    Effect.matchCause({
+      onSuccess: () => duplex.end(Effect.andThen(result, Cause.done())),
+      onFailure: (cause) => {
+        cancel()
+        duplex.end(Effect.failCause(cause))
+      }
+    }),
+    Effect.forkScoped
+  )
+  const limit = Effect.timeoutOrElse({ duration: idleMs, orElse: () => broken("Idle") })
+  return { items: duplex.read(codecs.output ?? noItems, limit), result }
+})
+
+const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
+
+/** The method of a client or a peer that calls a service with this flow. */
+const methodFor = (flow: Parts.Flow | undefined) =>
+  flow === undefined ? "call" : flow === "a stream in" ? "upload" : "stream"
+
+/** Parts a payload into its stream and its other fields. `method`: the one that the caller has used. */
+export const split = Effect.fnUntraced(function* (
+  method: "stream" | "upload",
+  service: Service.Any,
+  payload: unknown
+) {
+  const { field, flow, input: item } = Parts.of(service)
+  if (method !== methodFor(flow))
+    throw new TypeError(
+      `${service._tag} has ${Parts.describeFlow(flow)}: use ${methodFor(flow)}(...) to call it`
+    )
+  if (item === undefined) return { fields: payload, input: undefined }
+  const { [field ?? ""]: input, ...fields } = Object(
+    field === undefined ? { "": payload } : payload
+  )
+  if (Stream.isStream(input)) return { fields: field === undefined ? undefined : fields, input }
+  const issue = `${field ?? "it"} has to be a Stream, such as Stream.fromIterable(items)`
+  return yield* new InvalidPayload({ service: service._tag, issue })
+})

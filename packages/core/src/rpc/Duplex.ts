@@ -1,0 +1,207 @@
+/**
+ * One end of a call that streams: writes items as far as the window allows, and reads those of the other end.
+ * Client and node use the same.
+ *
+ * ```
+ *   writer                          reader
+ *   Items (count, batch) ...  -->
+ *                             <--   Credit (items, bytes)   when it comes back for more
+ *   End                       -->                           of a caller; a node ends with its Reply
+ * ```
+ *
+ * The connection never waits for a reader, so a slow stream holds up no other call.
+ */
+import * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Stream from "effect/Stream"
+import { BodyTooLarge } from "../service/Refusal.ts"
+import type { Connection } from "../transport/Transport.ts"
+import * as Window from "./pure/Window.ts"
+import * as Wire from "./Wire.ts"
+
+/** Makes a batch of up to `itemsMax` items. @category models */
+export interface Encoder<E> {
+  readonly itemsMax: number
+  readonly encode: (items: ReadonlyArray<unknown>) => Effect.Effect<Uint8Array, E>
+}
+
+/** @category models */
+export interface Decoder<E> {
+  readonly decode: (batch: Uint8Array) => Effect.Effect<ReadonlyArray<unknown>, E>
+}
+
+/** Each item is a batch of its own. @category constructors */
+export const singly = <E, E2>(codec: {
+  readonly encode: (item: unknown) => Effect.Effect<Uint8Array, E>
+  readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
+}): Encoder<E> & Decoder<E2> => ({
+  itemsMax: 1,
+  encode: ([item]) => codec.encode(item),
+  decode: (bytes) => Effect.mapEager(codec.decode(bytes), Arr.of)
+})
+
+interface Batch extends Window.Amount {
+  readonly body: Uint8Array
+}
+
+/** `E`: what the reader may fail with. @category models */
+export class Duplex<E = never> {
+  readonly #connection: Connection
+  readonly #id: number
+
+  #outgoing = Window.none
+  readonly #room = Latch.makeUnsafe(true)
+  /** Items that the other end has confirmed. */
+  confirmed = 0
+
+  #incoming = Window.none
+  #batches: Array<Batch> = []
+  /** The next items of the reader. Their bytes are confirmed with the last of them. */
+  #decoded: Array<unknown> = []
+  #decodedBytes = 0
+  #end: Effect.Effect<never, E | Cause.Done> | undefined
+  readonly #news = Latch.makeUnsafe(false)
+  /** Items that the reader was handed. */
+  received = 0
+
+  constructor(connection: Connection, id: number) {
+    this.#connection = connection
+    this.#id = id
+  }
+
+  /** Takes a frame of the other end. Returns why it breaks the protocol, if it does. */
+  take(message: Wire.StreamMessage): string | undefined {
+    if (message._tag === "End") return void this.end(Cause.done())
+    if (message._tag === "Credit") {
+      if (!Window.includes(this.#outgoing, message)) return "credit for items that were not sent"
+      this.#outgoing = Window.minus(this.#outgoing, message)
+      this.confirmed += message.items
+      if (Window.hasRoom(this.#outgoing)) this.#room.openUnsafe()
+    } else if (this.#end === undefined) {
+      if (!Window.allows(this.#incoming, message.items)) return "items without credit"
+      const batch = { items: message.items, bytes: message.body.length, body: kept(message.body) }
+      this.#incoming = Window.plus(this.#incoming, batch)
+      this.#batches.push(batch)
+    }
+    this.#news.openUnsafe()
+  }
+
+  /** After the items that have arrived, the reader gets `end`. The first end counts. */
+  end(end: Effect.Effect<never, E | Cause.Done>): void {
+    this.#end ??= end
+    this.#news.openUnsafe()
+  }
+
+  /** As `end`, but drops the items that wait, unless the stream has arrived whole. */
+  cut(end: Effect.Effect<never, E>): void {
+    if (this.#end === undefined) [this.#batches, this.#decoded] = [[], []]
+    this.end(end)
+  }
+
+  /** The items of the other end. `limit` is put around each wait for a frame. */
+  read(
+    decoder: Decoder<E>,
+    limit: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
+  ): Stream.Stream<unknown, E> {
+    let share = 1
+    let handed: { readonly items: number; readonly atNanos: bigint } | undefined
+    const pull = Effect.gen({ self: this }, function* () {
+      if (handed !== undefined) {
+        const { atNanos, items } = handed
+        handed = undefined
+        share = Window.nextShare(items, Number((yield* Clock.monotonicTimeNanos) - atNanos) / 1e6)
+        yield* this.#confirm(items)
+      }
+      while (this.#decoded.length === 0) {
+        if (this.#batches.length === 0) {
+          this.#news.closeUnsafe()
+          yield* this.#end ?? limit(this.#news.await)
+          // The connection first takes in the other frames of its read.
+          yield* Effect.yieldNow
+        }
+        yield* this.#decode(decoder)
+      }
+      const items = this.#decoded.splice(0, share) as Arr.NonEmptyArray<unknown>
+      handed = { items: items.length, atNanos: yield* Clock.monotonicTimeNanos }
+      this.received += items.length
+      return items
+    })
+    return Stream.fromPull(Effect.succeed(pull))
+  }
+
+  /** Sends the items of `stream`, up to one that cannot be encoded or is too large. */
+  write<E1, R, E2>(
+    stream: Stream.Stream<unknown, E1, R>,
+    { encode, itemsMax }: Encoder<E2>,
+    tooLarge: (error: BodyTooLarge) => E2
+  ): Effect.Effect<void, E1 | E2, R> {
+    const maxBytes = Window.batchBytesMax
+    // How large an item is shows only when it is encoded.
+    let count = 1
+    return Stream.runForEachArray(stream, (items) =>
+      Effect.gen({ self: this }, function* () {
+        for (let at = 0; at < items.length;) {
+          yield* this.#room.await
+          const batch = items.slice(at, at + count)
+          const encoded = yield* Effect.exit(encode(batch))
+          if (encoded._tag === "Success" && encoded.value.length <= maxBytes) {
+            const amount = { items: batch.length, bytes: encoded.value.length }
+            at += batch.length
+            count = Math.min(itemsMax, Window.nextBatchItems(amount))
+            this.#outgoing = Window.plus(this.#outgoing, amount)
+            if (!Window.hasRoom(this.#outgoing)) this.#room.closeUnsafe()
+            yield* this.#send(Wire.encodeItems(this.#id, batch.length), encoded.value)
+          } else if (batch.length > 1) count = batch.length >>> 1
+          else {
+            const bytes = (yield* encoded).length
+            return yield* Effect.fail(tooLarge(new BodyTooLarge({ bytes, maxBytes })))
+          }
+        }
+      })
+    )
+  }
+
+  /** Tells the node that the caller has written all of its items. */
+  readonly close = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#id)))
+
+  /** Decodes the next batch, or several small ones. One that cannot be read ends the stream. */
+  #decode({ decode }: Decoder<E>): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      for (let batch; (batch = this.#batches.shift());) {
+        const items = yield* decode(batch.body)
+        this.#decoded.push(...items.slice(0, batch.items))
+        this.#decodedBytes += batch.bytes
+        if (Window.isBatch({ items: this.#decoded.length, bytes: this.#decodedBytes })) return
+      }
+    }).pipe(
+      Effect.catchCause((cause) =>
+        Effect.sync(() => {
+          this.#batches = []
+          this.#end = Effect.failCause(cause)
+        })
+      )
+    )
+  }
+
+  #confirm(items: number): Effect.Effect<void> {
+    const credit = { items, bytes: this.#decoded.length === 0 ? this.#decodedBytes : 0 }
+    this.#decodedBytes -= credit.bytes
+    this.#incoming = Window.minus(this.#incoming, credit)
+    return this.#send(Wire.encodeCredit(this.#id, credit))
+  }
+
+  /** A lost connection ends the call by itself. */
+  #send(head: Uint8Array, body: Uint8Array = nothing): Effect.Effect<void> {
+    return this.#connection.offer?.(head, head.length, body) === true
+      ? Effect.void
+      : Effect.ignore(this.#connection.send(head, body))
+  }
+}
+
+const nothing = new Uint8Array()
+
+/** A small view would keep the whole read of the socket in memory while it waits. */
+const kept = (body: Uint8Array) => (body.length * 4 < body.buffer.byteLength ? body.slice() : body)

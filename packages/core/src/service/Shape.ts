@@ -1,0 +1,163 @@
+/**
+ * Describes the schemas of a service as plain data, which a node sends to a caller whose schemas differ.
+ * `Compatibility.ts` compares two such descriptions.
+ */
+import { memoize } from "effect/Function"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as Parts from "./Parts.ts"
+
+/** A place in `Shape.types`, so that a type can contain itself. */
+const Index = Schema.Natural
+
+/** A check. `bounds`: its limits by name, such as `minimum` and `maxLength`. */
+const Check = Schema.Struct({
+  id: Schema.String,
+  text: Schema.String,
+  bounds: Schema.Record(Schema.String, Schema.Number)
+})
+/** @category models */
+export type Check = typeof Check.Type
+
+const Field = Schema.Struct({ name: Schema.String, type: Index, isOptional: Schema.Boolean })
+/** @category models */
+export type Field = typeof Field.Type
+
+/**
+ * - `kind`: `string`, `object`, `array`, `union`, `unknown`, ..., or the name of a declaration, such as `Date`.
+ * - `literal`: its only value, as written in code.
+ * - `fields`: the properties of an object, the elements of a tuple, the parameters of a declaration.
+ * - `rest`: the values of a record, the items of an array. `members`: of a union.
+ */
+const Type = Schema.Struct({
+  kind: Schema.String,
+  literal: Schema.optionalKey(Schema.String),
+  fields: Schema.optionalKey(Schema.Array(Field)),
+  rest: Schema.optionalKey(Index),
+  members: Schema.optionalKey(Schema.Array(Index)),
+  checks: Schema.optionalKey(Schema.Array(Check))
+})
+/** @category models */
+export type Type = typeof Type.Type
+
+/** `result`: the value that the service gives, or an item of its stream. @category schemas */
+export const Shape = Schema.Struct({
+  flow: Schema.String,
+  payload: Index,
+  input: Index,
+  result: Index,
+  error: Index,
+  types: Schema.Array(Type)
+})
+/** @category models */
+export type Shape = typeof Shape.Type
+
+/** @category getters */
+export const of = memoize((service: Rpc.AnyWithProps): Shape => {
+  const { error, flow, input = Schema.Never, output, payload, success } = Parts.of(service)
+  const types: Array<Type> = []
+  const known = new Map<SchemaAST.AST, number>()
+  const indexOf = (ast: SchemaAST.AST): number => {
+    if (known.has(ast)) return known.get(ast)!
+    const index = known.size
+    known.set(ast, index)
+    types[index] = typeOf(ast, indexOf)
+    return index
+  }
+  return {
+    flow: Parts.describeFlow(flow),
+    payload: indexOf(payload.ast),
+    input: indexOf(input.ast),
+    result: indexOf((output ?? success).ast),
+    error: indexOf(error.ast),
+    types
+  }
+})
+
+const Json = Schema.fromJsonString(Schema.toCodecJson(Shape))
+
+/** @category encoding */
+export const encode = memoize((shape: Shape): Uint8Array =>
+  new TextEncoder().encode(Schema.encodeSync(Json)(shape))
+)
+
+/** @category decoding */
+export const decode = (bytes: Uint8Array) =>
+  Schema.decodeOption(Json)(new TextDecoder().decode(bytes))
+
+type IndexOf = (ast: SchemaAST.AST) => number
+
+/** The encoded side, with the checks of both sides. */
+const typeOf = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
+  const encoded = ast.encoding?.at(-1)?.to
+  const type = encoded === undefined ? unchecked(ast, indexOf) : typeOf(encoded, indexOf)
+  const checks = [...(type.checks ?? []), ...(ast.checks ?? []).flatMap(checksOf)]
+  return checks.length === 0 ? type : { ...type, checks }
+}
+
+const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
+  const field = (type: SchemaAST.AST, name: PropertyKey): Field => ({
+    name: String(name),
+    type: indexOf(type),
+    isOptional: SchemaAST.isOptional(SchemaAST.toEncoded(type))
+  })
+  const rest = (types: ReadonlyArray<SchemaAST.AST>) =>
+    types.length > 0 && { rest: indexOf(Schema.Union(types.map((ast) => Schema.make(ast))).ast) }
+  switch (ast._tag) {
+    case "Suspend":
+      return typeOf(ast.thunk(), indexOf)
+    case "Literal":
+      return { kind: typeof ast.literal, literal: literalOf(ast.literal) }
+    case "Enum":
+      return typeOf(Schema.Literals(ast.enums.map(([, value]) => value)).ast, indexOf)
+    case "Union":
+      return { kind: "union", members: ast.types.map(indexOf) }
+    case "Never":
+      return { kind: "union", members: [] }
+    case "Arrays":
+      return { kind: "array", fields: ast.elements.map(field), ...rest(ast.rest) }
+    case "Objects": {
+      const fields = ast.propertySignatures.map(({ name, type }) => field(type, name))
+      return { kind: "object", fields, ...rest(ast.indexSignatures.map(({ type }) => type)) }
+    }
+    case "Declaration": {
+      const name = declaredAs(ast)
+      return {
+        kind: name.endsWith("Json") ? "unknown" : name,
+        fields: ast.typeParameters.map(field)
+      }
+    }
+    case "TemplateLiteral": {
+      const parts = ast.parts.map((part) => (part._tag === "Literal" ? part.literal : "*"))
+      const text = `like ${parts.join("")}`
+      return { kind: "string", checks: [{ id: text, text, bounds: {} }] }
+    }
+    case "Any":
+    case "ObjectKeyword":
+      return { kind: "unknown" }
+    default:
+      return { kind: ast._tag.toLowerCase() }
+  }
+}
+
+const literalOf = (value: SchemaAST.LiteralValue) =>
+  typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
+
+/** What Effect says of its own declarations and checks. */
+const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =>
+  (annotations?.["representation"] ?? {}) as { readonly id?: string; readonly payload?: object }
+
+/** The name of a declaration, such as `Date`. @category getters */
+export const declaredAs = (ast: SchemaAST.Declaration): string =>
+  representationOf(ast).id?.replace("effect/schema/", "") ?? "declaration"
+
+const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {
+  if (check._tag !== "Filter") return check.checks.flatMap(checksOf)
+  const text = check.annotations?.expected ?? "checked"
+  const { id = text, payload } = representationOf(check)
+  const settings = Object.entries(payload ?? {})
+  const bounds = settings.filter(([name, to]) => /min|max/i.test(name) && typeof to === "number")
+  const others = settings.filter((setting) => !bounds.includes(setting))
+  return [{ id: [id, ...others].join(), text, bounds: Object.fromEntries(bounds) }]
+}

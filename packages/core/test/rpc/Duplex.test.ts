@@ -1,0 +1,24 @@
+import { assert, it } from "@effect/vitest"
+import { Duplex } from "../../src/rpc/Duplex.ts"
+
+it.each([
+  [1, 0, 8192],
+  [256, 10, 32],
+  [1, 600_000, 2],
+  [0, 0, 0],
+  [257, 0, 0]
+])(
+  "[SR2] of batches of %i items and %i bytes a reader takes %i without credit",
+  (items, bytes, wanted) => {
+    const duplex = new Duplex(undefined as never, 1)
+    const batch = { _tag: "Items", id: 1, items, body: new Uint8Array(bytes) } as const
+    for (let i = 0; i < wanted; i++) assert.isUndefined(duplex.take(batch))
+    assert.strictEqual(duplex.take(batch), "items without credit")
+  }
+)
+
+it("[SR2] a writer takes no credit for items that it has not sent", () => {
+  assert.isString(
+    new Duplex(undefined as never, 1).take({ _tag: "Credit", id: 1, items: 1, bytes: 0 })
+  )
+})
