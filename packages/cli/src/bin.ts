@@ -4,6 +4,7 @@ import * as Command from "effect/cli/Command"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { client } from "./ClientKey.ts"
+import { compat } from "./Compat.ts"
 import { enrol, invite, peers } from "./Peers.ts"
 import * as Program from "./Program.ts"
 import { ready } from "./Ready.ts"
@@ -14,7 +15,7 @@ import { view } from "./View.ts"
 Program.run(
   Command.make("distri").pipe(
     Command.withDescription(
-      "Keys, access and readiness of a cloud, and sharing files between its peers"
+      "Keys, access, readiness and releases of a cloud, and sharing files between its peers"
     ),
     Command.withSubcommands([
       client,
@@ -22,6 +23,7 @@ Program.run(
       allow,
       refused,
       ready,
+      compat,
       invite,
       enrol,
       share,

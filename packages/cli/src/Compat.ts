@@ -1,0 +1,79 @@
+/** `distri compat`: whether the clients and nodes of two releases of a program can talk. */
+import type { Service } from "@distri/core"
+import { compare, type Difference } from "@distri/core/service/Compatibility"
+import * as Shape from "@distri/core/service/Shape"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Rpc from "effect/rpc/Rpc"
+import { pathToFileURL } from "node:url"
+import { print, unusable } from "./Program.ts"
+
+type Release = ReadonlyMap<string, Shape.Shape>
+
+const moduleOf = (name: string, description: string) =>
+  Argument.File(name, { mustExist: true }).pipe(Argument.withDescription(description))
+
+export const compat = Command.make(
+  "compat",
+  {
+    before: moduleOf(
+      "OLD",
+      "The module (.ts or .js) that exports the services in use, or their groups. It is run"
+    ),
+    after: moduleOf("NEW", "The same of the next release")
+  },
+  Effect.fnUntraced(function* (files) {
+    const [before, after] = [yield* load(files.before), yield* load(files.after)]
+    const oldClientsFit = yield* report("Old clients, new nodes", before, after)
+    const newClientsFit = yield* report("New clients, old nodes", after, before)
+    if (oldClientsFit)
+      return yield* print(newClientsFit ? "Deploy in any order." : "Deploy the nodes first.")
+    return yield* unusable(
+      newClientsFit
+        ? "calls of old clients can fail; deploy all clients first"
+        : "calls can fail in either order; make new fields optional and keep old ones, or offer the changed service under a new name beside the old one"
+    )
+  })
+).pipe(
+  Command.withDescription(
+    "Compares the services of two releases before a deploy. Exit status 0: all calls of old clients fit the new nodes"
+  )
+)
+
+const load = Effect.fnUntraced(function* (file: string) {
+  const exported = yield* Effect.tryPromise(
+    (): Promise<object> => import(pathToFileURL(file).href)
+  ).pipe(Effect.catch(({ cause }) => unusable(`${file} cannot be imported: ${cause}`)))
+  const services = Object.values(exported).flatMap(servicesIn)
+  if (services.length === 0)
+    return yield* unusable(`${file} exports no service, and no group of services`)
+  return new Map(services.map((service) => [service._tag, Shape.of(service)]))
+})
+
+const servicesIn = (value: unknown): ReadonlyArray<Service.Any> => {
+  if (Rpc.isRpc(value)) return [value]
+  const group = Predicate.hasProperty(value, "requests") && value.requests
+  return group instanceof Map ? [...group.values()].filter(Rpc.isRpc) : []
+}
+
+const consequences = { all: "all calls fail ", some: "some calls fail", ignored: "is ignored     " }
+const missing: Difference = { path: "", caller: "this service", node: "nothing", severity: "all" }
+
+/** Prints the differences. Gives whether every call fits. */
+const report = Effect.fnUntraced(function* (title: string, clients: Release, nodes: Release) {
+  const found = [...clients].flatMap(([name, shape]) =>
+    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missing]).map((one) => ({
+      name,
+      ...one
+    }))
+  )
+  const fits = found.every(({ severity }) => severity === "ignored")
+  yield* print(`${title}:${fits ? " all calls fit" : ""}`)
+  for (const { caller, name, node, path, severity } of found)
+    yield* print(
+      `  ${consequences[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
+    )
+  return fits
+})
