@@ -8,6 +8,7 @@ import { idle, idleCloud } from "./idle/idle.ts"
 import { log } from "./log/log.ts"
 import { raft } from "./raft/raft.ts"
 import { checked, request } from "./request/request.ts"
+import { stream } from "./stream/stream.ts"
 import * as Summary from "./summary.ts"
 import { peer } from "./peer/peer.ts"
 import { tlsBulk, tlsRequest } from "./tls/tls.ts"
@@ -88,6 +89,7 @@ const benchmarks = [
   encrypt,
   request,
   checked,
+  stream,
   idle({ clients: numberOf("clients"), windowMs }),
   idleCloud({ windowMs }),
   bulk,

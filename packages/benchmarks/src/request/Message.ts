@@ -15,7 +15,7 @@ export const person = {
   active: true
 }
 
-const Person = Schema.Struct({
+export const Person = Schema.Struct({
   id: Schema.Number,
   name: Schema.String,
   email: Schema.String,

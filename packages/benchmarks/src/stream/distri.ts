@@ -1,0 +1,19 @@
+import * as Service from "@distri/core/service/Service"
+import * as Schema from "effect/Schema"
+import type { Contender } from "../Benchmark.ts"
+import * as CloudOfOne from "../cloudOfOne.ts"
+import { Person } from "../request/Message.ts"
+import { counting, source } from "./stream.ts"
+
+class People extends Service.make("People", {
+  payload: Schema.Number,
+  success: Person,
+  stream: true
+}) {}
+
+export const serve = () => CloudOfOne.serve(People, People.toLayer(source))
+
+export const connect: Contender["connect"] = async (port) => {
+  const client = await CloudOfOne.connect(port)
+  return counting((chunk) => client.stream(People, chunk))
+}

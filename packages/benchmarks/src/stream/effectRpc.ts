@@ -1,0 +1,23 @@
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcClient from "effect/rpc/RpcClient"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as RpcServer from "effect/rpc/RpcServer"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Contender } from "../Benchmark.ts"
+import * as EffectRpc from "../effectRpc.ts"
+import { Person } from "../request/Message.ts"
+import { counting, source } from "./stream.ts"
+
+class Group extends RpcGroup.make(
+  Rpc.make("People", { payload: Schema.Number, success: Person, stream: true })
+) {}
+
+export const serve = () =>
+  EffectRpc.serve(Layer.provide(RpcServer.layer(Group), Group.toLayer({ People: source })))
+
+export const connect: Contender["connect"] = async (port) => {
+  const client = await EffectRpc.runtimeOf(port).runPromise(RpcClient.make(Group))
+  return counting((chunk) => Stream.suspend(() => client.People(chunk)))
+}

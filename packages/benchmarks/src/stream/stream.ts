@@ -1,0 +1,39 @@
+/** A service gives a stream of small typed items, each another one, and the caller counts them. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { type Benchmark, type Load, moduleOf, type Run } from "../Benchmark.ts"
+import { withFibers } from "../closedLoop.ts"
+import { cpu, cpuByProcess, perSecond } from "../metrics.ts"
+import { person } from "../request/Message.ts"
+
+export const stream: Benchmark = {
+  name: "stream",
+  title: "A stream of items of 100 bytes",
+  inFlight: [1, 64, 4096],
+  load: "in each chunk of the source",
+  warmUpOperations: 200_000,
+  metrics: [perSecond("items/s"), cpu, ...cpuByProcess.slice(0, 2)],
+  contenders: [
+    ["distri", moduleOf(import.meta.url, "distri")],
+    ["Effect RPC, TCP", moduleOf(import.meta.url, "effectRpc")]
+  ]
+}
+
+const people = Array.from({ length: 20_000 }, (_, id) => ({
+  ...person,
+  id,
+  name: `${person.name} ${id}`,
+  email: `${id}.${person.email}`
+}))
+
+export const source = (chunk: number) =>
+  Stream.map(Stream.range(0, people.length - 1, chunk), (at) => people[at]!)
+
+/** Runs one stream after the other. An operation is an item. */
+export const counting =
+  (open: (chunk: number) => Stream.Stream<unknown, unknown>) =>
+  async ({ inFlight: chunk, ms }: Load): Promise<Run> => {
+    let operations = 0
+    const one = Effect.map(Stream.runCount(open(chunk)), (count) => (operations += count))
+    return { ...(await withFibers(one)({ inFlight: 1, ms })), operations }
+  }
