@@ -1,6 +1,6 @@
 /** Measures Distri against its peers and against the machine: `pnpm bench`. See `--help`. */
 import { parseArgs } from "node:util"
-import { bulk } from "./bulk/bulk.ts"
+import { bulk, largestBulk } from "./bulk/bulk.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
 import * as Harness from "./harness.ts"
@@ -93,6 +93,7 @@ const benchmarks = [
   idle({ clients: numberOf("clients"), windowMs }),
   idleCloud({ windowMs }),
   bulk,
+  largestBulk,
   tlsRequest,
   tlsBulk,
   peer,

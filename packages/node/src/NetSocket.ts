@@ -1,19 +1,21 @@
 /**
  * A socket of Node.js as a `ByteSocket`: its events are plain calls all the way.
  */
-import type { ByteSocket } from "@distri/core/transport/ByteSocket"
+import type { ByteSocket, Events } from "@distri/core/transport/ByteSocket"
 import { local, type Proof } from "@distri/core/transport/Proof"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
+import * as BulkMemory from "./internal/bulkMemory.ts"
 
 const slabBytes = 128 * 1024
 /** A read has at least this much room: bulk comes in fewer reads. */
 const roomBytes = 64 * 1024
-/** After such a read a copy of the next one would cost more than memory of its own. */
-const bulkBytes = 32 * 1024
+/** After such a read, a full record of TLS, a copy of the next one would cost more than memory of its own. */
+const bulkBytes = 16 * 1024
 
-const makeSlab = () => Buffer.allocUnsafeSlow(slabBytes)
+/** Of a socket that brings bulk: a part of a large body in one read. */
+const ownBytes = 256 * 1024
 
 /** All sockets that bring little read into this, one after the other. */
 const room = Buffer.allocUnsafeSlow(roomBytes)
@@ -24,7 +26,7 @@ let filled = 0
 /** Copies the first `bytes` of `room`, which the next read overwrites. */
 const copied = (bytes: number): Uint8Array => {
   if (slab.length - filled < bytes) {
-    slab = makeSlab()
+    slab = Buffer.allocUnsafeSlow(slabBytes)
     filled = 0
   }
   const start = filled
@@ -46,13 +48,13 @@ export class ReadBuffer {
   private own: Buffer | undefined
   private filled = 0
   private isBulk = false
-  onBytes: (chunk: Uint8Array) => void = () => {}
+  onBytes: Events["onBytes"] = () => {}
 
   /** To be passed to `net.connect`. */
   readonly onread: net.OnReadOpts = {
     buffer: () => {
       if (this.own === undefined ? this.isBulk : this.own.length - this.filled < roomBytes) {
-        this.own = this.isBulk ? makeSlab() : undefined
+        this.own = this.isBulk ? Buffer.allocUnsafeSlow(ownBytes) : undefined
         this.filled = 0
       }
       return this.own?.subarray(this.filled) ?? room
@@ -61,7 +63,11 @@ export class ReadBuffer {
       this.isBulk = bytes >= bulkBytes
       const start = this.filled
       if (this.own !== undefined) this.filled += bytes
-      this.onBytes(this.own?.subarray(start, this.filled) ?? copied(bytes))
+      const chunk = this.own?.subarray(start, this.filled) ?? copied(bytes)
+      if (this.onBytes(chunk) === true) {
+        BulkMemory.count(bytes)
+        this.filled = start
+      }
       return true
     }
   }
@@ -82,11 +88,15 @@ const makeReader = (socket: net.Socket) => {
     if (!isPaused) socket.resume()
   }
   return {
-    start: (onBytes: (chunk: Uint8Array) => void) =>
+    start: (onBytes: Events["onBytes"]) =>
       socket.on("data", (chunk: Buffer) => {
         const unsent = socket.writableLength
-        onBytes(chunk)
-        if (chunk.length < batchBytes || socket.writableLength <= unsent) return
+        const { length } = chunk
+        if (onBytes(chunk) === true && length >= bulkBytes) {
+          BulkMemory.count(length)
+          BulkMemory.free(chunk)
+        }
+        if (length < batchBytes || socket.writableLength <= unsent) return
         socket.pause()
         setImmediate(goOn)
       }),

@@ -5,7 +5,9 @@ import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
 import { withFibers } from "../closedLoop.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
-import { bodyBytes } from "./bulk.ts"
+import { bodyBytesOf } from "./bulk.ts"
+
+const bodyBytes = bodyBytesOf(import.meta.url)
 
 class Echo extends Service.make("Echo", {
   payload: Schema.Uint8Array,

@@ -6,7 +6,9 @@ import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"
 import { withPromises } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"
-import { bodyBytes } from "./bulk.ts"
+import { bodyBytesOf } from "./bulk.ts"
+
+const bodyBytes = bodyBytesOf(import.meta.url)
 
 export const serve = () =>
   listen((socket) => {

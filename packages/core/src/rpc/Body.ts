@@ -15,6 +15,16 @@ export const chunks = (body: Uint8Array, from: number): ReadonlyArray<Uint8Array
   return parts
 }
 
+const { Buffer } = globalThis as {
+  readonly Buffer?: { readonly allocUnsafeSlow: (bytes: number) => Uint8Array }
+}
+
+/** Not filled with zeros where Node.js offers that: a body is handed out only once every byte is written. */
+const allocate = (bytes: number) =>
+  Buffer === undefined
+    ? new Uint8Array(bytes)
+    : new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
+
 /**
  * A body that arrives in parts. Its memory is asked for at once, and the system gives it as it is written:
  * what was merely announced costs nothing.
@@ -33,7 +43,7 @@ export class Assembly {
   place(bytes: number): Uint8Array | undefined {
     if (bytes !== Math.min(this.size - this.#received, chunkBytes)) return undefined
     this.#placed = bytes
-    this.#whole ??= new Uint8Array(this.size)
+    this.#whole ??= allocate(this.size)
     return this.#whole.subarray(this.#received, this.#received + bytes)
   }
 
@@ -52,7 +62,7 @@ export class Assembly {
     const at = this.#received
     this.#received += part.length
     if (part.length === this.size) return part
-    this.#whole ??= new Uint8Array(this.size)
+    this.#whole ??= allocate(this.size)
     this.#whole.set(part, at)
     return this.#received === this.size ? this.#whole : "Incomplete"
   }

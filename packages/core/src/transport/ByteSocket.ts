@@ -43,8 +43,11 @@ export interface ByteSocket {
  * @since 0.1.0
  */
 export interface Events {
-  /** The bytes belong to the connection: the socket does not write to their buffer again. */
-  readonly onBytes: (chunk: Uint8Array) => void
+  /**
+   * The bytes belong to the connection: the socket does not write to them again, unless this returns `true`.
+   * Then they are spent, as the parts of a large body are once they are copied to their place.
+   */
+  readonly onBytes: (chunk: Uint8Array) => unknown
   readonly onDrain: () => void
   /** The other side ended its direction, and all its bytes have been handed out. */
   readonly onEnd: () => void

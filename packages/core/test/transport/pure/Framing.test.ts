@@ -107,6 +107,30 @@ it.prop(
   }
 )
 
+it.prop(
+  "[TR1] no frame changes when a spent chunk is overwritten",
+  [Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 500, maximum: 30_000 })))],
+  ([cuts]) => {
+    const sent = [5, 70_000, 70_000, 900, 70_000].map((length, at) =>
+      new Uint8Array(length).fill(at + 1)
+    )
+    const stream = Buffer.concat(encode(sent.map((head) => ({ head, body: new Uint8Array(0) }))))
+    const decoder = new Framing.Decoder(70_000)
+    const frames: Array<Uint8Array> = []
+    let kept = 0
+    for (const chunk of cut(stream, cuts)) {
+      frames.push(...decoder.push(chunk).frames)
+      if (decoder.settle()) chunk.fill(0)
+      else kept++
+    }
+    assert.deepStrictEqual(
+      frames.map((frame, at) => Buffer.compare(frame, sent[at]!)),
+      [0, 0, 0, 0, 0]
+    )
+    assert.isAtMost(kept, 2)
+  }
+)
+
 it("gives plain byte arrays, whose slice is a copy, also from a Node.js buffer", () => {
   const [frame] = decodeAll([Buffer.from([0, 0, 0, 2, 1, 2])]).frames
   assert.strictEqual(frame!.constructor, Uint8Array)
