@@ -10,9 +10,12 @@ import * as v8 from "node:v8"
 
 const flag = "external-memory-accounted-in-global-limit"
 
-/** Another V8 may not know the flag, and would print an error. The command line has the last word. */
 const maySet =
-  process.versions.v8.startsWith("13.6.") && !process.execArgv.some((given) => given.includes(flag))
+  // Another V8 may not know the flag, and would print an error.
+  process.versions.v8.startsWith("13.6.") &&
+  // Buffers of more than twice the limit of the heap would make V8 collect without a pause.
+  v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
+  !process.execArgv.some((given) => given.includes(flag))
 
 let bytesUntilSet = maySet ? 128 * 1024 * 1024 : Infinity
 
