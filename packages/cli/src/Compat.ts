@@ -26,10 +26,14 @@ export const compat = Command.make(
   },
   Effect.fnUntraced(function* (files) {
     const [before, after] = [yield* load(files.before), yield* load(files.after)]
+    yield* print(`Services: ${[...new Set([...before.keys(), ...after.keys()])].join(", ")}`)
     const oldClientsFit = yield* report("Old clients, new nodes", before, after)
     const newClientsFit = yield* report("New clients, old nodes", after, before)
-    if (oldClientsFit)
-      return yield* print(newClientsFit ? "Deploy in any order." : "Deploy the nodes first.")
+    if (oldClientsFit) {
+      const advice = newClientsFit ? "Deploy in any order." : "Deploy the nodes first."
+      // A timer or a socket of the modules would keep the process alive.
+      return void process.stdout.write(`${advice}\n`, () => process.exit(0))
+    }
     return yield* unusable(
       newClientsFit
         ? "calls of old clients can fail; deploy all clients first"
@@ -46,16 +50,26 @@ const load = Effect.fnUntraced(function* (file: string) {
   const exported = yield* Effect.tryPromise(
     (): Promise<object> => import(pathToFileURL(file).href)
   ).pipe(Effect.catch(({ cause }) => unusable(`${file} cannot be imported: ${cause}`)))
-  const services = Object.values(exported).flatMap(servicesIn)
+  const services = servicesIn(exported)
   if (services.length === 0)
     return yield* unusable(`${file} exports no service, and no group of services`)
   return new Map(services.map((service) => [service._tag, Shape.of(service)]))
 })
 
-const servicesIn = (value: unknown): ReadonlyArray<Service.Any> => {
-  if (Rpc.isRpc(value)) return [value]
-  const group = Predicate.hasProperty(value, "requests") && value.requests
-  return group instanceof Map ? [...group.values()].filter(Rpc.isRpc) : []
+/** Also those in groups, namespaces, arrays and plain objects. */
+const servicesIn = (exported: object): ReadonlyArray<Service.Any> => {
+  const all = new Set<unknown>([exported])
+  for (const value of all) for (const inner of contentOf(value)) all.add(inner)
+  return [...all].filter(Rpc.isRpc)
+}
+
+const contentOf = (value: unknown): Iterable<unknown> => {
+  if (Predicate.hasProperty(value, "requests") && value.requests instanceof Map)
+    return value.requests.values()
+  const prototype: unknown = Object.getPrototypeOf(Object(value))
+  return [null, Object.prototype, Array.prototype].some((plain) => plain === prototype)
+    ? Object.values(Object(value))
+    : []
 }
 
 const consequences = { all: "all calls fail ", some: "some calls fail", ignored: "is ignored     " }

@@ -4,7 +4,11 @@ import { readFileSync } from "node:fs"
 
 const cwd = import.meta.dirname
 const compat = (...files: ReadonlyArray<string>) =>
-  spawnSync(process.execPath, ["../../src/bin.ts", "compat", ...files], { cwd, encoding: "utf8" })
+  spawnSync(process.execPath, ["../../src/bin.ts", "compat", ...files], {
+    cwd,
+    encoding: "utf8",
+    timeout: 50_000
+  })
 
 it("[SC3] distri compat prints what docs/services.md shows, and fails if old clients can", () => {
   const { status, stdout } = compat("before.ts", "after.ts")

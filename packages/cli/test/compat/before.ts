@@ -1,6 +1,11 @@
 import * as Service from "@distri/core/service/Service"
 import * as Schema from "effect/Schema"
 
-export class Greet extends Service.make("Greet", {
+class Greet extends Service.make("Greet", {
   payload: Schema.Struct({ name: Schema.String })
 }) {}
+
+export const api = { all: [Greet] }
+
+// The command has to end all the same.
+setInterval(() => {}, 1000)

@@ -101,7 +101,8 @@ export type CallError =
  * - `reason`: the node stops or has handed the call back (`Draining`), its connection broke (`Lost`), or no
  *   item moved within the timeout (`Idle`).
  * - `received`: the items that the caller got.
- * - `taken`: the caller's items after which the handler asked for more. It may have seen later ones.
+ * - `taken`: the caller's items after which the handler asked for more. It may have seen later ones, and a
+ *   handler that buffers items has not stored all of these.
  *
  * @category errors
  * @since 0.1.0
@@ -118,7 +119,7 @@ export class StreamBroken extends Schema.TaggedError<StreamBroken>()("StreamBrok
     const why = {
       Draining: `${node} serves it no longer; call again to go on from there`,
       Lost: `the connection to ${node} broke; call again to go on from there`,
-      Idle: `no item moved to or from ${node} in time; if the stream has such pauses, give it a longer timeout`
+      Idle: `${node} took no item, and gave no item or result, in time; if the stream has such pauses, give it a longer timeout`
     }
     return `the stream of ${service} broke (items received: ${received}, taken by the handler: ${taken}): ${why[reason]}`
   }

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import { type Caller, LinkFailed } from "../log/RaftPeers.ts"
-import type { Refusal } from "../service/Refusal.ts"
+import { type Refusal, VersionMismatch } from "../service/Refusal.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import type { Unreachable } from "./Links.ts"
 import * as Typed from "./internal/typed.ts"
@@ -25,7 +25,7 @@ export const callNode =
       if (refusal !== undefined) return yield* new LinkFailed({ started: mayHaveStarted(refusal) })
       return yield* Effect.catchIf(
         codecs.decode(reply),
-        (error) => isInvalid(error),
+        (error) => error instanceof VersionMismatch,
         () => Effect.fail(new LinkFailed({ started: true }))
       )
     }) as never
@@ -35,9 +35,6 @@ const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
     started: false,
     refused: "_tag" in why && why._tag === "DialFailed" && why.isRefused === true
   })
-
-const isInvalid = (error: unknown) =>
-  typeof error === "object" && error !== null && "_tag" in error && error._tag === "InvalidPayload"
 
 const mayHaveStarted = (refusal: Refusal): boolean =>
   refusal._tag === "ServiceFailed" || ("started" in refusal && refusal.started === true)

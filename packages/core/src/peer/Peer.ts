@@ -157,7 +157,7 @@ export class Peer extends Context.Service<
       options?: Pick<CallOptions, "timeout">
     ) => Effect.Effect<Service.Success<S>, Service.Error<S> | Operations.ConnectError>
     /** As `Client.stream`, with a service that the other peer offers. */
-    readonly stream: <S extends Service.Any, P extends Service.Sent<S>>(
+    readonly stream: <S extends Service.AnyStreaming, P extends Service.Sent<S>>(
       peer: PeerId,
       service: S,
       payload: P,

@@ -39,7 +39,8 @@ export const singly = <E, E2>(codec: {
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
 }): Encoder<E> & Decoder<E2> => ({
   itemsMax: 1,
-  encode: ([item]) => codec.encode(item),
+  // A copy: the source may fill its buffer again before the socket has written it.
+  encode: ([item]) => Effect.mapEager(codec.encode(item), (bytes) => new Uint8Array(bytes)),
   decode: (bytes) => Effect.mapEager(codec.decode(bytes), Arr.of)
 })
 
@@ -101,20 +102,21 @@ export class Duplex<E = never> {
     this.end(end)
   }
 
-  /** The items of the other end. `limit` is put around each wait for a frame. */
+  /**
+   * The items of the other end. They are confirmed once the reader asks for more, so with a `chunkSize` of 1
+   * the writer learns exactly how far the reader is. `limit` is put around each wait for a frame.
+   */
   read(
     decoder: Decoder<E>,
+    chunkSize: number,
     limit: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let share = 1
-    let handed: { readonly items: number; readonly atNanos: bigint } | undefined
-    const pull = Effect.gen({ self: this }, function* () {
-      if (handed !== undefined) {
-        const { atNanos, items } = handed
-        handed = undefined
-        share = Window.nextShare(items, Number((yield* Clock.monotonicTimeNanos) - atNanos) / 1e6)
-        yield* this.#confirm(items)
-      }
+    let [confirmed, confirmedNanos] = [0, 0n]
+    const refill = Effect.gen({ self: this }, function* () {
+      confirmedNanos = yield* Clock.monotonicTimeNanos
+      const items = this.received - confirmed
+      confirmed += items
+      if (items > 0) yield* this.#confirm(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
           this.#news.closeUnsafe()
@@ -124,11 +126,18 @@ export class Duplex<E = never> {
         }
         yield* this.#decode(decoder)
       }
-      const items = this.#decoded.splice(0, share) as Arr.NonEmptyArray<unknown>
-      handed = { items: items.length, atNanos: yield* Clock.monotonicTimeNanos }
+      return next()
+    })
+    const next = () => {
+      const items = this.#decoded.splice(0, chunkSize) as Arr.NonEmptyArray<unknown>
       this.received += items.length
       return items
-    })
+    }
+    const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
+      this.#decoded.length > 0 && now - confirmedNanos < confirmEveryNanos
+        ? Effect.succeed(next())
+        : refill
+    )
     return Stream.fromPull(Effect.succeed(pull))
   }
 
@@ -200,6 +209,9 @@ export class Duplex<E = never> {
       : Effect.ignore(this.#connection.send(head, body))
   }
 }
+
+/** A slow reader confirms within a batch, so that the writer sees it progress. */
+const confirmEveryNanos = 100_000_000n
 
 const nothing = new Uint8Array()
 

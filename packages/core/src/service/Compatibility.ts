@@ -111,7 +111,8 @@ class Comparison {
   }
 
   #members(written: Type, read: Type, here: Record<"all" | "some", Gap>): Gaps {
-    if (read.kind === "unknown" || read.kind === "void") return []
+    if (read.kind === "void") return []
+    if (read.kind === "unknown") return keptAsJson.includes(written.kind) ? [] : [here.some]
     if (written.kind === "unknown") return [here.some]
     if ((written.kind === "void" ? "undefined" : written.kind) !== read.kind) return [here.all]
     if (read.literal !== undefined && written.literal !== read.literal)
@@ -119,7 +120,17 @@ class Comparison {
     if (this.#hasOtherTag(written, read)) return [here.all]
     const { checks = [] } = read
     const passes = checks.every((check) => written.checks?.some((own) => implies(own, check)))
-    return [...(passes ? [] : [here.some]), ...this.#inside(written, read)]
+    const isParsable = read.decoded === undefined || written.decoded !== undefined
+    const both = (part: "decoded" | "keys") =>
+      written[part] === undefined || read[part] === undefined
+        ? []
+        : this.#types(written[part], read[part]).map(sometimes)
+    return [
+      ...(passes && isParsable ? [] : [here.some]),
+      ...both("decoded"),
+      ...under("[key]", both("keys")),
+      ...this.#inside(written, read)
+    ]
   }
 
   #hasOtherTag(written: Type, read: Type): boolean {
@@ -173,12 +184,21 @@ const tagsOf = ({ types }: Shape, { fields = [], kind }: Type) =>
     return literal === undefined ? [] : [[name, literal] as const]
   })
 
-/** The members of a union and of its unions. Any other type is its own only member. */
+/** The members of a union and of its unions, with the checks of these. Any other type is its own only member. */
 const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
-  const all = new Set([types[index]])
-  for (const type of all) for (const member of type?.members ?? []) all.add(types[member])
-  return [...all].filter((type): type is Type => type !== undefined && type.kind !== "union")
+  const members: Array<Type> = []
+  const found = new Map<number, ReadonlyArray<Check>>([[index, []]])
+  for (const [at, inherited] of found) {
+    const type = types[at]!
+    const checks = [...inherited, ...(type.checks ?? [])]
+    if (type.members === undefined) members.push(checks.length > 0 ? { ...type, checks } : type)
+    else for (const member of type.members) found.set(member, checks)
+  }
+  return members
 }
+
+/** Other values may arrive in another form where the reader leaves their type open. */
+const keptAsJson = ["unknown", "string", "number", "boolean", "null"]
 
 const implies = (own: Check, wanted: Check): boolean =>
   own.id === wanted.id &&
@@ -191,7 +211,9 @@ const describe = (shape: Shape, index: number): string =>
     .map((type) => {
       const tags = tagsOf(shape, type).map(([name, tag]) => `${name}: ${tag}`)
       const name = tags.length > 0 ? `{ ${tags.join(", ")} }` : (type.literal ?? type.kind)
-      return type.checks ? `${name} (${type.checks.map(({ text }) => text).join(", ")})` : name
+      const notes = (type.checks ?? []).map(({ text }) => text)
+      if (type.decoded !== undefined) notes.push(`parsed to ${shape.types[type.decoded]!.kind}`)
+      return notes.length > 0 ? `${name} (${notes.join(", ")})` : name
     })
     .join(" | ") || "nothing"
 

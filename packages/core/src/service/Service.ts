@@ -121,6 +121,9 @@ export interface Streaming<
 /** @category models */
 export type Any = Rpc.AnyWithProps
 
+/** Any service that gives a stream. @category models */
+export type AnyStreaming = Any & { readonly successSchema: { readonly Type: AnyStream } }
+
 /** The type a caller passes. @category models */
 export type Payload<S extends Any> = S["payloadSchema"]["Type"]
 /** The type a caller gets. @category models */
@@ -145,10 +148,9 @@ export type StreamServices<P> = Stream.Services<StreamOf<P>>
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>
 type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
-type StreamOf<P> = P extends AnyStream ? P : StreamIn<P[keyof P]>
+type StreamOf<P> = P extends AnyStream ? P : P extends object ? StreamAt<P, keyof P> : never
+type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Field]> : never
 type Loose<A> = A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
-/** What `bytes` makes of the data of `sendData`. */
-type Data<P> = [StreamOf<P>] extends [never] ? P : Stream.Success<StreamOf<P>>
 
 /**
  * A stream that a service takes: as its `payload`, or as one field of a `Schema.Struct` that is its payload.
@@ -202,7 +204,9 @@ export const make = <
     readonly always?: boolean
     readonly waits?: boolean
     readonly bodyBytesMax?: number
-    readonly bytes?: Partial<ServiceBytes.Of<Data<Payload["Type"]>, Success["Type"]>>
+    readonly bytes?: Partial<
+      ServiceBytes.Of<Payload["Type"] | Stream.Success<StreamOf<Payload["Type"]>>, Success["Type"]>
+    >
   } = {}
 ): IsStream extends true
   ? Streaming<Tag, Payload, Success, Error>

@@ -28,13 +28,16 @@ export type Field = typeof Field.Type
  * - `kind`: `string`, `object`, `array`, `union`, `unknown`, ..., or the name of a declaration, such as `Date`.
  * - `literal`: its only value, as written in code.
  * - `fields`: the properties of an object, the elements of a tuple, the parameters of a declaration.
- * - `rest`: the values of a record, the items of an array. `members`: of a union.
+ * - `rest`: the values of a record, the items of an array. `keys`: of a record. `members`: of a union.
+ * - `decoded`: what a string is parsed to.
  */
 const Type = Schema.Struct({
   kind: Schema.String,
   literal: Schema.optionalKey(Schema.String),
   fields: Schema.optionalKey(Schema.Array(Field)),
   rest: Schema.optionalKey(Index),
+  keys: Schema.optionalKey(Index),
+  decoded: Schema.optionalKey(Index),
   members: Schema.optionalKey(Schema.Array(Index)),
   checks: Schema.optionalKey(Schema.Array(Check))
 })
@@ -93,7 +96,12 @@ const typeOf = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
   const encoded = ast.encoding?.at(-1)?.to
   const type = encoded === undefined ? unchecked(ast, indexOf) : typeOf(encoded, indexOf)
   const checks = [...(type.checks ?? []), ...(ast.checks ?? []).flatMap(checksOf)]
-  return checks.length === 0 ? type : { ...type, checks }
+  const isParsed = encoded?._tag === "String" && ast._tag !== "String"
+  return {
+    ...type,
+    ...(checks.length > 0 && { checks }),
+    ...(isParsed && { decoded: indexOf(SchemaAST.toType(ast)) })
+  }
 }
 
 const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
@@ -102,8 +110,8 @@ const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
     type: indexOf(type),
     isOptional: SchemaAST.isOptional(SchemaAST.toEncoded(type))
   })
-  const rest = (types: ReadonlyArray<SchemaAST.AST>) =>
-    types.length > 0 && { rest: indexOf(Schema.Union(types.map((ast) => Schema.make(ast))).ast) }
+  const anyOf = (key: "keys" | "rest", types: ReadonlyArray<SchemaAST.AST>) =>
+    types.length > 0 && { [key]: indexOf(Schema.Union(types.map((ast) => Schema.make(ast))).ast) }
   switch (ast._tag) {
     case "Suspend":
       return typeOf(ast.thunk(), indexOf)
@@ -116,10 +124,12 @@ const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
     case "Never":
       return { kind: "union", members: [] }
     case "Arrays":
-      return { kind: "array", fields: ast.elements.map(field), ...rest(ast.rest) }
+      return { kind: "array", fields: ast.elements.map(field), ...anyOf("rest", ast.rest) }
     case "Objects": {
       const fields = ast.propertySignatures.map(({ name, type }) => field(type, name))
-      return { kind: "object", fields, ...rest(ast.indexSignatures.map(({ type }) => type)) }
+      const keys = ast.indexSignatures.map(({ parameter }) => parameter)
+      const values = ast.indexSignatures.map(({ type }) => type)
+      return { kind: "object", fields, ...anyOf("keys", keys), ...anyOf("rest", values) }
     }
     case "Declaration": {
       const name = declaredAs(ast)

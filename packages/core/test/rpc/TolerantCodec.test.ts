@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Arbitrary from "effect/Arbitrary"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
@@ -42,6 +43,23 @@ it.each<readonly [Schema.Top, unknown]>([
   [
     Schema.Struct({ any: Schema.Unknown, none: Schema.optionalKey(Schema.Unknown) }),
     { any: { date } }
+  ],
+  [
+    Schema.Option(Schema.Array(Schema.NullishOr(Schema.Union([Schema.String, Schema.BigInt])))),
+    Option.some([undefined, null, "12", 12n])
+  ],
+  [
+    Schema.Array(Schema.Union([Schema.String, Schema.DateTimeUtc])),
+    [DateTime.makeUnsafe(5), date.toJSON()]
+  ],
+  [
+    Schema.Array(
+      Schema.Struct({
+        url: Schema.optionalKey(Schema.URL),
+        any: Schema.optional(Schema.Option(Schema.Unknown))
+      })
+    ),
+    [{}, { url: new URL("https://example.org"), any: Option.some(date) }]
   ],
   [Cat, new Cat({ kittens: [new Cat({ kittens: [] })] })]
 ])("[SC1] a value arrives as it does in the general form: %#", (schema, value) => {

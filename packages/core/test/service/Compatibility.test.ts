@@ -31,7 +31,24 @@ it.each<readonly [string, Schema.Top, Schema.Top]>([
   ["ignored payload.y: number / nothing", Struct({ x: Num, y: Num }), Struct({ x: Num })],
   ['some payload: { _tag: "A" } | { _tag: "B" } / { _tag: "A" }', Union([A, B]), A],
   ["some payload.x: number / string", Union([A, B]), Union([B, TaggedStruct("A", { x: Text })])],
-  ["", A, Schema.Unknown],
+  ["", Text, Schema.Unknown],
+  ["some payload: Date / unknown", Schema.Date, Schema.Json],
+  ["some payload: string / string (parsed to Date)", Text, Schema.DateFromString],
+  [
+    "some payload.y: nothing / number",
+    Schema.fromJsonString(Struct({ x: Num })),
+    Schema.fromJsonString(Struct({ x: Num, y: Num }))
+  ],
+  [
+    "some payload: number / number (checked)",
+    Num,
+    Union([Num]).check(Schema.makeFilter((x) => x > 0))
+  ],
+  [
+    "some payload[key]: string / string (a value with a length of at most 1)",
+    Schema.Record(Text, Num),
+    Schema.Record(upTo(1), Num)
+  ],
   ["some payload: unknown / number", Schema.Json, Num],
   ["", tree(Num), tree(Schema.NullOr(Num))],
   [

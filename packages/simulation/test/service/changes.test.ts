@@ -182,3 +182,16 @@ it.effect("[SC2] a stream ends at the first item that does not fit", () => {
     }
   )
 })
+
+it.effect("[SC2] a result that fails only a check of the caller says that the handler ran", () => {
+  const Node = Service.make("Half", { success: Schema.Number })
+  return served(
+    () => [[Node, Node.toLayer(() => Effect.succeed(0.5))]],
+    function* ({ call }) {
+      const error = yield* Effect.flip(
+        call(Service.make("Half", { success: Schema.Int }), undefined)
+      )
+      assert.deepInclude(error, { what: "result of Half", ours: "an integer", started: true })
+    }
+  )
+})

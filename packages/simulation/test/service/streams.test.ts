@@ -89,6 +89,24 @@ it.effect("[SR1] items arrive once and in order, out, in and both ways, by type 
   )
 )
 
+it.effect(
+  "[SR1] a source may fill its buffer again, and a handler may read its input in two runs",
+  () =>
+    served(
+      () => [echo, summing((numbers) => Stream.concat(Stream.take(numbers, 2), numbers))],
+      function* ({ streamData, upload }) {
+        const buffer = new Uint8Array(65_536)
+        const pieces = Stream.map(Stream.range(1, 3, 1), (at) => buffer.fill(at))
+        const echoed = yield* Stream.runCollect(streamData(pieces, "Echo"))
+        assert.deepStrictEqual(
+          echoed.map(([first]) => first),
+          [1, 2, 3]
+        )
+        assert.strictEqual(yield* upload(Sum, { start: 0, numbers: Stream.range(1, 100) }), 5050)
+      }
+    )
+)
+
 it.effect("a plain Rpc streams, also from a queue", () => {
   const Plain = Rpc.make("Plain", { success: Schema.Date, stream: true })
   const dates = [Schema.decodeSync(Schema.DateFromMillis)(5)]
@@ -197,7 +215,7 @@ it.effect("[SR5] the timeout limits the time between items, and not the stream",
   served(
     () => [
       counting((ms) => Stream.concat(Stream.make(0), each(ms)(Stream.range(1, 5)))),
-      summing(each(2000))
+      summing(Stream.tap((number) => Effect.sleep(number > 0 ? 2000 : 0)))
     ],
     function* ({ stream, upload }) {
       assert.strictEqual(yield* Stream.runCount(stream(Count, 900, { timeout: 1000 })), 6)
@@ -211,8 +229,8 @@ it.effect("[SR5] the timeout limits the time between items, and not the stream",
       )
       // The handler needs longer for one batch than the timeout, but not for one item.
       assert.strictEqual(
-        yield* upload(Sum, { start: 0, numbers: Stream.range(1, 20) }, { timeout: 5000 }),
-        210
+        yield* upload(Sum, { start: 0, numbers: Stream.range(-3, 20) }, { timeout: 5000 }),
+        204
       )
     },
     { duration: "20 minutes" }
@@ -299,7 +317,7 @@ it.effect("a call of the wrong kind names the right one, and no handler runs", (
     function* ({ call, sendData, stream, upload }) {
       const wrong: ReadonlyArray<readonly [Effect.Effect<unknown, unknown>, string]> = [
         [call(Count, 0), "use stream(...)"],
-        [Stream.runDrain(stream(Ping, undefined)), "use call(...)"],
+        [Stream.runDrain(stream(Ping as never, undefined as never)), "use call(...)"],
         [upload(Sum, { start: 0, numbers: [1] as never }), "numbers has to be a Stream"],
         [sendData(utf8("1"), "Count"), "we have no stream, the other side has a stream out"],
         [sendData(Stream.empty, "Ping"), "we have a stream in, the other side has no stream"]

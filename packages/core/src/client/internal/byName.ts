@@ -108,13 +108,15 @@ const isBytes = (data: unknown): data is Uint8Array =>
 /** Without types anything may come. Sent as it is, a text would arrive as so many zeros. */
 const noBytes = (service: string, data: unknown) => {
   const cure =
-    typeof data === "string"
-      ? "encode the text: new TextEncoder().encode(text)"
-      : data instanceof ArrayBuffer
-        ? "wrap the buffer: new Uint8Array(buffer)"
-        : ArrayBuffer.isView(data)
-          ? "take its bytes: new Uint8Array(data.buffer, data.byteOffset, data.byteLength)"
-          : "encode the value, for example as JSON: new TextEncoder().encode(JSON.stringify(value))"
+    Symbol.asyncIterator in Object(data)
+      ? "for a service that takes a stream, wrap it: Stream.fromAsyncIterable(data, (error) => error)"
+      : typeof data === "string"
+        ? "encode the text: new TextEncoder().encode(text)"
+        : data instanceof ArrayBuffer
+          ? "wrap the buffer: new Uint8Array(buffer)"
+          : ArrayBuffer.isView(data)
+            ? "take its bytes: new Uint8Array(data.buffer, data.byteOffset, data.byteLength)"
+            : "encode the value, for example as JSON: new TextEncoder().encode(JSON.stringify(value))"
   return new InvalidPayload({ service, issue: `the data has to be a Uint8Array; ${cure}` })
 }
 

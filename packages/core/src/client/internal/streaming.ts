@@ -77,7 +77,7 @@ const begin = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds"
     Effect.forkScoped
   )
   const limit = Effect.timeoutOrElse({ duration: idleMs, orElse: () => broken("Idle") })
-  return { items: duplex.read(codecs.output ?? noItems, limit), result }
+  return { items: duplex.read(codecs.output ?? noItems, Infinity, limit), result }
 })
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }

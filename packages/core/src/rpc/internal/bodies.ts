@@ -10,7 +10,8 @@ import type * as Service from "../../service/Service.ts"
 import { type Codec, compact, general } from "../CompactCodec.ts"
 import { type Decoder, type Encoder, singly } from "../Duplex.ts"
 import { batchItemsMax } from "../pure/Window.ts"
-import { type Misfit, tolerant } from "../TolerantCodec.ts"
+import type { Misfit } from "../Misfit.ts"
+import { tolerant } from "../TolerantCodec.ts"
 
 export type Unreadable = Schema.SchemaError | Misfit
 type Items = Encoder<Schema.SchemaError> & Decoder<Unreadable>

@@ -45,12 +45,3 @@ export const isBatch = ({ bytes, items }: Amount): boolean =>
 /** How many items go into the next batch, if they are like those of the last. */
 export const nextBatchItems = ({ bytes, items }: Amount): number =>
   Math.max(1, Math.floor((items * batchBytesWanted) / Math.max(bytes, 1)))
-
-const shareMs = 100
-
-/**
- * How many items the reader is handed next, after it needed `tookMs` for the last ones. A slow reader gets
- * few, so that it confirms them often: the writer sees it progress, and a drain does not wait long for it.
- */
-export const nextShare = (items: number, tookMs: number): number =>
-  Math.max(1, Math.min(batchItemsMax, Math.floor((items * shareMs) / tookMs)))

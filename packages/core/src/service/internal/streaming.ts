@@ -32,7 +32,7 @@ export const run = Effect.fnUntraced(function* (
   const broken = yield* Deferred.make<never, Refused>()
   const abort = (refused: Refused) => Effect.andThen(Deferred.fail(broken, refused), Effect.never)
   const taken =
-    input && duplex.read(input).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
+    input && duplex.read(input, 1).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
   const { field } = Parts.of(service)
   const payload = field === undefined ? (taken ?? fields) : { ...(fields as {}), [field]: taken }
 
