@@ -112,6 +112,7 @@ export class Duplex<E = never> {
     limit: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
     let [confirmed, confirmedNanos] = [0, 0n]
+    const decode = this.#decode(decoder)
     const refill = Effect.gen({ self: this }, function* () {
       confirmedNanos = yield* Clock.monotonicTimeNanos
       const items = this.received - confirmed
@@ -124,7 +125,7 @@ export class Duplex<E = never> {
           // The connection first takes in the other frames of its read.
           yield* Effect.yieldNow
         }
-        yield* this.#decode(decoder)
+        yield* decode
       }
       return next()
     })
@@ -150,8 +151,9 @@ export class Duplex<E = never> {
     const maxBytes = Window.batchBytesMax
     // How large an item is shows only when it is encoded.
     let count = 1
-    return Stream.runForEachArray(stream, (items) =>
-      Effect.gen({ self: this }, function* () {
+    return Stream.runForEachArray(
+      stream,
+      Effect.fnUntraced(function* (this: Duplex<E>, items: ReadonlyArray<unknown>) {
         for (let at = 0; at < items.length;) {
           yield* this.#room.await
           const batch = items.slice(at, at + count)
@@ -169,7 +171,7 @@ export class Duplex<E = never> {
             return yield* Effect.fail(tooLarge(new BodyTooLarge({ bytes, maxBytes })))
           }
         }
-      })
+      }).bind(this)
     )
   }
 
