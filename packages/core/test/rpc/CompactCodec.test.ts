@@ -1,9 +1,10 @@
-import { assert, describe, it, vi } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Hex from "effect/encoding/Hex"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
+import { execFileSync } from "node:child_process"
 import * as CompactCodec from "../../src/rpc/CompactCodec.ts"
 import { generated, interpreted } from "../../src/rpc/internal/objectCode.ts"
 import { compact, exitOf, failure, forEachValue, success } from "./codecs.ts"
@@ -146,28 +147,17 @@ describe("CompactCodec", () => {
       assert.deepStrictEqual(success(decode(success(encode(texts)))), texts)
   })
 
-  it.effect("without `Buffer` and generated code, the bytes and values are the same", () =>
-    Effect.gen(function* () {
-      const schema = Schema.Struct({ a: Schema.Array(Schema.String) })
-      const value = { a: ["a", "\ufeffä", "a".repeat(30), "ä".repeat(30)] }
-      vi.resetModules()
-      const { bytes, read } = yield* Effect.acquireUseRelease(
-        Effect.sync(() => vi.stubGlobal("Buffer", undefined).stubGlobal("Function", forbidden)),
-        () =>
-          Effect.map(
-            Effect.promise(() => import("../../src/rpc/CompactCodec.ts")),
-            ({ compact }) => {
-              const { decode, encode } = compact(schema)!
-              const bytes = success(encode(value))
-              return { bytes, read: success(decode(bytes)) }
-            }
-          ),
-        () => Effect.sync(() => vi.unstubAllGlobals())
-      )
-      assert.deepStrictEqual(bytes, success(compact(schema).encode(value)))
-      assert.deepStrictEqual(read, value)
-    })
-  )
+  it("without `Buffer` and generated code, the bytes and values are the same", () => {
+    const schema = Schema.Struct({ a: Schema.Array(Schema.String) })
+    const value = { a: ["a", "\ufeffä", "a".repeat(30), "ä".repeat(30)] }
+    const printed = execFileSync(process.execPath, [
+      "--disallow-code-generation-from-strings",
+      `${import.meta.dirname}/withoutBuffer.ts`,
+      JSON.stringify(value)
+    ])
+    const bytes = [...success(compact(schema).encode(value))]
+    assert.deepStrictEqual(JSON.parse(String(printed)), { bytes, read: value })
+  })
 
   it("encoding a message does not change earlier ones, nor an outer one", () => {
     const { decode, encode } = compact(Schema.Array(Schema.String))
@@ -188,10 +178,6 @@ describe("CompactCodec", () => {
 })
 
 /** Stands for `Function` where a content security policy forbids code from strings. */
-const forbidden = function () {
-  throw new EvalError("Code generation from strings disallowed for this context")
-}
-
 const changes = [0, 1, 2, 127, 252, 253, 254, 255]
 
 const valueOf = (schema: Schema.Top): unknown =>
