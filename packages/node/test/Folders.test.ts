@@ -6,14 +6,17 @@ import * as path from "node:path"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { Load } from "@distri/core/cloud/Load"
+import { Disk } from "@distri/core/log/storage/Disk"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
-import { assert, it } from "@effect/vitest"
-import * as SecureRandom from "effect/crypto/SecureRandom"
+import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import * as NodeDisk from "../src/NodeDisk.ts"
+import { SeededRandom } from "../../core/test/seededRandom.ts"
+import { simulated } from "../../core/test/simulated.ts"
+import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 
 const release = path.join(import.meta.dirname, "../../../releases/2026-12/format")
 /** Without names the nodes had their addresses. */
@@ -23,8 +26,8 @@ const at = (port: number) => `127.0.0.1:${port}`
 const Platform = Layer.mergeAll(
   MemoryTransport.layer,
   Load.layerNoop,
-  SecureRandom.layerWebCrypto,
-  NodeDisk.layer,
+  SeededRandom,
+  Layer.sync(Disk, () => SimDisk.make(new DiskImage())),
   Logger.layer([])
 ).pipe(Layer.fresh)
 
@@ -36,6 +39,18 @@ const unpacked = Effect.acquireRelease(
   }),
   (root) => Effect.sync(() => fs.rmSync(path.dirname(root), { recursive: true, force: true }))
 )
+
+/** Copies a folder of this machine to the simulated disk. */
+const copy = Effect.fnUntraced(function* (from: string, to: string) {
+  const disk = yield* Disk
+  yield* disk.makeDirectory(to)
+  for (const name of fs.readdirSync(from)) {
+    const file = yield* disk.open(`${to}/${name}`, "create")
+    yield* file.writeAt(0, new Uint8Array(fs.readFileSync(path.join(from, name))))
+  }
+}, Effect.scoped)
+
+const copyAll = (root: string) => Effect.forEach(old, (was) => copy(`${root}/${was}`, `${was}`))
 
 /** The node that had the address `was`, now at `port` and with this folder. */
 const open = (was: number, port: number, data: string, others: ReadonlyArray<number>) =>
@@ -50,14 +65,14 @@ const open = (was: number, port: number, data: string, others: ReadonlyArray<num
     })
   )
 
-const openAll = (root: string, ports: ReadonlyArray<number>) =>
+const openAll = (ports: ReadonlyArray<number>) =>
   Effect.forEach(
     old,
     (was, n) =>
       open(
         was,
         ports[n]!,
-        `${root}/${was}`,
+        `${was}`,
         ports.filter((port) => port !== ports[n])
       ),
     { concurrency: "unbounded" }
@@ -77,32 +92,29 @@ const { collections } = JSON.parse(
 ).three
 const people = collections.people.length
 
-it.live(
+simulated(
   "[SE12] folders of the first release open at other addresses, and with their addresses swapped",
   () =>
     Effect.gen(function* () {
-      const root = yield* unpacked
+      yield* copyAll(yield* unpacked)
       for (const [n, ports] of [
         [7401, 7402, 7403],
         [17465, 17466, 17464]
       ].entries()) {
-        const opened = Effect.andThen(openAll(root, ports), counted(ports, `new-${n}`))
+        const opened = Effect.andThen(openAll(ports), counted(ports, `new-${n}`))
         assert.deepStrictEqual(yield* Effect.scoped(opened), [people, n + 1])
       }
-    }).pipe(Effect.scoped, Effect.provide(Platform)),
-  60_000
+    }).pipe(Effect.scoped, Effect.provide(Platform))
 )
 
-it.live(
-  "[SE10] a copied folder does not vote beside the one that it was copied from",
-  () =>
-    Effect.gen(function* () {
-      const root = yield* unpacked
-      fs.cpSync(`${root}/17466`, `${root}/copy`, { recursive: true })
-      yield* openAll(root, old)
-      const why = yield* Effect.flip(Effect.scoped(open(17466, 7404, `${root}/copy`, [17464])))
-      assert.strictEqual(why._tag, "NameTaken")
-      assert.deepStrictEqual(yield* counted(old, "new"), [people, 1])
-    }).pipe(Effect.scoped, Effect.provide(Platform)),
-  60_000
+simulated("[SE10] a copied folder does not vote beside the one that it was copied from", () =>
+  Effect.gen(function* () {
+    const root = yield* unpacked
+    yield* copyAll(root)
+    yield* copy(`${root}/17466`, "copy")
+    yield* openAll(old)
+    const why = yield* Effect.flip(Effect.scoped(open(17466, 7404, "copy", [17464])))
+    assert.strictEqual(why._tag, "NameTaken")
+    assert.deepStrictEqual(yield* counted(old, "new"), [people, 1])
+  }).pipe(Effect.scoped, Effect.provide(Platform))
 )

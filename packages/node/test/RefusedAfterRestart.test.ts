@@ -1,21 +1,17 @@
 /** Names that a cloud refuses, when its nodes start again with their disks. */
+import { Disk } from "@distri/core/log/storage/Disk"
 import { Allow, Refuse } from "@distri/core/service/AccessServices"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as fs from "node:fs"
-import * as os from "node:os"
-import * as path from "node:path"
 import { asked, clientAs, cloudKey, keyOf } from "../../core/test/cloud/callers.ts"
 import { Base } from "../../core/test/cloud/cloud.ts"
 import { makeNetwork, until } from "../../core/test/cloud/network.ts"
-import * as NodeDisk from "../src/NodeDisk.ts"
+import { simulated } from "../../core/test/simulated.ts"
+import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 
-const folder = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
-  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true }))
-)
 const three = [7401, 7402, 7403]
 const echo = { service: "Echo" }
 const web = { proof: keyOf("web") }
@@ -24,17 +20,16 @@ const shop = { proof: keyOf("shop") }
 const stopAll = (nodes: ReadonlyArray<{ readonly stop: Effect.Effect<void> }>) =>
   Effect.forEach(nodes, ({ stop }) => stop, { concurrency: "unbounded" })
 
-it.live(
+simulated(
   "[SE4] a name that was refused stays so when all start again, also for a node that is alone",
   () =>
     Effect.gen(function* () {
-      const root = yield* folder
       const { start } = yield* makeNetwork
       const begin = (port: number) =>
         start(
           port,
           three.filter((other) => other !== port),
-          { data: path.join(root, String(port)), drainTimeout: 0 }
+          { data: String(port), log: { segmentBytes: 256 * 1024 }, drainTimeout: 0 }
         )
       const beginAll = (ports: ReadonlyArray<number>) =>
         Effect.forEach(ports, begin, { concurrency: "unbounded" })
@@ -59,6 +54,6 @@ it.live(
     }).pipe(
       Effect.scoped,
       Effect.provide(MemoryTransport.layerAs(cloudKey)),
-      Effect.provide(Layer.merge(Base, NodeDisk.layer))
+      Effect.provide(Layer.merge(Base, Layer.succeed(Disk, SimDisk.make(new DiskImage()))))
     )
 )

@@ -1,5 +1,5 @@
 /** A node that clients reach at another address than the one that it tells. */
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -12,11 +12,12 @@ import * as Stream from "effect/Stream"
 import { Links } from "../../src/client/Links.ts"
 import { NodeTable } from "../../src/cloud/NodeTable.ts"
 import { Halt } from "../../src/Halt.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, Gate, Held, startClient, startNode } from "./cloud.ts"
 
 const elsewhere = { name: "a", advertise: "127.0.0.1:7499" }
 
-it.live("collectStats has one entry for each node, under the address that answers", () =>
+simulated("collectStats has one entry for each node, under the address that answers", () =>
   Effect.gen(function* () {
     yield* startNode(7401, [], elsewhere)
     const { collectStats, nodes } = yield* startClient([7401])
@@ -28,7 +29,7 @@ it.live("collectStats has one entry for each node, under the address that answer
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-it.live("[CL17] a client leaves a node that stops, whatever address it was told", () =>
+simulated("[CL17] a client leaves a node that stops, whatever address it was told", () =>
   Effect.gen(function* () {
     const own = yield* Scope.make()
     yield* Scope.provide(startNode(7401, [], elsewhere), own)

@@ -1,5 +1,5 @@
 /** Who may call what, in a cloud with a key and in one without. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -18,6 +18,7 @@ import { StatsService } from "../../src/service/PublicServices.ts"
 import * as Service from "../../src/service/Service.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import type { Proof } from "../../src/transport/Proof.ts"
+import { simulated } from "../simulated.ts"
 import {
   ask,
   asked,
@@ -64,7 +65,8 @@ const services = RpcGroup.make(Open, Usual, Ruled, ForNodes, ForCloud, Throws, P
 const done = () => Effect.void
 const Handlers = Layer.mergeAll(
   Open.toLayer(done),
-  Usual.toLayer(done),
+  // Takes time, so that it has a mean.
+  Usual.toLayer(() => Effect.delay(done(), "1 millis")),
   Ruled.toLayer(done),
   ForNodes.toLayer(done),
   ForCloud.toLayer(done),
@@ -133,8 +135,8 @@ const yes = "answered"
 const no = "NotAuthorized"
 const away = "HelloRefused"
 
-describe("callers", { timeout: 60_000 }, () => {
-  it.live("[SE1] [SE2] [SE3] each caller gets a typed answer of each service", () =>
+describe("callers", () => {
+  simulated("[SE1] [SE2] [SE3] each caller gets a typed answer of each service", () =>
     Effect.gen(function* () {
       yield* start()
       yield* (yield* clientAs(cloudKey)).call(Refuse, { name: "client/gone" })
@@ -160,7 +162,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live.each([
+  simulated.each([
     ["nodes", no, no, no, yes],
     ["anyone", yes, yes, yes, yes],
     [forShop, no, no, yes, no]
@@ -175,7 +177,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live.each([
+  simulated.each([
     [undefined, ["notes"]],
     ["nodes", []]
   ] as const)("[SE2] with the database for %s Stats names %j to clients", ([database, expected]) =>
@@ -194,7 +196,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE2] a rule that throws, or answers anything but a text, refuses", () =>
+  simulated("[SE2] a rule that throws, or answers anything but a text, refuses", () =>
     Effect.gen(function* () {
       const lines: Array<string> = []
       const logger = Logger.make(({ message }) => void lines.push(String(message)))
@@ -209,7 +211,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE2] who may not call a service does not hear how long its calls take", () =>
+  simulated("[SE2] who may not call a service does not hear how long its calls take", () =>
     Effect.gen(function* () {
       yield* start()
       assert.deepStrictEqual(yield* times(keyOf("shop")), [true, true])
@@ -217,7 +219,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE5] of 60 connections at once each has its own identity", () =>
+  simulated("[SE5] of 60 connections at once each has its own identity", () =>
     Effect.gen(function* () {
       yield* start()
       const names = Array.from({ length: 60 }, (_, at) => (at % 3 === 0 ? "" : `c${at}`))
@@ -235,7 +237,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE3] what only nodes send ends the connection of anybody else", () =>
+  simulated("[SE3] what only nodes send ends the connection of anybody else", () =>
     Effect.gen(function* () {
       yield* start()
       const info = reportOf("other")
@@ -261,7 +263,7 @@ describe("callers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE2] who has shown no key hears of one node, and of what it may call there", () =>
+  simulated("[SE2] who has shown no key hears of one node, and of what it may call there", () =>
     Effect.gen(function* () {
       const nodes = yield* Effect.forEach(
         [7401, 7402],

@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
@@ -9,6 +9,7 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Collection from "../../src/database/Collection.ts"
 import type { ResumeToken } from "../../src/database/Documents.ts"
 import { AddDocument, DeleteDocument } from "../../src/service/DatabaseServices.ts"
+import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 
 class Users extends Collection.make("users", {
@@ -42,8 +43,8 @@ const user = (at: number) => ({
 const offered = <A, E>(self: Effect.Effect<A, E>) =>
   Effect.retry(self, Schedule.spaced("10 millis"))
 
-describe("typed collections of a cloud", { timeout: 30_000 }, () => {
-  it.live("[DB21] nodes create what they offer, and clients of any node share it", () =>
+describe("typed collections of a cloud", () => {
+  simulated("[DB21] nodes create what they offer, and clients of any node share it", () =>
     Effect.gen(function* () {
       yield* startThree
       const first = (yield* startClient([7501])).collection(Users)
@@ -66,7 +67,7 @@ describe("typed collections of a cloud", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[DB19] the pages of a snapshot come from the node that keeps it", () =>
+  simulated("[DB19] the pages of a snapshot come from the node that keeps it", () =>
     Effect.gen(function* () {
       yield* startThree
       const users = (yield* startClient(ports)).collection(Users)
@@ -83,7 +84,7 @@ describe("typed collections of a cloud", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[ST16] a watcher that starts again from its token misses nothing", () =>
+  simulated("[ST16] a watcher that starts again from its token misses nothing", () =>
     Effect.gen(function* () {
       yield* startThree
       const writer = (yield* startClient([7501])).collection(Users)
@@ -126,7 +127,7 @@ describe("typed collections of a cloud", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[DB11] what would be lost on the way is refused as a node refuses it", () =>
+  simulated("[DB11] what would be lost on the way is refused as a node refuses it", () =>
     Effect.gen(function* () {
       yield* startNode(7501)
       const { call, documents } = yield* startClient([7501])

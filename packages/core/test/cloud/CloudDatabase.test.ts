@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
@@ -10,6 +10,7 @@ import {
   ReadCollection
 } from "../../src/service/DatabaseServices.ts"
 import { StatsService } from "../../src/service/PublicServices.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 
 const ports = [7401, 7402, 7403]
@@ -20,8 +21,8 @@ const startThree = Effect.forEach(ports, (port) => startNode(port, others(port))
 const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
 const json = (reply: Uint8Array) => JSON.parse(new TextDecoder().decode(reply)) as never
 
-describe("a cloud's database", { timeout: 30_000 }, () => {
-  it.live("who wrote at one node reads it at every other", () =>
+describe("a cloud's database", () => {
+  simulated("who wrote at one node reads it at every other", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -46,7 +47,7 @@ describe("a cloud's database", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("takes and gives JSON by bytes, with the collection as a parameter", () =>
+  simulated("takes and gives JSON by bytes, with the collection as a parameter", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -72,7 +73,7 @@ describe("a cloud's database", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL15] a write that is sent twice under one key takes effect once, at any node", () =>
+  simulated("[CL15] a write that is sent twice under one key takes effect once, at any node", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -90,7 +91,7 @@ describe("a cloud's database", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL4] all nodes end at the same version and digest, whatever they report", () =>
+  simulated("[CL4] all nodes end at the same version and digest, whatever they report", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -115,7 +116,7 @@ describe("a cloud's database", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("a client that saw a cloud's last life reads from its next one", () =>
+  simulated("a client that saw a cloud's last life reads from its next one", () =>
     Effect.gen(function* () {
       const scope = yield* Scope.make()
       yield* Scope.provide(startNode(7401), scope)
@@ -134,35 +135,37 @@ describe("a cloud's database", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("without a leader, reads of what was seen go on, and everything else says why not", () =>
-    Effect.gen(function* () {
-      const scope = yield* Scope.make()
-      yield* Effect.all(
-        [
-          Scope.provide(startNode(7401, [7402], { drainTimeout: 0 }), scope),
-          startNode(7402, [7401])
-        ],
-        { concurrency: 2 }
-      )
-      const client = yield* startClient([7402])
-      yield* client.call(CreateCollection, { collection: "catalog" })
-      const here = { node: address(7402), timeout: "3 seconds" } as const
-      const query = { collection: "catalog" }
-      const read = client.call(ReadCollection, { query, consistency: "session" }, here)
-      yield* read
-      yield* Scope.close(scope, Exit.void)
-      // The one that is left may have been handed the lead, and then notices only later that it is alone.
-      yield* Effect.repeat(client.call(StatsService, undefined, here), {
-        until: ({ leader }) => leader === undefined,
-        schedule: Schedule.spaced("20 millis")
-      })
-      assert.deepStrictEqual((yield* read).found, [])
-      const latest = yield* Effect.flip(client.call(ReadCollection, { query }, here))
-      assert.deepInclude(latest, { _tag: "Unavailable", reason: "NoLeader" })
-      const document = { name: "lost?" }
-      const write = client.call(AddDocument, { collection: "catalog", document }, here)
-      const error = yield* Effect.flip(write)
-      assert.deepInclude(error, { _tag: "Unavailable", reason: "NoLeader" })
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "without a leader, reads of what was seen go on, and everything else says why not",
+    () =>
+      Effect.gen(function* () {
+        const scope = yield* Scope.make()
+        yield* Effect.all(
+          [
+            Scope.provide(startNode(7401, [7402], { drainTimeout: 0 }), scope),
+            startNode(7402, [7401])
+          ],
+          { concurrency: 2 }
+        )
+        const client = yield* startClient([7402])
+        yield* client.call(CreateCollection, { collection: "catalog" })
+        const here = { node: address(7402), timeout: "3 seconds" } as const
+        const query = { collection: "catalog" }
+        const read = client.call(ReadCollection, { query, consistency: "session" }, here)
+        yield* read
+        yield* Scope.close(scope, Exit.void)
+        // The one that is left may have been handed the lead, and then notices only later that it is alone.
+        yield* Effect.repeat(client.call(StatsService, undefined, here), {
+          until: ({ leader }) => leader === undefined,
+          schedule: Schedule.spaced("20 millis")
+        })
+        assert.deepStrictEqual((yield* read).found, [])
+        const latest = yield* Effect.flip(client.call(ReadCollection, { query }, here))
+        assert.deepInclude(latest, { _tag: "Unavailable", reason: "NoLeader" })
+        const document = { name: "lost?" }
+        const write = client.call(AddDocument, { collection: "catalog", document }, here)
+        const error = yield* Effect.flip(write)
+        assert.deepInclude(error, { _tag: "Unavailable", reason: "NoLeader" })
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })

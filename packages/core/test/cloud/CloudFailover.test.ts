@@ -1,14 +1,15 @@
 /** What clients notice of nodes that end or are cut off: nothing, as long as a majority is there. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { AddDocument, GetDocument, ReadCollection } from "../../src/service/DatabaseServices.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, startClient } from "./cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "./network.ts"
 
 const ports = [7401, 7402, 7403]
 
-describe("a cloud of three", { timeout: 60_000 }, () => {
-  it.live(
+describe("a cloud of three", () => {
+  simulated(
     "[RL2] [RL9] a leader that is killed is replaced, and nothing is lost or done twice",
     () =>
       Effect.gen(function* () {
@@ -27,7 +28,7 @@ describe("a cloud of three", { timeout: 60_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[LM10] a leader that stops hands over first, and no call fails", () =>
+  simulated("[LM10] a leader that stops hands over first, and no call fails", () =>
     Effect.gen(function* () {
       const { startAll } = yield* makeNetwork
       // With such ticks nobody would miss the leader before the test is over.
@@ -44,7 +45,7 @@ describe("a cloud of three", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[RL12] every node may start again, one after the other, and nothing is lost", () =>
+  simulated("[RL12] every node may start again, one after the other, and nothing is lost", () =>
     Effect.gen(function* () {
       const { start, startAll } = yield* makeNetwork
       const nodes = yield* startAll(ports)
@@ -68,7 +69,7 @@ describe("a cloud of three", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[LM11] a minority acknowledges nothing, and serves what it has", () =>
+  simulated("[LM11] a minority acknowledges nothing, and serves what it has", () =>
     Effect.gen(function* () {
       const { block, startAll } = yield* makeNetwork
       const nodes = yield* startAll(ports)

@@ -1,5 +1,5 @@
 /** A cloud in memory that begins anew, or is not there yet. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -10,6 +10,7 @@ import type { UserOperation } from "@distri/store/command/Command"
 import type { ChangeEvent } from "../../src/database/Documents.ts"
 import { GetDocument, ReadCollection } from "../../src/service/DatabaseServices.ts"
 import { Watch } from "../../src/service/WatchService.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 
 const create: UserOperation = { _tag: "CreateCollection", collection: "a" }
@@ -22,8 +23,8 @@ const put = (id: string, n: number): UserOperation => ({
 })
 const session = { consistency: "session" } as const
 
-describe("a cloud in memory that begins anew", { timeout: 60_000 }, () => {
-  it.live(
+describe("a cloud in memory that begins anew", () => {
+  simulated(
     "[DB10] [DB13] [ST16] nodes of its last life serve local reads, and no session or watch",
     () =>
       Effect.gen(function* () {
@@ -74,7 +75,7 @@ describe("a cloud in memory that begins anew", { timeout: 60_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[DB10] a node that has never reached it lets sessions and watches wait for one", () =>
+  simulated("[DB10] a node that has never reached it lets sessions and watches wait for one", () =>
     Effect.gen(function* () {
       yield* startNode(7402, [7401])
       const client = yield* startClient([7402])

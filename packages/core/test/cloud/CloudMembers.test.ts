@@ -1,8 +1,9 @@
 /** Clouds that begin, grow, shrink, and take in who is far behind. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { AddDocument, GetDocument } from "../../src/service/DatabaseServices.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "./network.ts"
 
@@ -10,8 +11,8 @@ const three = [7401, 7402, 7403]
 const others = (port: number) => three.filter((other) => other !== port)
 const create = { _tag: "CreateCollection", collection: "a" } as const
 
-describe("a cloud that begins", { timeout: 60_000 }, () => {
-  it.live("[LM1] is founded once all are there, and then all of them vote for one leader", () =>
+describe("a cloud that begins", () => {
+  simulated("[LM1] is founded once all are there, and then all of them vote for one leader", () =>
     Effect.gen(function* () {
       const { start } = yield* makeNetwork
       const early = yield* Effect.forkChild(
@@ -35,7 +36,7 @@ describe("a cloud that begins", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[LM2] a node that was told of a cloud of one joins it, though its address is first",
     () =>
       Effect.gen(function* () {
@@ -52,49 +53,53 @@ describe("a cloud that begins", { timeout: 60_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[LM3] [LM4] of one that grows by one node after the other, three vote in the end", () =>
-    Effect.gen(function* () {
-      const { start } = yield* makeNetwork
-      const first = yield* start(7401, [])
-      const load = yield* countUp(yield* startClient(three, 3), 4)
-      yield* start(7402, [7401])
-      yield* load.goesOn(20)
-      yield* start(7403, [7401])
-      yield* until(first, ({ voters }) => voters.length === 3)
-      yield* load.goesOn(20)
-      const { acknowledged, there } = yield* load.finish
-      assert.deepStrictEqual(there, acknowledged)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "[LM3] [LM4] of one that grows by one node after the other, three vote in the end",
+    () =>
+      Effect.gen(function* () {
+        const { start } = yield* makeNetwork
+        const first = yield* start(7401, [])
+        const load = yield* countUp(yield* startClient(three, 3), 4)
+        yield* start(7402, [7401])
+        yield* load.goesOn(20)
+        yield* start(7403, [7401])
+        yield* until(first, ({ voters }) => voters.length === 3)
+        yield* load.goesOn(20)
+        const { acknowledged, there } = yield* load.finish
+        assert.deepStrictEqual(there, acknowledged)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })
 
-describe("a cloud under load", { timeout: 120_000 }, () => {
-  it.live("[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed", () =>
-    Effect.gen(function* () {
-      const { start, startAll } = yield* makeNetwork
-      const begun = yield* startAll(three)
-      const load = yield* countUp(yield* startClient(three, 4), 4)
-      const added = yield* Effect.forEach([7404, 7405, 7406, 7407], (port) => start(port, three))
-      yield* until(added[3]!, ({ voters }) => voters.length === 5)
-      yield* load.goesOn(30)
-      for (const { stop } of [...begun, added[0]!]) {
-        yield* stop
+describe("a cloud under load", () => {
+  simulated(
+    "[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed",
+    () =>
+      Effect.gen(function* () {
+        const { start, startAll } = yield* makeNetwork
+        const begun = yield* startAll(three)
+        const load = yield* countUp(yield* startClient(three, 4), 4)
+        const added = yield* Effect.forEach([7404, 7405, 7406, 7407], (port) => start(port, three))
+        yield* until(added[3]!, ({ voters }) => voters.length === 5)
         yield* load.goesOn(30)
-      }
-      const left = added.slice(1)
-      // One that ran out of time while it left is taken out by the leader a little later.
-      const stay: ReadonlyArray<string> = [7405, 7406, 7407].map(address)
-      yield* until(
-        yield* leaderOf(left),
-        ({ voters }) => voters.length === 3 && voters.every((voter) => stay.includes(voter))
-      )
-      yield* load.goesOn(30)
-      const { acknowledged, there } = yield* load.finish
-      assert.deepStrictEqual(there, acknowledged)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        for (const { stop } of [...begun, added[0]!]) {
+          yield* stop
+          yield* load.goesOn(30)
+        }
+        const left = added.slice(1)
+        // One that ran out of time while it left is taken out by the leader a little later.
+        const stay: ReadonlyArray<string> = [7405, 7406, 7407].map(address)
+        yield* until(
+          yield* leaderOf(left),
+          ({ voters }) => voters.length === 3 && voters.every((voter) => stay.includes(voter))
+        )
+        yield* load.goesOn(30)
+        const { acknowledged, there } = yield* load.finish
+        assert.deepStrictEqual(there, acknowledged)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[LM24] of two nodes each can be stopped and started again, one after the other", () =>
+  simulated("[LM24] of two nodes each can be stopped and started again, one after the other", () =>
     Effect.gen(function* () {
       const { start, startAll } = yield* makeNetwork
       const ports = [7401, 7402]
@@ -112,7 +117,7 @@ describe("a cloud under load", { timeout: 120_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[LM8] a node that was told to leave serves on, and the others need it no more", () =>
+  simulated("[LM8] a node that was told to leave serves on, and the others need it no more", () =>
     Effect.gen(function* () {
       const { startAll } = yield* makeNetwork
       const nodes = yield* startAll([7401, 7402, 7403, 7404], { leaveOnStop: false })
@@ -132,7 +137,7 @@ describe("a cloud under load", { timeout: 120_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[RL6] [LM15] a node that was away for long is given a snapshot, while writes go on",
     () =>
       Effect.gen(function* () {

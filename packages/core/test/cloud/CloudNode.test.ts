@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { Transport } from "../../src/transport/Transport.ts"
+import { simulated } from "../simulated.ts"
 import {
   address,
   Base,
@@ -41,8 +42,8 @@ const settle = Effect.gen(function* () {
   for (let i = 0; i < 200; i++) yield* Effect.yieldNow
 })
 
-describe("CloudNode", { timeout: 30_000 }, () => {
-  it.live("serves a typed call, and the same service by name with bytes", () =>
+describe("CloudNode", () => {
+  simulated("serves a typed call, and the same service by name with bytes", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient([7401])
@@ -55,7 +56,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("carries a body of many frames both ways, unchanged", () =>
+  simulated("carries a body of many frames both ways, unchanged", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -65,7 +66,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("answers a typed error by type, and by bytes as JSON", () =>
+  simulated("answers a typed error by type, and by bytes as JSON", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -76,7 +77,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("gives bad input a typed error, and goes on", () =>
+  simulated("gives bad input a typed error, and goes on", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { bodyBytesMax: 100_000 } })
       const client = yield* startClient([7401])
@@ -96,7 +97,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("refuses what is no Uint8Array, and says how to make one", () =>
+  simulated("refuses what is no Uint8Array, and says how to make one", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -114,7 +115,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[WI4] names, keys and parameters that no frame can hold are refused before they are sent",
     () =>
       Effect.gen(function* () {
@@ -135,7 +136,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("a handler that breaks fails its own call only, and tells no internals", () =>
+  simulated("a handler that breaks fails its own call only, and tells no internals", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -149,7 +150,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL8] a handler that interrupts itself is answered like one that breaks", () =>
+  simulated("[CL8] a handler that interrupts itself is answered like one that breaks", () =>
     Effect.gen(function* () {
       const said: Array<string> = []
       const logger = Logger.make(({ message }) => void said.push(String(message)))
@@ -162,7 +163,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL8] a long queue of quick requests behind a slow one is answered whole", () =>
+  simulated("[CL8] a long queue of quick requests behind a slow one is answered whole", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { connectionMax: 2000, queueMax: 2000 } })
       const client = yield* startClient([7401])
@@ -177,7 +178,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL13] an interrupted call interrupts its handler", () =>
+  simulated("[CL13] an interrupted call interrupts its handler", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -193,7 +194,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL13] a client that goes away leaves no handler running", () =>
+  simulated("[CL13] a client that goes away leaves no handler running", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const gate = yield* Gate
@@ -206,7 +207,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live.each(["gives them up", "goes away"])(
+  simulated.each(["gives them up", "goes away"])(
     "[CL13] a client that %s starts none of the calls that wait for their turn",
     (how) =>
       Effect.gen(function* () {
@@ -218,7 +219,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
         const calls = yield* Effect.forEach(Array.from({ length: 20 }), () =>
           Effect.forkChild(Effect.ignore(client.call(HeldPure, undefined)))
         )
-        const standing = Effect.map(observer.collectStats, (all) =>
+        const standing = Effect.map(Effect.delay(observer.collectStats, "10 millis"), (all) =>
           Result.getOrThrow(all.get(address(7401))!)
         )
         yield* Effect.repeat(standing, { until: ({ queued }) => queued === 19 })
@@ -230,7 +231,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL12] a call ends at its deadline, and so does its handler", () =>
+  simulated("[CL12] a call ends at its deadline, and so does its handler", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -243,7 +244,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL11] Stats answers while every handler is busy, and is not counted itself", () =>
+  simulated("[CL11] Stats answers while every handler is busy, and is not counted itself", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { queueMax: 0 } })
       const client = yield* startClient([7401])
@@ -256,7 +257,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("a full node refuses, and the client comes back until it has room", () =>
+  simulated("a full node refuses, and the client comes back until it has room", () =>
     Effect.gen(function* () {
       const node = yield* startNode(7401, [], { limits: { queueMax: 2 } })
       const client = yield* startClient([7401])
@@ -276,7 +277,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[CL17] [CL18] a draining node finishes what runs, hands back what waits, and callers notice nothing",
     () =>
       Effect.gen(function* () {
@@ -306,7 +307,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL15] a call that may be repeated goes elsewhere when its node is lost", () =>
+  simulated("[CL15] a call that may be repeated goes elsewhere when its node is lost", () =>
     Effect.gen(function* () {
       const gate = yield* Gate
       const scope = yield* Scope.make()
@@ -324,7 +325,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("garbage and half a frame end their own connection, and nobody else's", () =>
+  simulated("garbage and half a frame end their own connection, and nobody else's", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -338,7 +339,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL20] sides that cannot talk get VersionMismatch with both versions", () =>
+  simulated("[CL20] sides that cannot talk get VersionMismatch with both versions", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { cluster: "ours" })
       const transport = yield* Transport
@@ -354,7 +355,7 @@ describe("CloudNode", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("a call to a cloud that does not run says which addresses were tried, and why", () =>
+  simulated("a call to a cloud that does not run says which addresses were tried, and why", () =>
     Effect.gen(function* () {
       const client = yield* startClient([7499])
       const error = yield* Effect.flip(client.call(Echo, bytes("x"), { timeout: 300 }))

@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -11,6 +11,7 @@ import * as Stream from "effect/Stream"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Client } from "../../src/client/Client.ts"
 import type { ChangeEvent, WatchSpec } from "../../src/database/Documents.ts"
+import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 
 const ports = [7401, 7402, 7403]
@@ -64,34 +65,36 @@ const waiting = (client: Service, port: number) =>
     return { running, inFlight: load.inFlight }
   })
 
-describe("a watch from afar", { timeout: 30_000 }, () => {
-  it.live("[ST16] shows the documents as they are, and then what anyone changes at any node", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const [writer, reader] = [yield* startClient(ports), yield* startClient(ports)]
-      yield* writer.documents.execute(create)
-      for (const id of ["1", "2", "3"]) yield* writer.documents.execute(put(id, 1))
-      const filter = { n: { $lt: 10 } }
-      // The reader asks as new as it can be, so that it sees what another client wrote.
-      yield* reader.documents.read({ collection: "a" })
-      const { events, until } = yield* watched(reader, { collection: "a", filter, from: "start" })
-      yield* until(isReady)
-      assert.deepStrictEqual(
-        events.map((event) => event.kind),
-        ["initial", "initial", "initial", "ready"]
-      )
-      yield* writer.documents.execute(put("2", 11))
-      yield* writer.documents.execute(put("4", 4))
-      assert.deepInclude(yield* until(of("4")), {
-        kind: "entered",
-        cause: "added",
-        after: { _id: "4", n: 4, bytes: new Uint8Array([4]) }
-      })
-      assert.deepInclude(events[4], { kind: "left", id: "2" })
-    }).pipe(Effect.scoped, Effect.provide(Base))
+describe("a watch from afar", () => {
+  simulated(
+    "[ST16] shows the documents as they are, and then what anyone changes at any node",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const [writer, reader] = [yield* startClient(ports), yield* startClient(ports)]
+        yield* writer.documents.execute(create)
+        for (const id of ["1", "2", "3"]) yield* writer.documents.execute(put(id, 1))
+        const filter = { n: { $lt: 10 } }
+        // The reader asks as new as it can be, so that it sees what another client wrote.
+        yield* reader.documents.read({ collection: "a" })
+        const { events, until } = yield* watched(reader, { collection: "a", filter, from: "start" })
+        yield* until(isReady)
+        assert.deepStrictEqual(
+          events.map((event) => event.kind),
+          ["initial", "initial", "initial", "ready"]
+        )
+        yield* writer.documents.execute(put("2", 11))
+        yield* writer.documents.execute(put("4", 4))
+        assert.deepInclude(yield* until(of("4")), {
+          kind: "entered",
+          cause: "added",
+          after: { _id: "4", n: 4, bytes: new Uint8Array([4]) }
+        })
+        assert.deepInclude(events[4], { kind: "left", id: "2" })
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[CL17] [CL18] goes on at another node when its node stops, misses nothing, and holds up no drain",
     () =>
       Effect.gen(function* () {
@@ -136,7 +139,7 @@ describe("a watch from afar", { timeout: 30_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("a round that waits is no load, and ends with whoever asked", () =>
+  simulated("a round that waits is no load, and ends with whoever asked", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -157,7 +160,7 @@ describe("a watch from afar", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[ST22] ends with its collection, and a filter that is wrong is told", () =>
+  simulated("[ST22] ends with its collection, and a filter that is wrong is told", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -173,7 +176,7 @@ describe("a watch from afar", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("rounds that wait leave room for calls, also by bytes", () =>
+  simulated("rounds that wait leave room for calls, also by bytes", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { connectionMax: 2 } })
       const client = yield* startClient([7401])
@@ -190,39 +193,41 @@ describe("a watch from afar", { timeout: 30_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("by bytes: JSON of what happened after the version of a read, and a token to go on", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const client = yield* startClient(ports)
-      const ask = (filter: unknown, ...params: ReadonlyArray<string>) =>
-        client
-          .sendDataWithParams(
-            filter === undefined ? new Uint8Array() : bytes(filter),
-            "Watch",
-            params
-          )
-          .pipe(Effect.map((reply) => JSON.parse(new TextDecoder().decode(reply)) as Reply))
-      const { version } = yield* client.documents.execute(create)
-      yield* client.documents.execute(put("1", 1))
-      yield* client.documents.execute(put("2", 2))
-      const { events, token } = yield* ask({ n: 2 }, "a", String(version))
-      assert.deepStrictEqual(
-        events.map(({ after, kind }) => ({ kind, after })),
-        [{ kind: "entered", after: { _id: "2", n: 2, bytes: { $bytes: "Ag==" } } }]
-      )
-      const next = yield* Effect.forkScoped(ask(undefined, "a", token, "", "5000"))
-      yield* client.documents.execute(put("2", 3))
-      assert.deepStrictEqual(
-        (yield* Fiber.join(next)).events.map(({ kind }) => kind),
-        ["changed"]
-      )
-      assert.deepInclude(yield* Effect.flip(ask(undefined, "a", "no token")), {
-        _tag: "ServiceError"
-      })
-      assert.deepInclude(yield* Effect.flip(ask(undefined, "a", "", "0")), {
-        _tag: "InvalidPayload"
-      })
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "by bytes: JSON of what happened after the version of a read, and a token to go on",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const client = yield* startClient(ports)
+        const ask = (filter: unknown, ...params: ReadonlyArray<string>) =>
+          client
+            .sendDataWithParams(
+              filter === undefined ? new Uint8Array() : bytes(filter),
+              "Watch",
+              params
+            )
+            .pipe(Effect.map((reply) => JSON.parse(new TextDecoder().decode(reply)) as Reply))
+        const { version } = yield* client.documents.execute(create)
+        yield* client.documents.execute(put("1", 1))
+        yield* client.documents.execute(put("2", 2))
+        const { events, token } = yield* ask({ n: 2 }, "a", String(version))
+        assert.deepStrictEqual(
+          events.map(({ after, kind }) => ({ kind, after })),
+          [{ kind: "entered", after: { _id: "2", n: 2, bytes: { $bytes: "Ag==" } } }]
+        )
+        const next = yield* Effect.forkScoped(ask(undefined, "a", token, "", "5000"))
+        yield* client.documents.execute(put("2", 3))
+        assert.deepStrictEqual(
+          (yield* Fiber.join(next)).events.map(({ kind }) => kind),
+          ["changed"]
+        )
+        assert.deepInclude(yield* Effect.flip(ask(undefined, "a", "no token")), {
+          _tag: "ServiceError"
+        })
+        assert.deepInclude(yield* Effect.flip(ask(undefined, "a", "", "0")), {
+          _tag: "InvalidPayload"
+        })
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })
 

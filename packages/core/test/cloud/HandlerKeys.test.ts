@@ -1,6 +1,6 @@
 /** The keys under which handlers write: that of the request, which is its caller's, and those of the program. */
 import { createHash } from "node:crypto"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -10,6 +10,7 @@ import { Database } from "../../src/database/Database.ts"
 import { CurrentRequest } from "../../src/service/RequestContext.ts"
 import * as Service from "../../src/service/Service.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { simulated } from "../simulated.ts"
 import { clientAs, cloudKey, keyOf, local, nothing } from "./callers.ts"
 import { address, Base } from "./cloud.ts"
 
@@ -58,8 +59,8 @@ const startWithKey = (port = 7401, others: ReadonlyArray<number> = []) =>
   )
 const create = { _tag: "CreateCollection", collection: "a" } as const
 
-describe("the keys of handlers", { timeout: 60_000 }, () => {
-  it.live("[SE5] the key of a request begins with its caller, and is the same on all nodes", () =>
+describe("the keys of handlers", () => {
+  simulated("[SE5] the key of a request begins with its caller, and is the same on all nodes", () =>
     Effect.gen(function* () {
       const ports = [7401, 7402]
       yield* Effect.all([startWithKey(7401, [7402]), startWithKey(7402, [7401])], {
@@ -89,7 +90,7 @@ describe("the keys of handlers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE5] a caller without a key uses up no key of the program", () =>
+  simulated("[SE5] a caller without a key uses up no key of the program", () =>
     Effect.gen(function* () {
       yield* startWithKey()
       const web = yield* clientAs(keyOf("web"))
@@ -106,7 +107,7 @@ describe("the keys of handlers", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[SE5] a write under the program's own key is made once, whatever key a request has",
     () =>
       Effect.gen(function* () {
@@ -119,7 +120,7 @@ describe("the keys of handlers", { timeout: 60_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live(
+  simulated(
     "[SE5] a request's key names no session, also where its node does not know that yet",
     () =>
       Effect.gen(function* () {

@@ -13,6 +13,7 @@ import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import * as Collection from "../../src/database/Collection.ts"
 import * as Service from "../../src/service/Service.ts"
 import { FrameTooLarge } from "../../src/transport/Transport.ts"
+import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 
 const text = { payload: Schema.String, success: Schema.String }
@@ -39,7 +40,7 @@ const handlers: ReadonlyArray<readonly [what: string, handler: unknown, cure: st
   ]
 ]
 for (const [what, handler, cure] of handlers) {
-  it.live(`a handler that ${what} fails its own call, and the log says what to do`, () =>
+  simulated(`a handler that ${what} fails its own call, and the log says what to do`, () =>
     Effect.gen(function* () {
       const said: Array<string> = []
       const logger = Logger.make(
@@ -74,7 +75,7 @@ const said = (group: unknown, options?: unknown) =>
 const none = RpcGroup.make()
 const listen = "127.0.0.1:7401"
 
-it.live.each<readonly [what: string, group: unknown, options: unknown, cure: string]>([
+simulated.each<readonly [what: string, group: unknown, options: unknown, cure: string]>([
   ["a service in the place of a group", Shout, { listen }, "RpcGroup.make(Shout)"],
   ["no group", { listen }, undefined, "RpcGroup.make(Shout)"],
   ["no options", none, undefined, "{ listen: "],
@@ -97,7 +98,7 @@ it.live.each<readonly [what: string, group: unknown, options: unknown, cure: str
   Effect.map(said(group, options), (text) => assert.include(text, cure))
 )
 
-it.live("a node whose seed belongs to another cloud says so, and how to join it", () =>
+simulated("a node whose seed belongs to another cloud says so, and how to join it", () =>
   Effect.gen(function* () {
     yield* startNode(7401, [], { cluster: "shop" })
     const lines: Array<string> = []
@@ -109,7 +110,7 @@ it.live("a node whose seed belongs to another cloud says so, and how to join it"
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-it.live("a collection that is not in a list is created too", () =>
+simulated("a collection that is not in a list is created too", () =>
   Effect.gen(function* () {
     class Notes extends Collection.make("notes", {
       document: Schema.Struct({ _id: Schema.String })
@@ -152,7 +153,7 @@ class Whatever extends Service.make("Whatever", {
   success: Schema.Unknown
 }) {}
 
-it.live.each(asked)("a client that is asked for %s says what to do", ([, ask, cure]) =>
+simulated.each(asked)("a client that is asked for %s says what to do", ([, ask, cure]) =>
   Effect.gen(function* () {
     const exit = yield* Effect.exit(ask(yield* startClient([7401])))
     assert.isTrue(Exit.isFailure(exit))
@@ -160,7 +161,7 @@ it.live.each(asked)("a client that is asked for %s says what to do", ([, ask, cu
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-it.live("a result of which JSON keeps a part only is sent, and the log says so once", () =>
+simulated("a result of which JSON keeps a part only is sent, and the log says so once", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))
@@ -183,7 +184,7 @@ it("a service without a name, or with types in the place of schemas, says what i
     assert.throws(() => make("Shout", { payload }), /Schema.String, and not String/)
 })
 
-it.live("a collection without a schema says what is missing", () =>
+simulated("a collection without a schema says what is missing", () =>
   Effect.gen(function* () {
     const client = yield* startClient([7401])
     assert.throws(() => client.collection("notes" as never), /a collection has a name and a schema/)

@@ -10,6 +10,7 @@ import { Incarnation, type NodeState, type UpdateInfo } from "../../src/cloud/Up
 import { Halt } from "../../src/Halt.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 import { reportOf } from "./support.ts"
 
@@ -91,20 +92,22 @@ describe("a name that two processes have", () => {
     }).pipe(Effect.provide(Own))
   )
 
-  it.live("[SE10] ends the second one, which says where the first is, and the cloud goes on", () =>
-    Effect.gen(function* () {
-      const [first] = yield* Effect.all(
-        [startNode(7401, [7402], { name: "a" }), startNode(7402, [7401], { name: "b" })],
-        { concurrency: 2 }
-      )
-      // It was told of the other node only.
-      const why = yield* Effect.flip(startNode(7403, [7402], { name: "a" }))
-      assert.strictEqual(why._tag, "NameTaken")
-      assert.include(why.message, 'the node at 127.0.0.1:7401 has the name "a", too')
-      assert.strictEqual(yield* first.state, "ready")
-      const { documents } = yield* startClient([7402])
-      yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "[SE10] ends the second one, which says where the first is, and the cloud goes on",
+    () =>
+      Effect.gen(function* () {
+        const [first] = yield* Effect.all(
+          [startNode(7401, [7402], { name: "a" }), startNode(7402, [7401], { name: "b" })],
+          { concurrency: 2 }
+        )
+        // It was told of the other node only.
+        const why = yield* Effect.flip(startNode(7403, [7402], { name: "a" }))
+        assert.strictEqual(why._tag, "NameTaken")
+        assert.include(why.message, 'the node at 127.0.0.1:7401 has the name "a", too')
+        assert.strictEqual(yield* first.state, "ready")
+        const { documents } = yield* startClient([7402])
+        yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })
 

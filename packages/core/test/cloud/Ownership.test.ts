@@ -1,10 +1,11 @@
 /** What callers may touch of each other's, and of the cloud's, in the database. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
 import { Refuse } from "../../src/service/AccessServices.ts"
 import { StatsService } from "../../src/service/PublicServices.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { simulated } from "../simulated.ts"
 import { asked, clientAs, cloudKey, keyOf, local, nothing, type Question, read } from "./callers.ts"
 import { connect } from "./callers.ts"
 import { Base, startNode } from "./cloud.ts"
@@ -23,8 +24,8 @@ const start = startNode(7401, [], { database: "anyone" }).pipe(
   Effect.provide(MemoryTransport.layerAs(cloudKey))
 )
 
-describe("ownership", { timeout: 60_000 }, () => {
-  it.live("[SE5] a guessed key neither reads nor blocks the write of another caller", () =>
+describe("ownership", () => {
+  simulated("[SE5] a guessed key neither reads nor blocks the write of another caller", () =>
     Effect.gen(function* () {
       yield* start
       const proofs = [keyOf("web"), keyOf("shop"), keyOf("cloud"), cloudKey, nothing]
@@ -44,7 +45,7 @@ describe("ownership", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE5] nobody writes in the session of another caller", () =>
+  simulated("[SE5] nobody writes in the session of another caller", () =>
     Effect.gen(function* () {
       yield* start
       const web = yield* connect({ proof: keyOf("web") })
@@ -63,7 +64,7 @@ describe("ownership", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE3] the collections of the cloud itself are closed to all callers", () =>
+  simulated("[SE3] the collections of the cloud itself are closed to all callers", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const { call, documents } = yield* clientAs(local)

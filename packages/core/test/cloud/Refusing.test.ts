@@ -10,6 +10,7 @@ import { Allow, ListRefused, RefusableName, Refuse } from "../../src/service/Acc
 import { VersionMismatch } from "../../src/service/Refusal.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { Transport } from "../../src/transport/Transport.ts"
+import { simulated } from "../simulated.ts"
 import { ask, asked, clientAs, cloudKey, connect, keyOf, nothing } from "./callers.ts"
 import { address, Base, Echo, Gate, HeldPure, startNode } from "./cloud.ts"
 import { makeNetwork, until } from "./network.ts"
@@ -24,8 +25,8 @@ const startWithKey = (port: number) =>
   startNode(port).pipe(Effect.provide(MemoryTransport.layerAs(cloudKey)))
 const network = makeNetwork.pipe(Effect.provide(MemoryTransport.layerAs(cloudKey)))
 
-describe("a refused client", { timeout: 60_000 }, () => {
-  it.live("[SE4] [SE6] loses its connections, and gets a typed answer until it is allowed", () =>
+describe("a refused client", () => {
+  simulated("[SE4] [SE6] loses its connections, and gets a typed answer until it is allowed", () =>
     Effect.gen(function* () {
       yield* startWithKey(7401)
       const operator = yield* clientAs(cloudKey)
@@ -51,7 +52,7 @@ describe("a refused client", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE4] cannot keep that from happening: not with collections, nor with load", () =>
+  simulated("[SE4] cannot keep that from happening: not with collections, nor with load", () =>
     Effect.gen(function* () {
       const isProven = Effect.map(Transport, (transport) =>
         Transport.of({ ...transport, isProven: true })
@@ -78,7 +79,7 @@ describe("a refused client", { timeout: 60_000 }, () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE3] only the holder of the cloud key refuses, whatever a client is called", () =>
+  simulated("[SE3] only the holder of the cloud key refuses, whatever a client is called", () =>
     Effect.gen(function* () {
       yield* startWithKey(7401)
       const refuse = { service: "distri/Refuse", data: { name: "client/web" } }
@@ -105,8 +106,8 @@ it("[SE4] a name that nobody can have is not refused: it would only look so", ()
   assert.deepStrictEqual(none.filter(Schema.is(RefusableName)), [])
 })
 
-describe("a refused node", { timeout: 60_000 }, () => {
-  it.live.each(["leader", "follower"] as const)(
+describe("a refused node", () => {
+  simulated.each(["leader", "follower"] as const)(
     "[SE4] loses its vote and its connections, and its calls are answered elsewhere: the %s",
     (role) =>
       Effect.gen(function* () {
@@ -154,7 +155,7 @@ describe("a refused node", { timeout: 60_000 }, () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[SE6] of the first release reads the refusal as a mismatch with its cause", () =>
+  simulated("[SE6] of the first release reads the refusal as a mismatch with its cause", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const operator = yield* clientAs({ _tag: "Local" })

@@ -1,6 +1,5 @@
 /** A small cloud in memory, for tests: an echo, and handlers that fail in every way. */
 import * as Context from "effect/Context"
-import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,6 +15,7 @@ import * as Service from "../../src/service/Service.ts"
 import { CurrentRequest } from "../../src/service/RequestContext.ts"
 import { Address } from "../../src/transport/Address.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { SeededRandom } from "../seededRandom.ts"
 
 export class Echo extends Service.make("Echo", {
   payload: Schema.Uint8Array,
@@ -92,7 +92,7 @@ export const Handlers = Services.toLayer({
   Deadline: () => Effect.map(CurrentRequest, ({ deadlineMs }) => deadlineMs)
 })
 
-const Platform = Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SecureRandom.layerWebCrypto)
+const Platform = Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SeededRandom)
 
 /** What all nodes and clients of one test share. */
 export const Base = Handlers.pipe(

@@ -33,7 +33,7 @@ type Blocked = (from: number, to: number) => boolean
 
 const nobody: Blocked = () => false
 
-/** Quick enough for a test; the pauses of a loaded machine still cost no more than an election. */
+/** A short tick makes elections short, and with them the load that runs meanwhile. */
 const tick = "20 millis"
 
 /** Starts nodes on a network where the ways between them can be blocked. Clients reach all. */

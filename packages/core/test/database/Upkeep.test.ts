@@ -4,6 +4,7 @@ import { apply } from "@distri/store/apply/apply"
 import * as State from "@distri/store/state/State"
 import { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import * as Clock from "effect/Clock"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
@@ -223,13 +224,17 @@ const operationsIn = Effect.fnUntraced(function* (log: ReplicatedLog["Service"])
   })
 })
 
-/** A wall clock that is ahead, over time that passes as it does. */
+/**
+ * A wall clock that is ahead, over time that passes as it does. No wait is shorter than 20 s: two days have
+ * too many seconds to look at the database in each.
+ */
 const clockAhead = (aheadMs: () => number) =>
   Effect.map(Clock.Clock, (clock): Clock.Clock => {
     const wallMs = () => clock.currentTimeMillisUnsafe() + aheadMs()
     return {
       ...clock,
       currentTimeMillisUnsafe: wallMs,
-      currentTimeMillis: Effect.sync(wallMs)
+      currentTimeMillis: Effect.sync(wallMs),
+      sleep: (duration) => clock.sleep(Duration.max(duration, Duration.seconds(20)))
     }
   })

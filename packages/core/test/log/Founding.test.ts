@@ -1,5 +1,5 @@
 /** A founder in memory that is gone before others have its log, and what must not be taken for that. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -9,14 +9,14 @@ import { LogIndex } from "../../src/log/ReplicatedLog.ts"
 import { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { ReadEntries } from "../../src/service/LogServices.ts"
-import { passing } from "../passing.ts"
+import { simulated } from "../simulated.ts"
 import { cluster, leaderOf, makeNetwork, type NodeOptions } from "./raftNodes.ts"
 import { append, bytes, commands, soon, until } from "./words.ts"
 
 const names = ["a", "b", "c"]
 
-describe("a founder that is gone before others have its log", { timeout: 30_000 }, () => {
-  it.effect("[LM19] the nodes found the cloud anew, when it is back", () =>
+describe("a founder that is gone before others have its log", () => {
+  simulated("[LM19] the nodes found the cloud anew, when it is back", () =>
     Effect.gen(function* () {
       const { log, nodes, start } = yield* foundedInVain()
       yield* Effect.sleep("1 minute")
@@ -29,10 +29,10 @@ describe("a founder that is gone before others have its log", { timeout: 30_000 
         assert.strictEqual(yield* node.log.identity, yield* leader.log.identity)
         assert.deepStrictEqual(yield* commands(node), ["one"])
       }
-    }).pipe(passing)
+    })
   )
 
-  it.effect("[LM20] [LM2] they wait, and nobody joins, while one of them is silent", () =>
+  simulated("[LM20] [LM2] they wait, and nobody joins, while one of them is silent", () =>
     Effect.gen(function* () {
       const { cut, log, nodes, start } = yield* foundedInVain()
       const [b] = nodes
@@ -43,32 +43,32 @@ describe("a founder that is gone before others have its log", { timeout: 30_000 
       assert.strictEqual((yield* Effect.flip(a.log.identity)).reason, "Joining")
       yield* cut(() => false)
       assert.notStrictEqual(yield* (yield* leaderOf([a, ...nodes])).log.identity, log)
-    }).pipe(passing)
+    })
   )
 
-  it.effect("[LM20] on disks they wait for what may still be on one of them", () =>
+  simulated("[LM20] on disks they wait for what may still be on one of them", () =>
     Effect.gen(function* () {
       const { log, nodes, start } = yield* foundedInVain({ storage: onDisk })
       const a = yield* start("a", names, { storage: onDisk })
       yield* Effect.sleep("1 minute")
       for (const node of nodes) assert.strictEqual(yield* node.log.identity, log)
       assert.strictEqual((yield* Effect.flip(a.log.identity)).reason, "Joining")
-    }).pipe(passing)
+    })
   )
 
-  it.effect("[LM20] who waits for entries of that log gets none of the next", () =>
+  simulated("[LM20] who waits for entries of that log gets none of the next", () =>
     Effect.gen(function* () {
       const { caller, log, nodes, start } = yield* foundedInVain()
       const asked = { cluster, log, from: LogIndex.make(1), waitMs: 20_000 }
       const read = yield* Effect.forkChild(Effect.flip(caller("b")(ReadEntries, asked)))
       yield* leaderOf([yield* start("a", names), ...nodes])
       assert.strictEqual((yield* Fiber.join(read))._tag, "LogRegressed")
-    }).pipe(passing)
+    })
   )
 })
 
-describe("a log of which something is left", { timeout: 30_000 }, () => {
-  it.effect("[LM20] is not given up while one voter has an entry", () =>
+describe("a log of which something is left", () => {
+  simulated("[LM20] is not given up while one voter has an entry", () =>
     Effect.gen(function* () {
       const { cut, start, startAll } = yield* makeNetwork
       yield* cut((from, to, way) => way === "frame" && (from === "c" || to === "c"))
@@ -81,10 +81,10 @@ describe("a log of which something is left", { timeout: 30_000 }, () => {
       const back = [yield* start("a", names), yield* start("c", names)]
       yield* Effect.sleep("1 minute")
       for (const node of [...back, b!]) assert.strictEqual(yield* node.log.identity, log)
-    }).pipe(passing)
+    })
   )
 
-  it.effect.each(["entries", "a snapshot"])(
+  simulated.each(["entries", "a snapshot"])(
     "[LM20] is not given up while a node that is no member has copied %s",
     (what) =>
       Effect.gen(function* () {
@@ -106,7 +106,7 @@ describe("a log of which something is left", { timeout: 30_000 }, () => {
         const back = yield* Effect.forEach(names, (name) => start(name, all))
         yield* Effect.sleep("1 minute")
         for (const node of [...back, replica]) assert.strictEqual(yield* node.log.identity, log)
-      }).pipe(passing)
+      })
   )
 })
 

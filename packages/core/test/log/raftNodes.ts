@@ -1,7 +1,7 @@
 /** Nodes of a replicated log in one process, without a cloud around them. They call each other directly. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
-import * as SecureRandom from "effect/crypto/SecureRandom"
+import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
@@ -16,6 +16,7 @@ import { ClusterId, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import type { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { LogServices } from "../../src/service/LogServices.ts"
+import { SeededRandom } from "../seededRandom.ts"
 
 /** A node that runs. */
 export interface Running {
@@ -78,7 +79,7 @@ export const makeNetwork = Effect.gen(function* () {
     const context = yield* LogServices.layer.pipe(
       Layer.provideMerge(Log),
       Layer.provideMerge(Halt.layer),
-      Layer.provideMerge(SecureRandom.layerWebCrypto),
+      Layer.provideMerge(SeededRandom),
       Layer.fresh,
       Layer.build,
       Scope.provide(own)

@@ -7,6 +7,7 @@ import { release } from "../../src/rpc/Handshake.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { address, Base, Echo, startClient, startNode } from "../cloud/cloud.ts"
 import { passing } from "../passing.ts"
+import { simulated } from "../simulated.ts"
 
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const bytes = (value: string) => new TextEncoder().encode(value)
@@ -41,7 +42,7 @@ describe("Handshake", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("[CL20] a client of a node of another release gets both versions, at once", () =>
+  simulated("[CL20] a client of a node of another release gets both versions, at once", () =>
     Effect.gen(function* () {
       const transport = yield* Transport
       const listener = yield* transport.listen(address(7401))
@@ -62,7 +63,7 @@ describe("Handshake", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it.live("clouds of different names do not mix", () =>
+  simulated("clouds of different names do not mix", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { cluster: "theirs" })
       const client = yield* startClient([7401], 2, "ours")

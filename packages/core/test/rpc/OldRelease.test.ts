@@ -1,10 +1,11 @@
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Body from "../../src/rpc/Body.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { Base, Echo, Length, startClient, startNode } from "../cloud/cloud.ts"
+import { simulated } from "../simulated.ts"
 
 /** The greeting of a side that knows only protocol 1, as the first release does. */
 const older = (frame: Uint8Array): Uint8Array => {
@@ -13,7 +14,7 @@ const older = (frame: Uint8Array): Uint8Array => {
   return new TextEncoder().encode(JSON.stringify({ ...hello, protocol: { min: 1, max: 1 } }))
 }
 
-it.live(
+simulated(
   "[CL28] who meets the first release speaks its protocol, and every form of call works",
   () =>
     Effect.gen(function* () {

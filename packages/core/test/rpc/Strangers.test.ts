@@ -11,11 +11,12 @@ import { Decoder } from "../../src/transport/pure/Framing.ts"
 import { ConnectionsMax } from "../../src/transport/TransportLimits.ts"
 import { cloudKey, connect, keyOf, local, nothing, other } from "../cloud/callers.ts"
 import { address, Base, startNode } from "../cloud/cloud.ts"
+import { simulated } from "../simulated.ts"
 
 const frame = (length: number) => Uint8Array.from([0, 0, 0, length, ...Array(length).fill(1)])
 
-describe("callers that nobody knows yet", { timeout: 60_000 }, () => {
-  it.live("[SE9] a first frame over 4 KiB ends the connection before a byte of it is held", () =>
+describe("callers that nobody knows yet", () => {
+  simulated("[SE9] a first frame over 4 KiB ends the connection before a byte of it is held", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const network = yield* MemoryNetwork
@@ -59,7 +60,7 @@ describe("callers that nobody knows yet", { timeout: 60_000 }, () => {
     assert.strictEqual(enter(nothing, 2), 1)
   })
 
-  it.live("[CL10] [SE6] one too many hears why, and nodes still get in", () =>
+  simulated("[CL10] [SE6] one too many hears why, and nodes still get in", () =>
     Effect.gen(function* () {
       yield* startNode(7401).pipe(Effect.provide(Layer.succeed(ConnectionsMax, 66)))
       const shop = { proof: keyOf("shop") }
