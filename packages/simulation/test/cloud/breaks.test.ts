@@ -8,7 +8,24 @@ import { makeCrowd } from "./crowd.ts"
 
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
 /** With so many clients, some read while others write. */
-const inMemory = { nodes: 3, seconds: 10, clients: 8, rounds: 200, faults }
+const inMemory = { nodes: 3, seconds: 10, healing: 8_000, clients: 8, rounds: 200, faults }
+/** One node hears late of the others, so its rounds of reads last while writes are acknowledged. */
+const lagging = {
+  nodes: 3,
+  seconds: 6,
+  healing: 4_000,
+  clients: 16,
+  rounds: 60,
+  network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
+  faults: ["n1", "n2"].map((from): Fault => ({
+    kind: "slowLink",
+    at: 2_000,
+    forMs: 4_000,
+    from,
+    to: "n3",
+    extraMs: 400
+  }))
+}
 /** The power fails for all nodes at once, again and again. */
 const blackouts = [7_000, 8_500, 10_000, 11_500, 18_000, 24_000, 30_000].flatMap((at) =>
   ["n1", "n2", "n3"].map((node): Fault => ({
@@ -22,13 +39,12 @@ const blackouts = [7_000, 8_500, 10_000, 11_500, 18_000, 24_000, 30_000].flatMap
   }))
 )
 
-/** The first seed of so many, counted from `first`, at which the clients see what is broken. */
+/** The first seed of so many at which the clients see what is broken. */
 const firstBroken = Effect.fnUntraced(function* <A, B, E>(
   run: (seed: number) => Effect.Effect<Sim.Report<A, B>, E>,
-  seedsMax: number,
-  first = 1
+  seedsMax: number
 ) {
-  for (let seed = first; seed < first + seedsMax; seed++) {
+  for (let seed = 1; seed <= seedsMax; seed++) {
     const report = yield* run(seed)
     if (report.broken.length > 0) return report
   }
@@ -37,20 +53,19 @@ const firstBroken = Effect.fnUntraced(function* <A, B, E>(
 
 describe("the simulated cloud finds", () => {
   it.effect.each([
-    ["readLocally", ["Linearizable", "Fresh"], 1],
-    // One seed in ten shows it. The search begins at one that did.
-    ["joinRunningRound", ["Linearizable", "Fresh"], 11],
+    ["readLocally", ["Linearizable", "Fresh"], inMemory],
+    ["joinRunningRound", ["Linearizable", "Fresh"], lagging],
     // A write that takes effect twice shows in the history, or a client hears that what it adds is there.
-    ["skipSessions", ["Linearizable", "ClientFailed"], 1]
+    ["skipSessions", ["Linearizable", "ClientFailed"], inMemory]
   ] as const)(
     "[SIM8] a build that breaks a rule of the log: %s",
-    ([name, rules, first]) =>
+    ([name, rules, world]) =>
       Effect.gen(function* () {
-        const run = { ...inMemory, breaks: { [name]: true } }
-        const search = firstBroken((seed) => Sim.run(cloudOptions({ ...run, seed })), 40, first)
+        const run = { ...world, breaks: { [name]: true } }
+        const search = firstBroken((seed) => Sim.run(cloudOptions({ ...run, seed })), 40)
         const { broken, seed } = yield* search
         assert.include(rules, broken[0]!.rule)
-        const whole = yield* Sim.run(cloudOptions({ ...inMemory, seed }))
+        const whole = yield* Sim.run(cloudOptions({ ...world, seed }))
         assert.deepStrictEqual(whole.broken, [])
       }),
     300_000
@@ -76,7 +91,7 @@ describe("the simulated cloud finds", () => {
 /** Many writers are surprised by the end of all nodes. */
 const blackedOut = (breaks: CloudBreaks) => (seed: number) => {
   const crowd = makeCrowd(6)
-  const cloud = { seed, nodes: 3, seconds: 32, clients: 1, hasDisk: true, breaks }
+  const cloud = { seed, nodes: 3, seconds: 32, healing: 8_000, clients: 1, hasDisk: true, breaks }
   const options = cloudOptions({ ...cloud, faults: blackouts })
   return Sim.run({
     ...options,

@@ -6,6 +6,7 @@ import type { RaftConfig } from "@distri/raft/RaftConfig"
 import { type Breaks, CurrentBreaks } from "@distri/core/log/raft/Breaks"
 import { Database } from "@distri/core/database/Database"
 import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -23,6 +24,8 @@ export interface CloudRun {
   readonly interleave?: number
   readonly nodes: number
   readonly seconds: number
+  /** How long the clients go on after the faults. Default 20 s. */
+  readonly healing?: Duration.Input
   /** Default: as many as the seed draws. */
   readonly clients?: number
   readonly rounds?: number

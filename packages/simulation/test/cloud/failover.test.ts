@@ -25,6 +25,7 @@ it.effect.each([2, 5, 6, 12, 16])(
       const { broken } = yield* Sim.run({
         ...options,
         network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
+        healing: "3 seconds",
         client: writes(answeredMs),
         // Of the three only the one that leads.
         canLose: (node, running) => {

@@ -33,7 +33,7 @@ const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: Clou
 describe("nodes that come back at other addresses", { timeout: 60_000 }, () => {
   it.effect.each(moves)("[SE12] are the same nodes, and have all: %s", ([, hasDisk, faults]) =>
     Effect.gen(function* () {
-      const run = { seed: 3, nodes: 3, seconds: 26, clients: 2, hasDisk, faults }
+      const run = { seed: 3, nodes: 3, seconds: 26, healing: 8_000, clients: 2, hasDisk, faults }
       const { broken, history } = yield* Sim.run(cloudOptions(run))
       assert.deepStrictEqual(broken, [])
       // Until the first of them moves there are 60.

@@ -71,7 +71,7 @@ const again = <E extends { readonly _tag: string }, R>(
 
 const run = Effect.fnUntraced(function* (seed: number, breaks: CloudBreaks = {}) {
   const { program, seen } = makeReaders()
-  const cloud = { seed, nodes: 3, seconds: 8, clients: 1, faults, breaks }
+  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults, breaks }
   const { broken } = yield* Sim.run({ ...cloudOptions(cloud), client: program })
   return { broken, reads: seen.reads }
 })

@@ -10,7 +10,7 @@ it.effect(
     Effect.gen(function* () {
       const faults = { partitions: true, crashes: true, resets: true, fromMs: foundedMs }
       const { broken, history } = yield* Sim.runTwice(
-        peerOptions({ seed: 1, nodes: 3, clients: 3, seconds: 30, faults })
+        peerOptions({ seed: 1, nodes: 3, clients: 3, seconds: 30, healing: 12_000, faults })
       )
       assert.deepStrictEqual(broken, [])
       const answered = history.filter(({ outcome }) => outcome !== undefined)

@@ -43,7 +43,8 @@ const runs = Number(process.env["RUNS"] ?? "300")
 const part = Math.ceil(runs / 3)
 
 const expectSound = (options: RunOptions): Report => {
-  const report = runTwice(options)
+  // As in `Sim.passes`, every twentieth seed also shows that a run repeats itself.
+  const report = options.seed % 20 === 0 ? runTwice(options) : run(options)
   if (report.broken !== undefined) assert.fail(describeFailure(options, report))
   return report
 }

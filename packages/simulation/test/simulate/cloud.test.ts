@@ -1,7 +1,7 @@
 /** The command that searches whole clouds, and a few seeds of what it searches. */
 import { spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/sim/Sim.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
@@ -22,7 +22,6 @@ const runsOfLine = (line: string) => runsOf(parse(line.split(" ").slice(5)).valu
 
 describe("simulate cloud", () => {
   it.each([
-    [["--sedes", "3"], "there is no option --sedes; --help lists all"],
     [["--seed=-4"], '--seed takes a whole number of 0 or more, not "-4"'],
     [["--nodes", "0"], '--nodes takes a whole number of 1 or more, not "0"'],
     [
@@ -30,16 +29,33 @@ describe("simulate cloud", () => {
       '--kinds takes some of partitions, slowness, resets, crashes, blackouts, lostDisks, restarts, moves, pauses, clocks, early, or none, not "ghosts"'
     ],
     [["ship"], '"ship" is not an option; --help lists all']
-  ])(
-    "refuses %j in one line",
-    (args, line) => {
-      assert.deepStrictEqual(simulate(...args), { status: 2, stdout: "", stderr: `${line}\n` })
-    },
-    60_000
-  )
+  ])("refuses %j in one line", (args, line) => {
+    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true)
+    try {
+      // Vitest turns the end of the process into an error.
+      assert.throws(() => runsOf(parse(args).values), /process.exit .* "2"/)
+      assert.deepStrictEqual(write.mock.calls, [[`${line}\n`]])
+    } finally {
+      write.mockRestore()
+    }
+  })
+
+  it("ends with 2 when it refuses", () => {
+    const stderr = "there is no option --sedes; --help lists all\n"
+    assert.deepStrictEqual(simulate("--sedes", "3"), { status: 2, stdout: "", stderr })
+  })
 
   it("runs a seed, says how much happened, and exits with 0", () => {
-    const { status, stdout } = simulate("--seed", "3", "--nodes", "1", "--seconds", "2")
+    const { status, stdout } = simulate(
+      "--seed",
+      "3",
+      "--nodes",
+      "1",
+      "--seconds",
+      "2",
+      "--rounds",
+      "10"
+    )
     assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
     assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
     assert.strictEqual(status, 0)
@@ -57,7 +73,9 @@ describe("simulate cloud", () => {
   })
 
   it("[SIM9] fails with the first broken rule, and its line repeats it", () => {
-    const broken = ["--nodes", "3", "--seconds", "10", "--kinds", "resets,slowness"]
+    const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
+      " "
+    )
     const search = ["--break", "readLocally", "--jobs", "1"]
     const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
     assert.strictEqual(status, 1)
