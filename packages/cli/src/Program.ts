@@ -39,15 +39,8 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
   command: Command.Command<Name, Input, ContextInput, E, R>,
   interruptedStatus: () => number = () => 130
 ) => {
-  const [first, ...rest] = process.argv.slice(2)
-  // `pnpm run x -- --flag` hands the dashes on.
-  const args = first === undefined || first === "--" ? rest : [first, ...rest]
-  const main = Command.runWith(command, { version: release })(args).pipe(
-    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
-    Effect.tapCause(explain)
-  )
   stopWhenNobodyReads()
-  NodeRuntime.runMain(main as Effect.Effect<void, unknown>, {
+  NodeRuntime.runMain(main(command, process.argv.slice(2)), {
     disableErrorReporting: true,
     teardown: (exit, onExit) =>
       Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
@@ -55,6 +48,17 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
         : Runtime.defaultTeardown(exit, onExit)
   })
 }
+
+/** Runs `command` with these arguments, and prints what goes wrong. It leaves the process alone. */
+export const main = <Name extends string, Input, E, R extends Available, ContextInput>(
+  command: Command.Command<Name, Input, ContextInput, E, R>,
+  args: ReadonlyArray<string>
+) =>
+  // `pnpm run x -- --flag` hands the dashes on.
+  Command.runWith(command, { version: release })(args[0] === "--" ? args.slice(1) : args).pipe(
+    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
+    Effect.tapCause(explain)
+  ) as Effect.Effect<void, unknown>
 
 /** `| head -1` closes our output: then there is nobody to work for. */
 const stopWhenNobodyReads = () => {
