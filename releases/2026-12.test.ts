@@ -6,7 +6,7 @@ import { execFile } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { expect, it } from "vitest"
+import { describe, it } from "vitest"
 
 const release = join(import.meta.dirname, "2026-12")
 
@@ -18,12 +18,19 @@ const lastLine = async (file: string) => {
 
 const programs = readdirSync(join(release, "api")).filter((file) => /^\d+-/.test(file))
 
-it.each([...programs, "names.ts"])("%s runs as it was written", async (file) => {
-  expect(await lastLine(join("api", file))).toMatch(/^ok /)
-})
-
-it("the folders open, with every document as it was", async () => {
+// Its nodes mostly wait, so the programs run meanwhile.
+it.concurrent("the folders open, with every document as it was", async ({ expect }) => {
   expect(await lastLine("format/open.ts")).toBe(
     "ok one snapshot killed three: 2240 documents as they were"
   )
 }, 180_000)
+
+describe.concurrent("a program", () => {
+  it.for([...programs, "names.ts"])(
+    "%s runs as it was written",
+    { concurrent: false },
+    async (file, { expect }) => {
+      expect(await lastLine(join("api", file))).toMatch(/^ok /)
+    }
+  )
+})

@@ -1,8 +1,9 @@
 /**
  * Finds loopback addresses that nobody listens on, since nodes must know each other's before the
- * first of them starts. **Gotcha**: another process may take one in between.
+ * first of them starts. The ports lie below those that the system hands out by itself. **Gotcha**: another
+ * process may still take one in between.
  */
-import { Effect } from "effect"
+import { Effect, Random } from "effect"
 import * as net from "node:net"
 
 /** `count` different addresses that were free a moment ago, in the order of their names. */
@@ -13,11 +14,18 @@ export const find = (count: number): Effect.Effect<ReadonlyArray<string>> =>
     Effect.map((addresses) => addresses.toSorted())
   )
 
-const held = Effect.acquireRelease(
-  Effect.callback<net.Server>((resume) => {
+const listen = (port: number) =>
+  Effect.callback<net.Server, Error>((resume) => {
     const server = net.createServer()
-    server.once("error", (error) => resume(Effect.die(error)))
-    server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-  }),
+    server.once("error", (error) => resume(Effect.fail(error)))
+    server.listen(port, "127.0.0.1", () => resume(Effect.succeed(server)))
+  })
+
+const held = Effect.acquireRelease(
+  Random.nextIntBetween(18_000, 32_000).pipe(
+    Effect.flatMap(listen),
+    Effect.retry({ times: 20 }),
+    Effect.orDie
+  ),
   (server) => Effect.callback<void>((resume) => void server.close(() => resume(Effect.void)))
 ).pipe(Effect.map((server) => `127.0.0.1:${(server.address() as net.AddressInfo).port}`))

@@ -11,7 +11,8 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as net from "node:net"
 
-const low = 12_000
+/** Above the ports that the folders in releases/ were written with. */
+const low = 18_000
 const high = 32_000
 
 /** `count` different addresses that were free a moment ago. */

@@ -1,14 +1,20 @@
+import * as Program from "@distri/cli/Program"
 import { Address, Transport } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as NodeServices from "@effect/platform-node/NodeServices"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Runtime from "effect/Runtime"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as path from "node:path"
 import * as command from "./command.ts"
+import * as Flags from "./Flags.ts"
+import * as FreePorts from "./FreePorts.ts"
+import * as Main from "./main.ts"
 import * as Nodes from "./Nodes.ts"
 import { Screen } from "./Screen.ts"
 import * as Servers from "./Servers.ts"
@@ -35,19 +41,27 @@ describe("input that cannot be used", () => {
       const large = path.join(folder, "large.jpg")
       yield* fs.writeFile(empty, new Uint8Array())
       yield* fs.writeFile(large, new Uint8Array(16 * 1024 * 1024))
-      const table = unusable({ empty, large, none: path.join(folder, "none.jpg"), folder })
-      yield* Effect.forEach(
-        table,
-        ([line, told]) =>
-          Effect.map(command.run("main.ts", ...line.split(" ").filter(Boolean)), (ended) => {
-            assert.match(ended.stderr, told, line)
-            assert.strictEqual(ended.stderr.trimEnd().split("\n").length, 1, ended.stderr)
-            assert.strictEqual(ended.stdout, "", line)
-            assert.strictEqual(ended.status, 1, line)
-          }),
-        { concurrency: 6 }
-      )
+      const [unused] = yield* FreePorts.find(1)
+      const table = unusable({ empty, large, none: path.join(folder, "none.jpg"), folder }, unused!)
+      yield* Effect.forEach(table, ([line, told], at) => {
+        const args = line.split(" ").filter(Boolean)
+        // A process costs a second: only the first line and the last get one.
+        const run =
+          at === 0 || at === table.length - 1 ? command.run("main.ts", ...args) : runHere(args)
+        return Effect.map(run, (ended) => {
+          assert.match(ended.stderr, told, line)
+          assert.strictEqual(ended.stderr.trimEnd().split("\n").length, 1, ended.stderr)
+          assert.strictEqual(ended.stdout, "", line)
+          assert.strictEqual(ended.status, 1, line)
+        })
+      })
     })
+  )
+
+  runs("is an address of another machine, without a key", () =>
+    Effect.map(Effect.flip(Flags.addresses(Option.some("10.1.2.3:7400"))), ({ message }) =>
+      assert.match(message, /^.*not on this machine.*$/)
+    )
   )
 
   runs("names the port when the address of a server is in use", () =>
@@ -176,11 +190,11 @@ describe("a load test", () => {
 
 /** Command lines that cannot be used, and what each is told. */
 const unusable = (
-  files: Readonly<Record<"empty" | "large" | "none" | "folder", string>>
+  files: Readonly<Record<"empty" | "large" | "none" | "folder", string>>,
+  unused: string
 ): ReadonlyArray<readonly [line: string, told: RegExp]> => {
   const encrypt = "--mode test-client-encrypt"
-  // Nothing listens on port 1, and no process of a user may.
-  const nobody = "--mode client --ips 127.0.0.1:1"
+  const nobody = `--mode client --ips ${unused}`
   return [
     ["", /Missing required flag: --mode/],
     ["--mode dance", /"dance".*Expected.*"client"/],
@@ -188,7 +202,6 @@ const unusable = (
     ["--mode client --ips 127.0.0.1", /not an address.*write it like 127\.0\.0\.1:7400/],
     ["--mode client --ips ,", /there is none/],
     ["--mode server --ips 127.0.0.1:0", /has no port/],
-    ["--mode server --ips 10.1.2.3:7400", /not on this machine/],
     [`${encrypt} --n 0`, /--n: "0".*from 1 to/],
     [`${encrypt} --n many`, /--n: "many"/],
     [`${encrypt} --n 25,00`, /--n: "25,00"/],
@@ -199,12 +212,27 @@ const unusable = (
     [`${encrypt} --image ${files.folder}`, /is no file/],
     [`${encrypt} --image ${files.empty}`, /is empty/],
     [`-- ${encrypt} --image ${files.large}`, /16\.0 MiB.*at most 15\.9 MiB; save it smaller/],
-    ["--mode test-servers --ips 127.0.0.1:1", /leave out --ips/],
+    [`--mode test-servers --ips ${unused}`, /leave out --ips/],
     ["--mood server", /--mood/],
     [nobody, /no node can serve Encrypt.*nothing listens there.*check that the cloud runs/],
-    ["--mode test-client-db --ips 127.0.0.1:1", /no node can serve.*nothing listens there/]
+    [`--mode test-client-db --ips ${unused}`, /no node can serve.*nothing listens there/]
   ]
 }
+
+/** As `command.run`, in this process. */
+const runHere = Effect.fnUntraced(function* (args: ReadonlyArray<string>) {
+  const ended = { status: 0, stdout: "", stderr: "" }
+  for (const name of ["stdout", "stderr"] as const) {
+    const spy = vi.spyOn(process[name], "write").mockImplementation((text) => {
+      ended[name] += String(text)
+      return true
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+  }
+  const exit = yield* Effect.exit(Program.main(Main.command, args))
+  Runtime.defaultTeardown(exit, (status) => (ended.status = status))
+  return ended as command.Ended
+}, Effect.scoped)
 
 const test = (mode: string, ...args: ReadonlyArray<string>) =>
   command.run("main.ts", "--mode", mode, "--json", ...args)

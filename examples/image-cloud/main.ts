@@ -81,7 +81,7 @@ const flags = {
 
 let serving = false
 
-const command = Command.make("image-cloud", flags, ({ json, key, ...given }) =>
+export const command = Command.make("image-cloud", flags, ({ json, key, ...given }) =>
   Effect.andThen(
     Flags.useKey(key),
     Effect.provide(runMode(given), [Screen.layer(json), DistriNode.layer])
@@ -132,4 +132,4 @@ const runMode = Effect.fnUntraced(function* (
 })
 
 // A server that is told to stop has done what it was started for.
-Program.run(command, () => (serving ? 0 : 130))
+if (import.meta.main) Program.run(command, () => (serving ? 0 : 130))

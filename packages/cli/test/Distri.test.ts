@@ -1,10 +1,13 @@
 /** The command `distri` as a user runs it. What needs a cloud is in `hosts/`. */
 import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
 import { execFile } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import * as path from "node:path"
+import * as FreePorts from "../../node/test/torture/FreePorts.ts"
 
+const [unused] = await Effect.runPromise(FreePorts.find(1))
 const file = path.resolve(import.meta.dirname, "../src/bin.ts")
 
 /** Runs `distri LINE` with this key. */
@@ -14,7 +17,7 @@ const distri = (line: string, DISTRI_KEY?: string) =>
       execFile(
         process.execPath,
         [file, ...line.split(" ")],
-        { env: { ...process.env, DISTRI_KEY, DISTRI_NODES: "127.0.0.1:1" } },
+        { env: { ...process.env, DISTRI_KEY, DISTRI_NODES: unused } },
         (error, stdout, stderr) =>
           resolve({ status: error === null ? 0 : Number(error.code), stdout, stderr })
       )
@@ -41,7 +44,7 @@ it("says in one line what is wrong, and ends with 1", async () => {
     ["client web", /DISTRI_KEY is not set/],
     ["clint web", /Did you mean this\? client/],
     ["refuse web", /client\/web for the client web, node\/b for the node b/],
-    ["ready", /127\.0\.0\.1:1: nothing listens there/]
+    ["ready", new RegExp(`${unused}: nothing listens there`)]
   ]
   await Promise.all(
     wrong.map(async ([line, says]) => {

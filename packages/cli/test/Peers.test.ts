@@ -1,5 +1,6 @@
 /** Runs the commands for peers beside a node of this process. */
 import { assert, it } from "@effect/vitest"
+import { eachItem } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { spawn } from "node:child_process"
@@ -17,7 +18,7 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
     const [cwd, secret] = [yield* newFolder, newSecret()]
     const { join, seeds } = yield* startCloud(cwd, secret)
     const distri = (line: string, variables = {}) =>
-      Effect.promise(async (signal) => {
+      Effect.suspend(() => {
         const env = {
           ...process.env,
           DISTRI_KEY: undefined,
@@ -25,13 +26,19 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
           DISTRI_PEER: "ana",
           ...variables
         }
-        const child = spawn(process.execPath, [bin, ...line.split(" ")], { cwd, env, signal })
-        const [stdout, stderr, [status]] = await Promise.all([
-          buffer(child.stdout),
-          text(child.stderr),
-          once(child, "exit")
-        ])
-        return { stdout, stderr, status }
+        const child = spawn(process.execPath, [bin, ...line.split(" ")], { cwd, env })
+        const output = Promise.all([buffer(child.stdout), text(child.stderr), once(child, "exit")])
+        const ended = Effect.map(
+          Effect.promise(() => output),
+          ([stdout, stderr, [status]]) => ({ stdout, stderr, status })
+        )
+        // It has ended before its folder is removed.
+        return Effect.onInterrupt(ended, () =>
+          Effect.andThen(
+            Effect.sync(() => child.kill()),
+            ended
+          )
+        )
       })
     const invite = yield* distri("invite ana --for 1h", {
       DISTRI_KEY: secret,
@@ -46,7 +53,7 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
     const refused = yield* distri("view ben dog.jpg --out cat.jpg")
     assert.match(refused.stderr, /^error: there is no such grant.*--ask N/)
     assert.deepStrictEqual([refused.status, fs.existsSync(path.join(cwd, "cat.jpg"))], [1, false])
-    const asked = Stream.runDrain(Stream.take(ben.inboxQueueChanges, 2))
+    const asked = Stream.runHead(eachItem(ben.inboxQueueChanges))
     yield* Effect.forkScoped(Effect.andThen(asked, ben.grantResource(ana.id, "dog.jpg", 2)))
     const viewed = yield* distri("view ben dog.jpg --ask 10 --relayed")
     assert.match(viewed.stderr, /dog.jpg of ben: 300 kB, relayed, 1 view left/)
@@ -54,7 +61,7 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
 
     fs.writeFileSync(path.join(cwd, "cat.jpg"), bytes)
     yield* Effect.forkScoped(distri("share cat.jpg --with ben --views 3"))
-    yield* Stream.runDrain(Stream.take(ben.availableResourcesChanges, 2))
+    yield* Stream.runHead(eachItem(ben.availableResourcesChanges))
     const { remaining, ...back } = yield* ben.accessResource(ana.id, "cat.jpg")
     assert.deepStrictEqual([bytes.equals(back.bytes), remaining], [true, 2])
     assert.strictEqual(

@@ -13,7 +13,7 @@ import * as path from "node:path"
 const bin = path.resolve(import.meta.dirname, "../src/bin.ts")
 
 const start = (name: string, seeds: ReadonlyArray<string>) =>
-  CloudNode.layer(RpcGroup.make(), { listen: "127.0.0.1:0", name, seeds }).pipe(
+  CloudNode.layer(RpcGroup.make(), { listen: "127.0.0.1:0", name, seeds, leaveOnStop: false }).pipe(
     Layer.provide(DistriNode.layer),
     Layer.build,
     Effect.map(Context.get(CloudNode))

@@ -76,7 +76,8 @@ const changeKey = Effect.fnUntraced(function* (from: string, to: string, signerO
   const add = { _tag: "UpdateDocument", collection: "notes", inc: { n: 1 }, upsert: true } as const
   let written = 0
   while (restarts.pollUnsafe() === undefined)
-    yield* documents.execute({ ...add, id: String(written++) })
+    // A busy machine may be slow, and that is no failure.
+    yield* documents.execute({ ...add, id: String(written++) }, { timeout: "1 minute" })
   yield* Fiber.join(restarts)
   assert.strictEqual(yield* documents.count("notes"), written)
 }, Effect.scoped)

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as childProcess from "node:child_process"
-import { once } from "node:events"
+import { on, once } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 
@@ -20,8 +20,8 @@ it("a process whose output is not read ends in good order, and at once when aske
     for (let said = 0; said < 50; said += 1) await once(child, "message")
     const ended = once(child, "exit")
     child.kill("SIGINT")
-    let word = ""
-    while (word !== "ending") [word] = await once(child, "message")
+    // Not `once`: it misses a message that comes in the same turn as the one before.
+    for await (const [word] of on(child, "message")) if (word === "ending") break
     while (child.exitCode === null) {
       child.kill("SIGINT")
       await Promise.race([ended, sleep(100)])

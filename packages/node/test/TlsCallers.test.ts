@@ -165,8 +165,11 @@ it.effect("[SE6] a caller that says something else, or nothing, is let go, and n
 
     // Silent, slow, and one that never reads the answer.
     for (const bytes of [Buffer.alloc(0), first.subarray(0, 1), first]) {
-      const speak = (socket: net.Socket) => void socket.pause().write(bytes)
+      const written = yield* Deferred.make<void>()
+      const speak = (socket: net.Socket) =>
+        void socket.pause().write(bytes, () => Deferred.doneUnsafe(written, Effect.void))
       yield* Effect.forkScoped(stranger(address, net.connect, speak))
+      yield* Deferred.await(written)
       const startMs = yield* Clock.currentTimeMillis
       yield* Effect.repeat(TestClock.adjust("1 second"), { until: isSaid(/within 5 s/) })
       // Some of them may pass before the connection has come.
@@ -304,7 +307,7 @@ it.effect("[SE6] a dial that finds no node of the cloud says what is there", () 
     assert.match(yield* dialled(old), /^version mismatch/)
 
     const greets = yield* server(() =>
-      net.createServer((socket) => void socket.end("220 ready\r\n"))
+      net.createServer((socket) => void socket.on("error", () => {}).end("220 ready\r\n"))
     )
     assert.match(yield* dialled(greets), /speaks no TLS: it is a node without a key/)
     const hangsUp = yield* server(() => net.createServer((socket) => void socket.destroy()))

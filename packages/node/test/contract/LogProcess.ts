@@ -4,8 +4,6 @@ import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as childProcess from "node:child_process"
-import * as os from "node:os"
-import * as path from "node:path"
 import { fileURLToPath } from "node:url"
 
 export const cluster = ClusterId.make("laws")
@@ -34,21 +32,11 @@ export interface LogProcess {
   readonly hasEnded: () => boolean
 }
 
-/** What Node.js has compiled once: with it a process starts in half the time. */
-const compileCache = path.join(os.tmpdir(), "distri-compile-cache")
-
 const program = fileURLToPath(new URL("logNode.ts", import.meta.url))
 
 /** It is killed when the scope closes. */
 export const start: Effect.Effect<LogProcess, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.sync(() =>
-    make(
-      childProcess.fork(program, {
-        execArgv: [],
-        env: { ...process.env, NODE_COMPILE_CACHE: compileCache }
-      })
-    )
-  ),
+  Effect.sync(() => make(childProcess.fork(program, { execArgv: [] }))),
   ({ kill }) => kill
 )
 

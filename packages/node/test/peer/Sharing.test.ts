@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Database, Envelope } from "@distri/core"
+import { Database, defaultPeerLimits, Envelope, PeerLimits } from "@distri/core"
 import * as Grant from "@distri/core/peer/Grant"
 import type { Signed } from "@distri/core/peer/Signed"
 import * as Effect from "effect/Effect"
@@ -18,12 +18,18 @@ import { startCloud, tagOf } from "./cloud.ts"
 
 const large = { name: "large", bytes: randomBytes(Envelope.contentMaxBytes) }
 
+/** A relay is tried after a second, and on a busy machine it could open before the direct way. */
+const withoutRelay = Effect.provideService(startCloud(), PeerLimits, {
+  ...defaultPeerLimits,
+  relaysMax: 0
+})
+
 it.live.each([
   ["direct", true],
   ["relayed", false]
 ] as const)("16 MiB arrive as they were: %s", ([way, direct]) =>
   Effect.gen(function* () {
-    const { join } = yield* startCloud()
+    const { join } = yield* direct ? withoutRelay : startCloud()
     const [ana, ben] = [yield* join("ana", { direct }), yield* join("ben")]
     yield* ana.publishInfo([large])
     yield* ana.grantResource(ben.id, "large", 3)
@@ -37,7 +43,7 @@ it.live(
   "[PE3] a download over a socket that is cut at random places resumes, and costs one view",
   () =>
     Effect.gen(function* () {
-      const { join } = yield* startCloud()
+      const { join } = yield* withoutRelay
       const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 3_000_000), 5)
       const port = yield* cuttingProxy(cuts)
       const ana = yield* join("ana", {

@@ -1,5 +1,5 @@
 /** A node and its peers in this process, on real TLS and real folders. */
-import { CloudNode, defaultPeerLimits, Peer, PeerLimits, PeerServices } from "@distri/core"
+import { CloudNode, Peer, PeerLimits, PeerServices } from "@distri/core"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ export const newFolder = Effect.acquireRelease(
 )
 
 /** The relay cuts a download of 16 MiB several times. */
-const limits = { ...defaultPeerLimits, relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }
+const limits = { relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }
 
 /** All folders lie in `root`: with the same one, it is the same cloud with the same peers. */
 export const startCloud = Effect.fnUntraced(function* (given?: string, secret = newSecret()) {
@@ -36,7 +36,7 @@ export const startCloud = Effect.fnUntraced(function* (given?: string, secret = 
   }
   const services = yield* CloudNode.layer(PeerServices, options).pipe(
     Layer.provide(PeerServices.layer),
-    Layer.provide(Layer.succeed(PeerLimits, limits)),
+    Layer.provide(Layer.succeed(PeerLimits, { ...(yield* PeerLimits), ...limits })),
     Layer.provideMerge(DistriNode.layerKey(secret)),
     Layer.build
   )

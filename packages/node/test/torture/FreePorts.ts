@@ -6,7 +6,8 @@ import { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as net from "node:net"
 
-const low = 12_000
+/** Above the ports that the folders in releases/ were written with. */
+const low = 18_000
 const high = 32_000
 
 /** `count` different addresses that were free a moment ago. */
