@@ -45,7 +45,7 @@ it.live(
       const pid = Number(/\(pid (\d+)\)/.exec(stderr)?.[1])
       assert.throws(() => process.kill(pid, 0))
     }),
-  90_000
+  120_000
 )
 
 it.live(

@@ -9,15 +9,17 @@ import { countUp, leaderOf, makeNetwork, until } from "./network.ts"
 const ports = [7401, 7402, 7403]
 
 describe("a cloud of three", () => {
-  simulated(
-    "[RL2] [RL9] a leader that is killed is replaced, and nothing is lost or done twice",
-    () =>
+  // At each step of a write.
+  simulated.each([0, 1, 2, 3])(
+    "[RL2] [RL9] a leader that is killed is replaced, and nothing is lost or done twice: turn %i",
+    (turns) =>
       Effect.gen(function* () {
         const { startAll } = yield* makeNetwork
         const nodes = yield* startAll(ports, { drainTimeout: 0, leaveOnStop: false })
         const load = yield* countUp(yield* startClient(ports, 3), 8)
         yield* load.goesOn(50)
         const leader = yield* leaderOf(nodes)
+        for (let turn = 0; turn < turns; turn++) yield* Effect.yieldNow
         yield* leader.crash
         const others = nodes.filter(({ port }) => port !== leader.port)
         const next = yield* leaderOf(others)
