@@ -21,13 +21,13 @@ describe("simulate", () => {
       assert.include(stdout, option)
     }
     assert.include(stdout, "voteTwice")
-  }, 30_000)
+  })
 
   it("runs seeds in several processes, and is content when no rule breaks", () => {
     const { status, stdout } = simulate("raft", "--seeds", "12", "--seconds", "3", "--jobs", "2")
     assert.strictEqual(status, 0, stdout)
     assert.match(stdout, /^12 of 12 seeds, .* simulated hours, /m)
-  }, 30_000)
+  })
 
   it("[SIM9] fails with the first broken rule, and its line repeats it", () => {
     const found = simulate("raft", "--seeds", "3", "--break", "voteTwice")
@@ -39,5 +39,5 @@ describe("simulate", () => {
     const again = simulate(...line!.split(" ").slice(4))
     assert.strictEqual(again.status, 1)
     assert.strictEqual(failure(again.stdout), failure(found.stdout))
-  }, 30_000)
+  })
 })
