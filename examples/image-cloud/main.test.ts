@@ -14,7 +14,7 @@ import * as path from "node:path"
 import * as command from "./command.ts"
 import * as Flags from "./Flags.ts"
 import * as FreePorts from "./FreePorts.ts"
-import * as Main from "./main.ts"
+import * as Modes from "./Modes.ts"
 import * as Nodes from "./Nodes.ts"
 import { Screen } from "./Screen.ts"
 import * as Servers from "./Servers.ts"
@@ -229,7 +229,7 @@ const runHere = Effect.fnUntraced(function* (args: ReadonlyArray<string>) {
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
   }
-  const exit = yield* Effect.exit(Program.main(Main.command, args))
+  const exit = yield* Effect.exit(Program.main(Modes.command, args))
   Runtime.defaultTeardown(exit, (status) => (ended.status = status))
   return ended as command.Ended
 }, Effect.scoped)
