@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { decoderOf } from "./internal/jsonBytes.ts"
 
 /**
  * The bytes are not what the service takes. Nothing ran. `issue` names the path and the cause.
@@ -56,10 +57,7 @@ const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
 const decoder = (schema: Schema.Top): ServiceBytes["decode"] => {
   if (isBytes(schema)) return (data) => Effect.succeed(data)
   if (isVoid(schema)) return () => Effect.void
-  const decode = Schema.decodeEffect(
-    Schema.fromJsonString(Schema.toCodecJson(schema)) as unknown as Schema.Codec<unknown, string>
-  )
-  return (data) => Effect.mapError(decode(new TextDecoder().decode(data)), (error) => error.message)
+  return decoderOf(schema)
 }
 
 const encoder = (schema: Schema.Top): ServiceBytes["encode"] => {

@@ -6,19 +6,12 @@ import { isFields } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { Consistency, type Found, type Page } from "../../database/Documents.ts"
-
-const parseJson = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Unknown))
-
-// Without `fatal` bytes that are no text would be stored as other text.
-const utf8 = new TextDecoder("utf-8", { fatal: true })
-
-const textOf = (data: Uint8Array): Effect.Effect<string, string> =>
-  Effect.try({ try: () => utf8.decode(data), catch: () => "the data is not text in UTF-8" })
+import { jsonOf, textOf } from "./jsonBytes.ts"
 
 /** A value of the database in JSON bytes, or what is wrong with them. */
 const value = (data: Uint8Array): Effect.Effect<Value, string> =>
   textOf(data).pipe(
-    Effect.flatMap((text) => Effect.mapError(parseJson(text), ({ message }) => message)),
+    Effect.flatMap(jsonOf),
     Effect.flatMap((json) => {
       const read = Json.fromJson(json)
       if (read._tag !== "Value")
@@ -64,48 +57,48 @@ export const inCollection =
       ([collection, read]) => ({ collection, [field]: read }) as never
     )
 
-/** A name or an id: JSON text, or as it is. */
+/** A name or an id: JSON text, or as it is, without the line end that `echo` and editors add. */
 const bare = (text: string): Effect.Effect<string> =>
   Schema.decodeEffect(Schema.fromJsonString(Schema.String))(text).pipe(
     // What is not JSON is taken as the name itself.
-    Effect.orElseSucceed(() => text)
+    Effect.orElseSucceed(() => text.replace(/(?<![\r\n])[\r\n]+$/, ""))
   )
 
-const named = (text: string) => Effect.map(bare(text), (collection) => ({ collection }))
+const named = (text: string) => Effect.map(bare(text.trim()), (collection) => ({ collection }))
 
 /** The name of a collection. */
 export const name = (data: Uint8Array) => Effect.flatMap(textOf(data), named)
 
-const Creation = Schema.fromJsonString(
-  Schema.Struct({
-    name: Schema.String,
-    indexes: Schema.optionalKey(
-      Schema.Array(
-        Schema.Struct({
-          name: Schema.String,
-          keys: Schema.Array(Schema.String),
-          unique: Schema.optionalKey(Schema.Boolean)
-        })
-      )
-    ),
-    expires: Schema.optionalKey(Schema.String),
-    documentsMax: Schema.optionalKey(Schema.Natural),
-    bytesMax: Schema.optionalKey(Schema.Natural)
-  })
-)
+const Creation = Schema.Struct({
+  name: Schema.String,
+  indexes: Schema.optionalKey(
+    Schema.Array(
+      Schema.Struct({
+        name: Schema.String,
+        keys: Schema.Array(Schema.String),
+        unique: Schema.optionalKey(Schema.Boolean)
+      })
+    )
+  ),
+  expires: Schema.optionalKey(Schema.String),
+  documentsMax: Schema.optionalKey(Schema.Natural),
+  bytesMax: Schema.optionalKey(Schema.Natural)
+})
 
 // What is written wrong must not pass as if it had been left out.
 const exact = { onExcessProperty: "error" } as const
 
-const decodeCreation = Schema.decodeEffect(Creation, exact)
+const decodeCreation = Schema.decodeUnknownEffect(Creation, exact)
 
 /** A name, or an object with the name and the options. */
 export const creation = (data: Uint8Array) =>
   Effect.flatMap(textOf(data), (text) =>
     text.trimStart().startsWith("{")
-      ? decodeCreation(text).pipe(
-          Effect.map(({ name, ...options }) => ({ collection: name, ...options })),
-          Effect.mapError(({ message }) => message)
+      ? Effect.flatMap(jsonOf(text), (json) =>
+          Effect.mapBoth(decodeCreation(json), {
+            onSuccess: ({ name, ...options }) => ({ collection: name, ...options }),
+            onFailure: ({ message }) => message
+          })
         )
       : named(text)
   )
