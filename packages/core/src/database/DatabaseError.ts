@@ -121,6 +121,11 @@ export const ReadError = Schema.Union([
 /** @category models */
 export type ReadError = typeof ReadError.Type
 
+/** Why a collection could not be described. @category schemas */
+export const DescribeError = Schema.Union([CollectionNotFound, Overloaded, Unavailable])
+/** @category models */
+export type DescribeError = typeof DescribeError.Type
+
 /** Why a watch ended. @category schemas @since 0.1.0 */
 export const WatchError = Schema.Union([
   CollectionNotFound,

@@ -9,12 +9,12 @@ import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import type { UserOperation } from "@distri/store/command/Command"
+import { IndexSchema, type UserOperation } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
 import type { Explained, Query } from "@distri/store/query/Query"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
-import type { ReadError, WatchError, WriteError } from "./DatabaseError.ts"
+import type { DescribeError, ReadError, WatchError, WriteError } from "./DatabaseError.ts"
 
 /**
  * How new a read is.
@@ -133,6 +133,16 @@ export type ChangeEvent<D = Fields> =
       readonly token: ResumeToken
     }
 
+/** The indexes, expiry and limits that a collection has. @category models */
+export const Description = Schema.Struct({
+  indexes: Schema.Array(IndexSchema),
+  expires: Schema.optionalKey(Schema.String),
+  documentsMax: Schema.optionalKey(Schema.Natural),
+  bytesMax: Schema.optionalKey(Schema.Natural)
+})
+/** @category models */
+export type Description = typeof Description.Type
+
 /** @category models @since 0.1.0 */
 export interface WatchSpec {
   readonly collection: string
@@ -174,6 +184,12 @@ export interface Documents<E = never> {
 
   /** How a query is answered, and what that costs on this copy. */
   readonly explain: (query: Query, options?: ReadOptions) => Effect.Effect<Explained, ReadError | E>
+
+  /** How a collection is defined. Absent or `undefined`: the nodes are of a release that cannot say. */
+  readonly describe?: (
+    collection: string,
+    options?: Pick<ReadOptions, "timeout">
+  ) => Effect.Effect<Description | undefined, DescribeError | E>
 
   /** What happens to a collection, in the order of the log. Never ends by itself. */
   readonly watch: (spec: WatchSpec) => Stream.Stream<ChangeEvent, WatchError | E>

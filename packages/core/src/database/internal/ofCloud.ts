@@ -20,6 +20,8 @@ export const forCallers = (database: Database["Service"]): Database["Service"] =
       read: (query, options) => refused(query.collection) ?? documents.read(query, options),
       get: (name, id, options) => refused(name) ?? documents.get(name, id, options),
       count: (name, filter, options) => refused(name) ?? documents.count(name, filter, options),
+      describe: (name, options) =>
+        refused(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
       explain: (query, options) => refused(query.collection) ?? documents.explain(query, options)
     },
     getNow: (name, id, options, request) =>

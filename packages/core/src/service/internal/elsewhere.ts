@@ -8,12 +8,14 @@ import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { handBack, timeLeft } from "../RequestContext.ts"
 
 /** Asks with the time that its caller leaves. */
-export const reading = <A>(
-  ask: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, ReadError>
+export const reading = <A, E extends ReadError>(
+  ask: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
 ) =>
   Effect.flatMap(timeLeft, (left) =>
     ask({ timeout: Duration.min(left, waitMax) }).pipe(
-      Effect.tapErrorTag("Unavailable", goElsewhere)
+      Effect.tapError((error: ReadError) =>
+        error._tag === "Unavailable" ? goElsewhere(error) : Effect.void
+      )
     )
   )
 
