@@ -23,7 +23,7 @@ import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
 import type { PathOf } from "@distri/store/filter/TypedFilter"
 import * as Canonical from "@distri/store/value/Canonical"
-import type { CollectionClient } from "./CollectionClient.ts"
+import type { CollectionClient, Decoding } from "./CollectionClient.ts"
 import type { Documents } from "./Documents.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
 import type { PathTo } from "./TypedPath.ts"
@@ -133,21 +133,22 @@ export const make = <const Name extends string, S extends DocumentSchema>(
 
 /**
  * The collection in `documents`: those of a node (`Database.documents`) or of a client
- * (`Client.documents`). Asks for nothing by itself.
+ * (`Client.documents`). Asks for nothing by itself. `defaults` hold for each of its reads and watches.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const over = <S extends DocumentSchema, E>(
   documents: Documents<E>,
-  collection: Collection<string, S>
+  collection: Collection<string, S>,
+  defaults?: Decoding
 ): CollectionClient<S, E> => {
   const { collection: name, document } = collection
   if (name === undefined || !Schema.isSchema(document))
     throw new TypeError(
       `a collection has a name and a schema: class Notes extends Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) }) {}. Without a schema, use documents`
     )
-  return makeClient(documents, collection)
+  return makeClient(documents, collection, defaults)
 }
 
 /**

@@ -92,8 +92,34 @@ export interface DeleteAllOptions {
   readonly limit?: number | undefined
 }
 
+/**
+ * What a read or watch does about a stored document that does not fit the schema.
+ *
+ * - `skip`: leaves it out, and logs a warning that names it.
+ * - a function: leaves it out, and runs the function's effect instead of the warning.
+ * - `fail`: fails with `DocumentDecodeError`. For a caller that acts on the absence of a document.
+ *
+ * @category models
+ */
+export type OnUndecodable =
+  | "skip"
+  | "fail"
+  | ((error: DocumentDecodeError) => Effect.Effect<unknown>)
+
+/** @category models */
+export interface DecodedPage<D> extends Page<D> {
+  /** The documents of this page that do not fit the schema; absent if all do. They count towards `limit`. */
+  readonly undecodable?: ReadonlyArray<DocumentDecodeError>
+}
+
+/** @category models */
+export interface Decoding {
+  /** Default: what `Collection.over` was given, else `skip`. */
+  readonly onUndecodable?: OnUndecodable | undefined
+}
+
 /** @category models @since 0.1.0 */
-export interface WatchOptions<Encoded> {
+export interface WatchOptions<Encoded> extends Decoding {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
   /**
@@ -101,12 +127,6 @@ export interface WatchOptions<Encoded> {
    * changes from here on. A token: changes after it.
    */
   readonly from?: "start" | "now" | ResumeToken | undefined
-  /**
-   * What becomes of an event whose document does not fit the schema. `fail` (default):
-   * `DocumentDecodeError`. `skip`: a warning is logged and the event left out, so what was built
-   * from earlier ones keeps the document as it was; a `left` comes without `after`.
-   */
-  readonly onUndecodable?: "fail" | "skip" | undefined
 }
 
 /**
@@ -161,8 +181,8 @@ export interface Operations<S extends DocumentSchema> {
  * A typed collection, over documents that fail with `E` in addition to their own errors.
  *
  * What is written is made and encoded by the schema first, so a value that does not fit fails with
- * `InvalidDocument` and its path before anything is proposed. What is read is decoded; a document
- * that does not fit fails with `DocumentDecodeError`.
+ * `InvalidDocument` and its path before anything is proposed. What is read is decoded; `get` of a document
+ * that does not fit fails with `DocumentDecodeError`, and other reads name it and give the rest.
  *
  * **Gotchas**
  *
@@ -175,8 +195,9 @@ export interface Operations<S extends DocumentSchema> {
 export interface CollectionClient<S extends DocumentSchema, E = never> {
   /**
    * Creates the collection, and those of its indexes that it has not. May be repeated, by several
-   * nodes at once too. Nothing is ever dropped or changed: `IndexExists` if there is an index of the
-   * name with another definition; `expires` and the limits of a collection that exists stay.
+   * nodes at once too. Nothing is ever dropped or changed. If the collection exists with another `expires`
+   * or other limits, it fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either
+   * message lists every difference.
    *
    * Not atomic: what was created before a failure stays, and the next call goes on.
    */
@@ -217,11 +238,11 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
     options?: ReadOptions
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, ReadError | DocumentDecodeError | E>
 
-  /** One page. `next`, if there is more, is the `cursor` of the next one. */
+  /** One page. `next`, if there is more, is the `cursor` of the next one. `undecodable` names what was left out. */
   readonly read: (
     query?: QueryOf<S["Encoded"]>,
-    options?: PageOptions
-  ) => Effect.Effect<Page<S["Type"]>, ReadError | DocumentDecodeError | E>
+    options?: PageOptions & Decoding
+  ) => Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
 
   /**
    * All pages, one read at a time as they are consumed; `limit` is the size of a page. With
@@ -230,7 +251,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
    */
   readonly stream: (
     query?: QueryOf<S["Encoded"]>,
-    options?: PageOptions
+    options?: PageOptions & Decoding
   ) => Stream.Stream<Found<S["Type"]>, ReadError | DocumentDecodeError | E>
 
   /** How many documents match. Default: how many there are. */
@@ -288,10 +309,10 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
   /**
    * What happens to the collection, in the order of the log. Ends only by failing.
    *
-   * A document that does not fit the schema fails with `DocumentDecodeError`, whose `resume` is
-   * after it. That of an `initial` event has none, since the start has no tokens: repair the
-   * document, take `onUndecodable: "skip"`, or `documents.watch`, which gives it as it is. A
-   * `before` that does not fit is left out.
+   * An event whose document does not fit the schema is left out (`onUndecodable`), so what was built
+   * from earlier ones keeps the document as it was; a `left` comes without `after`. The `resume` of
+   * its `DocumentDecodeError` is after it; that of an `initial` event has none, since the start has no
+   * tokens. A `before` that does not fit is left out.
    */
   readonly watch: (
     options?: WatchOptions<S["Encoded"]>

@@ -291,8 +291,8 @@ it.effect("[DB22] a stored document that does not fit is an error that names it"
     const { version } = yield* raw(documents, { _id: "x", name: 3, age: 1, role: "x" })
     const errors = [
       yield* Effect.flip(users.get("x")),
-      yield* Effect.flip(users.read()),
-      yield* Effect.flip(Stream.runDrain(users.stream()))
+      yield* Effect.flip(users.read({}, { onUndecodable: "fail" })),
+      yield* Effect.flip(Stream.runDrain(users.stream({}, { onUndecodable: "fail" })))
     ]
     for (const error of errors) {
       assert.instanceOf(error, DocumentDecodeError)
@@ -367,25 +367,27 @@ it.effect("a watch gives typed documents: those at the start, then what happens"
   })
 )
 
-it.effect("a watch fails at what does not fit, and says where to go on; before is left out", () =>
-  Effect.gen(function* () {
-    const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const
-    const { users } = yield* telling([
-      { ...change, before: { ...whole, name: 3 }, after: whole },
-      { ...change, before: whole, after: { ...whole, name: 3 } }
-    ])
-    const events: Array<unknown> = []
-    const error = yield* users.watch().pipe(
-      Stream.runForEach((event) => Effect.sync(() => events.push(event))),
-      Effect.flip
-    )
-    assert.instanceOf(error, DocumentDecodeError)
-    assert.deepInclude(error, { collection: "users", id: "ada", version, resume: token })
-    assert.deepStrictEqual(events, [{ ...change, after: typed }])
-  })
+it.effect(
+  "a watch can fail at what does not fit, and says where to go on; before is left out",
+  () =>
+    Effect.gen(function* () {
+      const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const
+      const { users } = yield* telling([
+        { ...change, before: { ...whole, name: 3 }, after: whole },
+        { ...change, before: whole, after: { ...whole, name: 3 } }
+      ])
+      const events: Array<unknown> = []
+      const error = yield* users.watch({ onUndecodable: "fail" }).pipe(
+        Stream.runForEach((event) => Effect.sync(() => events.push(event))),
+        Effect.flip
+      )
+      assert.instanceOf(error, DocumentDecodeError)
+      assert.deepInclude(error, { collection: "users", id: "ada", version, resume: token })
+      assert.deepStrictEqual(events, [{ ...change, after: typed }])
+    })
 )
 
-it.effect("a watch that skips what does not fit logs it, and goes on", () =>
+it.effect("[LI24] a watch logs what does not fit, and goes on", () =>
   Effect.gen(function* () {
     const bad = { ...whole, name: 3 }
     const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const
@@ -399,7 +401,7 @@ it.effect("a watch that skips what does not fit logs it, and goes on", () =>
     ])
     const logged: Array<unknown> = []
     const logger = Logger.make(({ logLevel, message }) => logged.push([logLevel, message]))
-    const watch = users.watch({ from: "start", onUndecodable: "skip" })
+    const watch = users.watch({ from: "start" })
     const events = yield* Stream.runCollect(watch).pipe(Effect.provide(Logger.layer([logger])))
     assert.deepStrictEqual<unknown>(events, [
       { ...initial, document: typed },
@@ -408,7 +410,9 @@ it.effect("a watch that skips what does not fit logs it, and goes on", () =>
     ])
     assert.strictEqual(logged.length, 3)
     assert.include(JSON.stringify(logged[0]), "ada")
-    const error = yield* Effect.flip(Stream.runDrain(users.watch({ from: "start" })))
+    const error = yield* Effect.flip(
+      Stream.runDrain(users.watch({ from: "start", onUndecodable: "fail" }))
+    )
     assert.instanceOf(error, DocumentDecodeError)
     assert.isUndefined(error.resume)
   })

@@ -8,10 +8,11 @@ import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
-import type { Added, CollectionClient } from "../CollectionClient.ts"
+import type { Added, CollectionClient, Decoding, OnUndecodable } from "../CollectionClient.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { ChangeEvent, Documents, Found, PageOptions, WriteOptions } from "../Documents.ts"
 import { addAll } from "./addAll.ts"
+import { create } from "./creating.ts"
 import * as DocumentCodec from "./documentCodec.ts"
 import * as Replacing from "./replacing.ts"
 import { namesOf } from "./schemaFields.ts"
@@ -19,7 +20,8 @@ import * as TypedOperations from "./typedOperations.ts"
 
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
-  definition: Definition<S>
+  definition: Definition<S>,
+  { onUndecodable: usual = "skip" }: Decoding = {}
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
@@ -34,12 +36,19 @@ export const make = <S extends DocumentSchema, E>(
 
   const read = Effect.fnUntraced(function* (
     query?: Parameters<Client["read"]>[0],
-    options?: PageOptions
+    options?: PageOptions & Decoding
   ) {
     const page = yield* documents.read(untyped(collection, query), options)
     const found: Array<Found<S["Type"]>> = []
-    for (const stored of page.found) found.push(yield* codec.decode(stored))
-    return { ...page, found }
+    const undecodable: Array<DocumentDecodeError> = []
+    for (const stored of page.found) {
+      const decoded = yield* Effect.result(codec.decode(stored))
+      if (decoded._tag === "Success") found.push(decoded.success)
+      else undecodable.push(decoded.failure)
+    }
+    if (undecodable.length === 0) return { ...page, found }
+    yield* report(options?.onUndecodable ?? usual, undecodable)
+    return { ...page, found, undecodable }
   })
 
   return {
@@ -67,40 +76,39 @@ export const make = <S extends DocumentSchema, E>(
       Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options)),
     delete: (id, options) => write(operations.delete(id, options), options),
     deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
-    watch: ({ filter, from, onUndecodable } = {}) => {
-      const events = documents.watch({ collection, filter: asFilter(filter), from })
-      const decode = decodeEvent(codec)
-      return onUndecodable === "skip"
-        ? Stream.filter(Stream.mapEffect(events, decodeOrSkip(decode)), Predicate.isNotUndefined)
-        : Stream.mapEffect(events, decode)
-    },
+    watch: ({ filter, from, onUndecodable = usual } = {}) =>
+      documents
+        .watch({ collection, filter: asFilter(filter), from })
+        .pipe(
+          Stream.mapEffect(decodeOrReport(decodeEvent(codec), onUndecodable)),
+          Stream.filter(Predicate.isNotUndefined)
+        ),
     operations
   }
 }
 
-/** Creates what is missing. The collection may be somebody else's, or of an earlier call. */
-const create = <S extends DocumentSchema, E>(
-  { execute }: Documents<E>,
-  { collection, bytesMax, documentsMax, expires, indexes }: Definition<S>
-) =>
-  Effect.gen(function* () {
-    const created = yield* execute({
-      _tag: "CreateCollection",
-      collection,
-      indexes,
-      ...(expires === undefined ? {} : { expires }),
-      ...(documentsMax === undefined ? {} : { documentsMax }),
-      ...(bytesMax === undefined ? {} : { bytesMax })
-    }).pipe(
-      Effect.as(true),
-      Effect.catchIf(
-        (error) => Predicate.isTagged(error, "CollectionExists"),
-        () => Effect.succeed(false)
-      )
-    )
-    if (created) return
-    for (const index of indexes) yield* execute({ _tag: "CreateIndex", collection, index })
-  })
+const warn = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
+  const ids = more
+    .slice(0, 10)
+    .map(({ id }) => `"${id}"`)
+    .join(", ")
+  const others =
+    more.length === 0
+      ? ""
+      : `\n${more.length} more of this page: ${ids}${more.length > 10 ? ", ..." : ""}`
+  return Effect.logWarning(`a document is left out: ${first!.message}${others}`)
+}
+
+/** Does with one or more documents that do not fit what the caller has asked for. */
+const report = (
+  policy: OnUndecodable,
+  errors: ReadonlyArray<DocumentDecodeError>
+): Effect.Effect<void, DocumentDecodeError> => {
+  if (policy === "fail") return Effect.fail(errors[0]!)
+  return policy === "skip"
+    ? warn(errors)
+    : Effect.forEach(errors, (error) => policy(error), { discard: true })
+}
 
 // Types of a generic schema's paths are not to be compared with anything.
 const asFilter = (filter: unknown) => filter as Fields | undefined
@@ -143,13 +151,13 @@ const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
     }
   })
 
-const decodeOrSkip =
-  <D>(decode: ReturnType<typeof decodeEvent<D>>) =>
-  (event: ChangeEvent): Effect.Effect<ChangeEvent<D> | undefined> =>
+const decodeOrReport =
+  <D>(decode: ReturnType<typeof decodeEvent<D>>, policy: OnUndecodable) =>
+  (event: ChangeEvent): Effect.Effect<ChangeEvent<D> | undefined, DocumentDecodeError> =>
     Effect.catchTag(decode(event), "DocumentDecodeError", (error) => {
-      const warned = Effect.logWarning(error.message)
-      if (event.kind !== "left") return Effect.as(warned, undefined)
+      const reported = report(policy, [error])
+      if (event.kind !== "left") return Effect.as(reported, undefined)
       const { after: _, ...left } = event
       // It left what is watched, whatever became of it. Without `after` nothing is left to fail.
-      return Effect.andThen(warned, Effect.orDie(decode(left)))
+      return Effect.andThen(reported, Effect.orDie(decode(left)))
     })

@@ -1,0 +1,75 @@
+/** Creates what a typed collection lacks, and says where the stored one differs from its definition. */
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import { IndexExists, InvalidCommand } from "@distri/store/command/Refusal"
+import type { Definition, DocumentSchema } from "../Collection.ts"
+import type { Description, Documents } from "../Documents.ts"
+
+const optionNames = ["expires", "documentsMax", "bytesMax"] as const
+type Index = Description["indexes"][number]
+
+export const create = Effect.fnUntraced(function* <E>(
+  { describe, execute }: Documents<E>,
+  definition: Definition<DocumentSchema>
+) {
+  const { collection, indexes } = definition
+  const given = optionNames.filter((name) => definition[name] !== undefined)
+  const options = Object.fromEntries(given.map((name) => [name, definition[name]]))
+  const creation = execute({ _tag: "CreateCollection", collection, indexes, ...options })
+  if (!(yield* failsWith("CollectionExists", creation))) return
+
+  const changed = yield* Effect.filter(indexes, (index) =>
+    failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
+  )
+  const stored = describe && (yield* describe(collection))
+  if (stored === undefined && given.length > 0)
+    yield* Effect.logWarning(
+      `"${collection}" exists, and its ${given.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
+    )
+  // Only a warning: a later release of the program may have added it.
+  for (const index of stored?.indexes ?? [])
+    if (!indexes.some(({ name }) => name === index.name))
+      yield* Effect.logWarning(
+        `"${collection}" keeps the index "${index.name}" ${shown(index)}, which its definition does not name; DeleteIndex removes it`
+      )
+
+  const ofOptions = stored === undefined ? [] : optionDifferences(stored, definition)
+  const ofIndexes = changed.map((index) => indexDifference(stored, index))
+  const issue = [
+    `"${collection}" exists with another definition: ${[...ofOptions, ...ofIndexes].join("; ")}`,
+    ...(ofOptions.length > 0 ? [optionsCure] : []),
+    ...(ofIndexes.length > 0 ? [indexCure] : [])
+  ].join(". ")
+  if (ofOptions.length > 0) return yield* new InvalidCommand({ path: "", issue })
+  if (changed.length === 0) return
+  // Nodes of earlier releases share the fields of this error, so only its message can say more.
+  const error = new IndexExists({ collection, index: changed[0]!.name })
+  return yield* Object.defineProperty(error, "message", { value: issue })
+})
+
+const optionsCure =
+  "Expiry and limits cannot be changed for now: create a new collection under another name and copy the documents, or keep the stored values"
+const indexCure =
+  "To change an index, give it another name, delete it first (DeleteIndex), or create a new collection"
+
+const failsWith = <A, E>(tag: string, write: Effect.Effect<A, E>): Effect.Effect<boolean, E> =>
+  Effect.matchEffect(write, {
+    onSuccess: () => Effect.succeed(false),
+    onFailure: (error) =>
+      Predicate.isTagged(error, tag) ? Effect.succeed(true) : Effect.fail(error)
+  })
+
+const optionDifferences = (stored: Description, defined: Description) =>
+  optionNames
+    .filter((name) => stored[name] !== defined[name])
+    .map((name) => {
+      const [was, is] = [stored, defined].map((of) => JSON.stringify(of[name]) ?? "not set")
+      return `${name} is ${was} in the database and ${is} in the definition`
+    })
+
+const indexDifference = (stored: Description | undefined, index: Index) => {
+  const was = stored?.indexes.find(({ name }) => name === index.name)
+  return `the index "${index.name}" is ${was ? shown(was) : "another one"} in the database and ${shown(index)} in the definition`
+}
+
+const shown = ({ keys, unique }: Index) => `(${keys.join(", ")})${unique === true ? " unique" : ""}`
