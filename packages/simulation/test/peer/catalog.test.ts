@@ -1,11 +1,12 @@
 import { assert, it } from "@effect/vitest"
-import { Client } from "@distri/core"
+import { Client, Database } from "@distri/core"
 import { Disk } from "@distri/core/log/storage/Disk"
-import { Publish } from "@distri/core/peer/Protocol"
+import { ListPeers, Publish } from "@distri/core/peer/Protocol"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { DiskImage, Random, SimDisk } from "../../src/index.ts"
+import { peerNode } from "./node.ts"
 import { fails, granted, join, photo, story } from "./story.ts"
 
 it.effect("[PE11] publishing changes what differs, and nothing when it is repeated", () =>
@@ -115,3 +116,18 @@ it.effect(
         assert.match(file, /^(order|[\da-f]{64}\.(dst|json))$/)
     })
 )
+
+it.effect("[LI25] an entry of the directory that does not decode does not look absent", () => {
+  const damage = Database.use(({ documents }) =>
+    documents.execute({ _tag: "AddDocument", collection: "distri--peers", document: { _id: "x" } })
+  )
+  const Damage = Layer.effectDiscard(Effect.delay(damage, "2 seconds"))
+  return story(
+    function* () {
+      yield* Effect.sleep("5 seconds")
+      const { cloud } = yield* join("ana")
+      yield* fails("ServiceFailed", cloud(ListPeers, {}))
+    },
+    { node: (node) => Layer.provide(Damage, peerNode(node)), check: [] }
+  )
+})

@@ -140,8 +140,9 @@ export class Directory extends Context.Service<
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
       const creating = yield* Collections.offer(Object.values(collections))
+      // A grant, a name or a key that does not decode must not look absent.
       const clients = Record.map(collections, (one: Collection.Any) =>
-        Collection.over(documents, one)
+        Collection.over(documents, one, { onUndecodable: "fail" })
       )
       // An idle log has no recent time, so this writes an entry that changes nothing.
       const tick = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
