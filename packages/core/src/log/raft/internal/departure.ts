@@ -5,6 +5,7 @@ import * as Schedule from "effect/Schedule"
 import { JoinLog, type JoinQuestion, LeaveLog } from "../../../service/LogServices.ts"
 import { callAt, nodeAt, type RaftPeers } from "../../RaftPeers.ts"
 import { type ClusterId, LogId, Unavailable } from "../../ReplicatedLog.ts"
+import { meshMax } from "../pure/Circles.ts"
 import { nodeOf } from "../pure/Membership.ts"
 import type { Core } from "./core.ts"
 import type { Steward } from "./steward.ts"
@@ -154,7 +155,7 @@ const awaitHeir = (
 
 /**
  * The next leader must not take an earlier question of this node for one that still stands, and
- * bring it back; nor let it go when it has stayed.
+ * bring it back; nor let it go when it has stayed. In a large cloud only connected nodes were asked lately.
  */
 const tellAll = (
   { cluster, durability, id, peers }: Options,
@@ -162,7 +163,9 @@ const tellAll = (
 ): Effect.Effect<void> =>
   Effect.flatMap(peers.known, (addresses) =>
     Effect.forEach(
-      addresses,
+      addresses.filter(
+        (at) => addresses.length < meshMax || peers.isConnected?.(nodeAt(peers, at) ?? at) !== false
+      ),
       (address) =>
         callAt(peers, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
           Effect.timeoutOption(tellMax),

@@ -1,12 +1,8 @@
-import type { JoinAnswer } from "../../../service/LogServices.ts"
+import { holds } from "../pure/Circles.ts"
 import type { Survey } from "./survey.ts"
 
 /** For so long all must have said that they have nothing. */
 const certainAfterMs = 3000
-
-/** Whether who answers has something of `log`. One that does not say may have. */
-export const holds = (answer: JoinAnswer, log: string): boolean =>
-  answer.log === log && answer.holds !== false
 
 /**
  * Notices that nobody has anything of a log that this node joined: who founded it is gone, and left

@@ -7,13 +7,14 @@ import type { JoinAnswer, JoinQuestion } from "../../../service/LogServices.ts"
 import { pause } from "../../../sharedTimer.ts"
 import { type ClusterId, LogId } from "../../ReplicatedLog.ts"
 import type { RaftPeers } from "../../RaftPeers.ts"
+import { holds, meshMax } from "../pure/Circles.ts"
 import { nodeOf, votersWanted } from "../pure/Membership.ts"
 import type { Core } from "./core.ts"
-import { Forsaken, holds } from "./forsaken.ts"
+import { Forsaken } from "./forsaken.ts"
 import { Kindred } from "./kindred.ts"
 import * as Survey from "./survey.ts"
 
-/** A node that has not found its cloud asks so often; one that only is no member, less. */
+/** A node that has not found its small cloud asks so often; any other, less. */
 const askEveryMs = 150
 const presentEveryMs = 500
 /** For so long a node says that it is back: it may have left a moment ago, with the same folder. */
@@ -30,7 +31,7 @@ export interface Hearsay {
   readonly members: ReadonlyArray<string>
   /** Whether the leader has or wants this node as a member; undefined: it has not said. */
   readonly wanted: boolean | undefined
-  /** Nodes that this one was told of, and of which there is no answer. */
+  /** Nodes that this one has asked, and of which there is no answer. */
   readonly silent: ReadonlyArray<string>
 }
 
@@ -58,19 +59,12 @@ interface Options {
  * before others have its log leaves nothing behind but its name, which all then give up for good.
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { begin, cluster, core, durability, giveUp, id, isLeaving, nowMs, peers } = options
+  const { begin, core, durability, giveUp, id, isLeaving, nowMs, peers } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
   const bornMs = nowMs()
-  // Who leaves serves on for a while, and still has to know where the log is.
-  const question = (): JoinQuestion => ({
-    cluster,
-    id,
-    durability,
-    ...(core()?.isEmpty === false && { log: LogId.make(core()!.log) }),
-    ...(isLeaving() ? { leaves: true } : nowMs() - bornMs < backMs && { leaves: false })
-  })
-  const survey = yield* Survey.make(peers, question, nowMs)
+  const isBack = () => nowMs() - bornMs < backMs
+  const { ledNow, survey } = yield* Survey.make(peers, () => question(options, isBack()), nowMs)
   const forsaken = new Forsaken()
   const kindred = new Kindred()
   /** Never joined again: a vote that was given in one is forgotten. */
@@ -80,8 +74,13 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   let refusedMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
-    const known = yield* peers.known
-    const said = yield* survey(known)
+    const said = yield* survey({
+      id,
+      log: core()?.log,
+      // Every member has to hear that this node is back: any of them may lead next.
+      leader: isBack() ? undefined : hearsay.leader,
+      members: membersOf(core())
+    })
     const { answers, isRefused, silent } = said
     const own = core()
     const empty = own?.isEmpty === true ? LogId.make(own.log) : undefined
@@ -117,20 +116,15 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     yield* warn(isFirst ? waitsToFound(silent) : waitsToJoin(silent))
   })
 
-  const isMember = () => {
-    const found = core()
-    if (found === undefined || !found.follows) return false
-    const { learners, voters } = found.view.configuration
-    return voters.includes(id) || learners.includes(id)
-  }
-
   const run = Effect.gen(function* () {
-    if (isMember() && !isLeaving() && core()?.view.leader !== undefined) {
+    if (isMember(core(), id) && !isLeaving() && core()?.view.leader !== undefined) {
       refusedMs = undefined
+      ledNow()
       return yield* pause(presentEveryMs)
     }
     yield* round
-    const pauseMs = core() === undefined ? askEveryMs : presentEveryMs
+    const isEager = core() === undefined && (yield* peers.known).length < meshMax
+    const pauseMs = isEager ? askEveryMs : presentEveryMs
     // Never in step with others that began at the same moment.
     yield* Effect.sleep(pauseMs * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
@@ -138,6 +132,24 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const isAlone = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= aloneAfterMs
   return { run, hearsay: () => hearsay, isAlone }
 })
+
+/** A node that leaves serves on for a while, and still has to know where the log is. */
+const question = (
+  { cluster, core, durability, id, isLeaving }: Options,
+  isBack: boolean
+): JoinQuestion => ({
+  cluster,
+  id,
+  durability,
+  ...(core()?.isEmpty === false && { log: LogId.make(core()!.log) }),
+  ...(isLeaving() ? { leaves: true } : isBack && { leaves: false })
+})
+
+const membersOf = (core: Core | undefined): ReadonlyArray<string> =>
+  core === undefined ? [] : [...core.view.configuration.voters, ...core.view.configuration.learners]
+
+const isMember = (core: Core | undefined, id: string) =>
+  core?.follows === true && membersOf(core).includes(id)
 
 const foundCloud = Effect.fnUntraced(function* (
   { begin, cluster, id, votersMax }: Options,

@@ -194,6 +194,7 @@ export class Steward {
         silentMs: now - atMs
       })),
       leaving: new Set(this.#leaving.keys()),
+      ledMs: now - (this.#leadsSinceMs ?? now),
       limits: this.#limits
     }
   }

@@ -3,12 +3,15 @@ import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import { type JoinAnswer, JoinLog, type JoinQuestion } from "../../../service/LogServices.ts"
 import { callAt, LinkFailed, nodeAt, type RaftPeers } from "../../RaftPeers.ts"
+import * as Circles from "../pure/Circles.ts"
 import { nodeOf } from "../pure/Membership.ts"
 
 /** How long an answer may take, and how long it counts. */
 const answerMaxMs = 3000
 /** So long a round waits for those who answer at once. */
 const roundMs = 150
+/** A leader that has not answered for so long may have been replaced. */
+const leaderMaxMs = 1200
 
 /** What the other nodes said lately. */
 export interface Survey {
@@ -28,11 +31,56 @@ interface Asked {
   readonly atMs: number
 }
 
-/**
- * Asks every node, each as often as it answers, and reads what they said lately. One that does not
- * answer holds up nobody.
- */
+/** Asks the smallest circle whose answers are enough (`../pure/Circles.ts`). */
 export const make = Effect.fnUntraced(function* (
+  peers: RaftPeers["Service"],
+  question: () => JoinQuestion,
+  nowMs: () => number
+) {
+  const ask = yield* makeAsking(peers, question, nowMs)
+  let answers: Survey["answers"] = []
+  let log: string | undefined
+  let sinceMs = nowMs()
+  let roundAtMs = sinceMs
+  let silentMs = 0
+  /** A leader was heard, or there is another log: the wait begins anew. */
+  const ledNow = () => {
+    sinceMs = roundAtMs = nowMs()
+    silentMs = 0
+  }
+
+  const widening = Effect.fnUntraced(function* (situation: Circles.Situation) {
+    const ofLeader = yield* ask(Circles.ofLeader(situation))
+    if (isLed(ofLeader) && nowMs() - ofLeader.lastAnsweredMs < leaderMaxMs) return ofLeader
+    const ofFew = yield* ask(Circles.few(situation))
+    // While one of them may still answer, the answers of all would decide nothing either.
+    if (ofFew.mayAnswer || Circles.areEnough(situation, ofFew.answers)) return ofFew
+    return yield* ask(Array.from(situation.known.keys()))
+  })
+  const isLed = (said: Survey) => said.answers.some((answer) => Circles.leads(answer, log))
+
+  const survey = Effect.fnUntraced(function* (
+    own: Pick<Circles.Situation, "id" | "leader" | "log" | "members">
+  ) {
+    if (own.log !== log) ledNow()
+    log = own.log
+    const known = new Map((yield* peers.known).map((at) => [at, nodeAt(peers, at) ?? at]))
+    const situation = { ...own, answers, known, silentMs, waitedMs: nowMs() - sinceMs }
+    const said = yield* widening(situation)
+    if (!Circles.areEnough(situation, said.answers)) silentMs += nowMs() - roundAtMs
+    roundAtMs = nowMs()
+    if (isLed(said)) ledNow()
+    if (said.answers.length > 0) answers = said.answers
+    return said
+  })
+  return { ledNow, survey }
+})
+
+/**
+ * Asks the nodes at some addresses, each as often as it answers, and reads what they said lately. One that
+ * does not answer holds up no other.
+ */
+const makeAsking = Effect.fnUntraced(function* (
   peers: RaftPeers["Service"],
   question: () => JoinQuestion,
   nowMs: () => number
@@ -42,7 +90,7 @@ export const make = Effect.fnUntraced(function* (
   const underWay = new Set<string>()
   const quiet = yield* Latch.make()
 
-  const ask = (address: string) =>
+  const askOne = (address: string) =>
     Effect.suspend(() => {
       const askedMs = nowMs()
       underWay.add(address)
@@ -60,9 +108,11 @@ export const make = Effect.fnUntraced(function* (
     })
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
-    for (const address of asked.keys()) if (!addresses.includes(address)) asked.delete(address)
+    for (const [address, { atMs }] of asked) if (nowMs() - atMs > answerMaxMs) asked.delete(address)
     const free = addresses.filter((address) => !underWay.has(address))
-    yield* Effect.forEach(free, (address) => Effect.forkIn(ask(address), scope), { discard: true })
+    yield* Effect.forEach(free, (address) => Effect.forkIn(askOne(address), scope), {
+      discard: true
+    })
     if (addresses.length > 0) {
       yield* Effect.yieldNow
       yield* Effect.timeoutOption(quiet.await, roundMs)
@@ -71,8 +121,8 @@ export const make = Effect.fnUntraced(function* (
       const last = asked.get(address)
       return last === undefined || nowMs() - last.atMs > answerMaxMs ? [] : [{ address, ...last }]
     })
-    const answering = recent.flatMap(({ address, answer }) =>
-      Result.isSuccess(answer) ? [{ address, answer: answer.success }] : []
+    const answering = recent.flatMap(({ address, answer, atMs }) =>
+      Result.isSuccess(answer) ? [{ address, answer: answer.success, atMs }] : []
     )
     const byId = new Map(answering.map(({ answer }) => [answer.id, answer]))
     const there = new Set(answering.map(({ answer }) => nodeOf(answer.id)))
@@ -88,7 +138,12 @@ export const make = Effect.fnUntraced(function* (
         recent.length === addresses.length && recent.every(({ answer }) => isRefused(answer)),
       askedMs: Math.min(...recent.map(({ askedMs }) => askedMs))
     }
-    return survey
+    const refusing = recent.filter(({ answer }) => isRefused(answer)).map(({ address }) => address)
+    return {
+      ...survey,
+      lastAnsweredMs: Math.max(...answering.map(({ atMs }) => atMs)),
+      mayAnswer: survey.silent.some((address) => !refusing.includes(address))
+    }
   })
 })
 

@@ -45,6 +45,8 @@ export interface Situation {
   readonly candidates: ReadonlyArray<Candidate>
   /** Those that asked to be removed. */
   readonly leaving: ReadonlySet<IncarnationId>
+  /** For how long this leader has led. Absent: long enough to know all candidates. */
+  readonly ledMs?: number
   readonly limits: Limits
 }
 
@@ -82,6 +84,9 @@ const silentLearnerMs = 30_000
  */
 const shrunkMin = 3
 
+/** Replicas ask only the leader, so a new leader does not know the size of its cloud before this. */
+const countedAfterMs = 15_000
+
 /** The node that an incarnation is one of. */
 export const nodeOf = (id: IncarnationId): string => id.slice(0, id.lastIndexOf("/"))
 
@@ -112,7 +117,7 @@ export const isWanted = (situation: Situation, id: IncarnationId): boolean => {
 }
 
 const remove = (situation: Situation): ConfChangeStep | undefined => {
-  const { configuration, leaving, limits, members, self } = situation
+  const { configuration, leaving, ledMs = Infinity, limits, members, self } = situation
   const { learners, voters } = configuration
   const present = presentCandidates(situation)
   const isGone = (id: IncarnationId) =>
@@ -123,7 +128,8 @@ const remove = (situation: Situation): ConfChangeStep | undefined => {
     missedMs(id) >= limits.silentVoterMs && present.some(({ id: other }) => !isMember(other))
   const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
 
-  const surplus = voters.length > Math.max(wanted(situation), Math.min(shrunkMin, limits.votersMax))
+  const kept = Math.min(ledMs < countedAfterMs ? Infinity : shrunkMin, limits.votersMax)
+  const surplus = voters.length > Math.max(wanted(situation), kept)
   // The one that has been silent for longest goes first; of equals the last by name.
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
