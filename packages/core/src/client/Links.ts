@@ -50,6 +50,8 @@ export class Links extends Context.Service<
     readonly nodeAt: (address: string) => NodeId | undefined
     /** The node was heard: a pause before it is dialled again is over. */
     readonly heard: (node: string) => void
+    /** Closes the connections to all other nodes, once their requests are answered. */
+    readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
     readonly to: (
       address: Address.Address
@@ -91,7 +93,7 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
     // Where one node was, another one may be now.
     const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
     for (const { info } of views) {
-      if (info.node !== options.hello.node && Address.is(info.address))
+      if (info.node !== options.hello.node && (book.has(info.address) || Address.is(info.address)))
         book.reported(info.address, info.node, now)
     }
     book.forget(now)
@@ -149,6 +151,10 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
       const [home] = book.placesOf(node, nowMs())
       if (home !== undefined) book.heard(home, nowMs())
     },
+    keepOnly: Effect.fnUntraced(function* (isNeeded) {
+      for (const { link, release } of book.entries)
+        if (link !== undefined && release !== undefined && !isNeeded(link.node)) yield* release
+    }),
     to: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
     another
   })

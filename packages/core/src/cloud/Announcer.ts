@@ -9,6 +9,9 @@
  * A client that has shown no key hears of this node only, and of the services that it may call. One that may
  * not use the database hears of no collection.
  *
+ * Another node hears of third nodes only when their standing changes. The leader tells it of all; any other
+ * node tells it of a few, enough to find the leader or the founder.
+ *
  * One timer serves all clients, a part of them at a time: thousands in one turn would hold up requests.
  */
 import * as Clock from "effect/Clock"
@@ -16,6 +19,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { meshMax } from "../log/raft/pure/Circles.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
 import type { Asking } from "../service/Access.ts"
 import { knowsCollections } from "../service/DatabaseServices.ts"
@@ -34,8 +38,11 @@ const repeatAfterMs = 30_000
 /** A client that does not read for this long is cut off. */
 const tellMax = "30 seconds"
 
+type Views = ReadonlyMap<NodeId, NodeView>
+
 interface Client {
   readonly connection: Connection
+  readonly isNode: boolean
   readonly isStranger: boolean
   readonly knowsCollections: boolean
   /** The first release does not know how to hear just that. */
@@ -63,14 +70,14 @@ export const make = Effect.fnUntraced(function* (
   const { lookAtSelf, refresh, tellAll } = yield* makeTelling(own, mayCall)
   const clients = Array.from({ length: parts }, () => new Set<Client>())
   let part = 0
-  let placement = ""
+  let before: Views = new Map()
 
   yield* SubscriptionRef.changes(nodes).pipe(
     Stream.runForEach((views) =>
       Effect.sync(() => {
-        const now = placementOf(views)
-        if (now === placement) return
-        placement = now
+        const isNews = placementDiffers(before, views)
+        before = views
+        if (!isNews) return
         lookAtSelf()
         for (const some of clients) for (const client of some) tellAll(client)
       })
@@ -98,6 +105,7 @@ export const make = Effect.fnUntraced(function* (
     Effect.callback(() => {
       const client = {
         connection,
+        isNode: caller.identity._tag === "Node",
         isStranger: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
         knowsCollections: knowsCollections(mayCall, caller),
         knowsAlive: protocol > 1,
@@ -119,7 +127,7 @@ const makeTelling = Effect.fnUntraced(function* (
   own: NodeId,
   mayCall: (service: string, caller: Asking) => boolean
 ) {
-  const { nodes } = yield* NodeTable
+  const { heardAtMs: lastHeardAtMs, nodes } = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -136,16 +144,8 @@ const makeTelling = Effect.fnUntraced(function* (
     if (isNews) self = { info, sinceMs: nowMs() }
   }
 
-  /** What strangers hear of a report. Memoized, since `tell` knows a repeat by its identity. */
-  const partOf = memoize((info: UpdateInfo) =>
-    UpdateInfo.forStrangers(
-      info,
-      info.services.filter(({ name }) => mayCall(name, stranger))
-    )
-  )
-  const withoutCollections = memoize(UpdateInfo.withoutCollections)
-  const toldOf = (info: UpdateInfo, { isStranger, knowsCollections }: Client) =>
-    isStranger ? partOf(info) : knowsCollections ? info : withoutCollections(info)
+  const toldOf = makeToldOf(mayCall)
+  const forNodes = memoize((views: Views) => toldToNodes(own, views))
 
   const send = (client: Client, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
     const { connection } = client
@@ -172,17 +172,19 @@ const makeTelling = Effect.fnUntraced(function* (
     if (client.isStranger && !isOwn) return false
     const whole = client.knowsAlive && isOwn && self !== undefined ? self.info : info
     const news = toldOf(whole, client)
-    if (status === "down" || client.told.get(news.node) === news) return false
+    const told = client.told.get(news.node)
+    if (status === "down" || told === news) return false
+    if (client.isNode && !isOwn && told !== undefined && standAlike(told, news)) return false
     if (client.isBusy) return (client.missedSome = true)
     client.told.set(news.node, news)
-    send(client, encodeNode(news, Math.max(0, nowMs() - heardAtMs)))
+    send(client, encodeNode(news, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))))
     return true
   }
   const tellAll = (client: Client) => {
     client.missedSome = false
     const views = SubscriptionRef.getUnsafe(nodes)
     for (const node of client.told.keys()) if (!views.has(node)) client.told.delete(node)
-    for (const view of views.values()) tell(client, view)
+    for (const view of client.isNode ? forNodes(views) : views.values()) tell(client, view)
   }
   const refresh = (client: Client) => {
     const view = SubscriptionRef.getUnsafe(nodes).get(own)
@@ -193,16 +195,42 @@ const makeTelling = Effect.fnUntraced(function* (
   return { lookAtSelf, refresh, tellAll }
 })
 
+/** What a client may hear of a report. Memoized, since `tell` knows a repeat by its identity. */
+const makeToldOf = (mayCall: (service: string, caller: Asking) => boolean) => {
+  const partOf = memoize((info: UpdateInfo) =>
+    UpdateInfo.forStrangers(
+      info,
+      info.services.filter(({ name }) => mayCall(name, stranger))
+    )
+  )
+  const withoutCollections = memoize(UpdateInfo.withoutCollections)
+  return (info: UpdateInfo, { isStranger, knowsCollections }: Client) =>
+    isStranger ? partOf(info) : knowsCollections ? info : withoutCollections(info)
+}
+
+/** In a large cloud that this node does not lead: itself, the members, and then the first by name. */
+const toldToNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
+  const all = Array.from(views.values()).filter(({ status }) => status !== "down")
+  if (all.length <= meshMax || views.get(own)?.info.role === "leader") return all
+  const rank = ({ info }: NodeView) => (info.node === own ? 0 : info.role === "replica" ? 2 : 1)
+  return all
+    .toSorted((a, b) => rank(a) - rank(b) || (a.info.node < b.info.node ? -1 : 1))
+    .slice(0, meshMax + 1)
+}
+
 const stranger: Asking = { identity: { _tag: "Anonymous" } }
 const localCaller: Asking = { ...stranger, isLocal: true }
 
 const alive = { head: encodeAlive(), body: new Uint8Array() }
 
-/** What decides where requests may go, as one text. */
-const placementOf = (views: ReadonlyMap<NodeId, NodeView>): string =>
-  Array.from(
-    views.values(),
-    ({ info, status }) =>
-      // Writes go to the node that leads.
-      `${info.node} ${info.incarnation} ${info.state} ${status} ${info.services.length} ${info.role === "leader"}`
-  ).join("\n")
+const standAlike = (one: UpdateInfo, other: UpdateInfo) =>
+  one === other || UpdateInfo.standing(one) === UpdateInfo.standing(other)
+
+/** Whether anything has changed that decides where requests may go. */
+const placementDiffers = (before: Views, now: Views): boolean => {
+  for (const { info, status } of now.values()) {
+    const old = before.get(info.node)
+    if (old?.status !== status || !standAlike(old.info, info)) return true
+  }
+  return before.size !== now.size
+}

@@ -72,6 +72,7 @@ import * as Options from "./internal/options.ts"
 import * as RaftPeers from "./internal/raftPeers.ts"
 import * as Refusing from "./internal/refusing.ts"
 import * as Reporting from "./internal/reporting.ts"
+import * as Roster from "./internal/roster.ts"
 import * as Sessions from "./internal/sessions.ts"
 import { Names, type NamesNotKnown, type NameTaken } from "./Names.ts"
 import * as NodeReport from "./NodeReport.ts"
@@ -202,7 +203,9 @@ const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
 ) {
-  const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices)
+  const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
+    Roster.ReadRoster
+  )
   const refused = Offer.refused(group?.requests, builtIn.requests) ?? Options.refused(options)
   if (refused !== undefined) return yield* Effect.die(new Error(refused))
   const transport = yield* transportOf("a CloudNode")
@@ -231,6 +234,7 @@ const assemble = Effect.fnUntraced(function* (
     LogServices.layer,
     Layer.provide(AccessServices.layer(node), RaftPeers.layer),
     NodeReport.layerStats,
+    Roster.layer,
     yield* Extension
   )
   const { database } = options
@@ -297,7 +301,7 @@ const serve = Effect.fnUntraced(function* (
   const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
-  const tell = yield* Reporting.startReporting(report)
+  const tell = yield* Reporting.startReporting(report, yield* Roster.start(node))
   yield* report.setState("catchingUp")
   // What stops the node now ends its start too, and not only what comes after that.
   yield* Effect.raceAllFirst([

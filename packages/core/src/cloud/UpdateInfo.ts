@@ -12,6 +12,7 @@
  * - No getters on the class: equality reads them all.
  * - `clock` only bounds the skew between machines. Ages are measured by the receiver.
  */
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import { LogRole } from "../log/LogMember.ts"
 
@@ -201,6 +202,12 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
   }: Pick<UpdateInfo, "load" | "role" | "services" | "state" | "version">): string {
     return `${state} ${role} ${version} ${services.length} ${load.inFlight} ${load.queued}`
   }
+
+  /** Which process this is, and what decides whether requests may go to it. Writes go by its role. */
+  static readonly standing: (info: UpdateInfo) => string = memoize(
+    ({ incarnation, node, role, services, state }: UpdateInfo) =>
+      `${node} ${incarnation} ${state} ${role} ${services.length}`
+  )
 
   /** The same report without its collections: "as in the report before". */
   static withoutCollections(info: UpdateInfo): UpdateInfo {

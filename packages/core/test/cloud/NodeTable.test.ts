@@ -20,7 +20,11 @@ const reported = (info: UpdateInfo, nowMs: number, ageMs = 0): Table.Event => ({
   ageMs,
   nowMs
 })
-const heard = (nowMs: number): Table.Event => ({ _tag: "Heard", node: A, heardAtMs: nowMs, nowMs })
+const heard = (nowMs: number): Table.Event => ({
+  _tag: "Ticked",
+  heard: new Map([[A, nowMs]]),
+  nowMs
+})
 const ticked = (nowMs: number): Table.Event => ({ _tag: "Ticked", nowMs })
 const run = (...events: ReadonlyArray<Table.Event>) =>
   events.reduce<readonly [Table.State, ReadonlyArray<Table.Command>]>(

@@ -83,6 +83,6 @@ const start = Effect.gen(function* () {
     load: Effect.succeed(reportOf("own").load),
     state: Effect.succeed("ready")
   } as unknown as NodeReport
-  yield* Effect.provideService(startReporting(report), Links, links)
+  yield* Effect.provideService(startReporting(report, Effect.succeed("all")), Links, links)
   return { connect, heard, own }
 })

@@ -2,6 +2,7 @@
  * The addresses a process knows, and what became of the attempts to connect to each.
  */
 import type * as Deferred from "effect/Deferred"
+import type * as Effect from "effect/Effect"
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
 import { type Address, is } from "../../transport/Address.ts"
 import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
@@ -11,6 +12,8 @@ export interface Entry {
   /** The node that answered there, or that reported the address. */
   node: NodeId | undefined
   link: ClientConnection | undefined
+  /** Closes `link` once its requests are answered. The node does not count as lost. */
+  release?: Effect.Effect<void>
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
   failures: number
   nextDialMs: number
@@ -41,6 +44,11 @@ export class AddressBook {
   /** The connections that can be used, by node. */
   get links(): ReadonlyMap<NodeId, ClientConnection> {
     return this.#links
+  }
+
+  /** Much cheaper than parsing `address` again. */
+  has(address: string): address is Address {
+    return this.#entries.has(address as Address)
   }
 
   nodeAt(address: string): NodeId | undefined {

@@ -4,6 +4,7 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { Names } from "../../cloud/Names.ts"
@@ -83,16 +84,9 @@ export const make = Effect.fnUntraced(function* (
     })
 })
 
-const makeOpen = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "cluster" | "node">,
-  book: AddressBook,
-  nowMs: () => number
-) {
+/** The ways in which a connection ends. */
+const makeEnds = Effect.fnUntraced(function* (book: AddressBook, nowMs: () => number) {
   const table = yield* NodeTable
-  /** Only of nodes. */
-  const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
-  const transport = yield* Transport
-  const refusedNames = yield* CurrentRefusedNames
   const scope = yield* Effect.scope
 
   const lost = (entry: Entry, link: ClientConnection.ClientConnection, child: Scope.Closeable) =>
@@ -112,12 +106,33 @@ const makeOpen = Effect.fnUntraced(function* (
   const leave = (entry: Entry, link: ClientConnection.ClientConnection, child: Scope.Closeable) =>
     Effect.suspend(() => {
       if (entry.link !== link) return Effect.void
-      book.disconnected(entry, link, nowMs())
       const { address } = entry
       book.failed(entry, new DialFailed({ address, reason: "the node is shutting down" }), nowMs())
+      return release(entry, link, child)
+    })
+
+  const release = (entry: Entry, link: ClientConnection.ClientConnection, child: Scope.Closeable) =>
+    Effect.suspend(() => {
+      book.disconnected(entry, link, nowMs())
       const close = Effect.andThen(link.settled, Scope.close(child, Exit.void))
       return Effect.asVoid(Effect.forkIn(close, scope))
     })
+
+  return { leave, lost, release }
+})
+
+const makeOpen = Effect.fnUntraced(function* (
+  hello: Pick<Hello, "cluster" | "node">,
+  book: AddressBook,
+  nowMs: () => number
+) {
+  const table = yield* NodeTable
+  /** Only of nodes. */
+  const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
+  const transport = yield* Transport
+  const refusedNames = yield* CurrentRefusedNames
+  const scope = yield* Effect.scope
+  const { leave, lost, release } = yield* makeEnds(book, nowMs)
 
   return Effect.fnUntraced(function* (entry: Entry) {
     const child = yield* Scope.fork(scope)
@@ -159,7 +174,11 @@ const makeOpen = Effect.fnUntraced(function* (
     if (names !== undefined) yield* Effect.ignore(link.tell(names.self))
     book.connected(entry, link)
     yield* Effect.forkIn(Effect.delay(proven(entry, link), provenAfter), scope)
-    yield* Effect.forkIn(Effect.andThen(link.lost, lost(entry, link, child)), scope)
+    const watching = yield* Effect.forkIn(
+      Effect.andThen(link.lost, lost(entry, link, child)),
+      scope
+    )
+    entry.release = Effect.andThen(Fiber.interrupt(watching), release(entry, link, child))
     if (leaving) yield* leave(entry, link, child)
     return link
   })

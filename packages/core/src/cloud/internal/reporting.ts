@@ -5,20 +5,28 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as SubscriptionRef from "effect/SubscriptionRef"
 import { Links } from "../../client/Links.ts"
+import { meshMax } from "../../log/raft/pure/Circles.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { pause } from "../../sharedTimer.ts"
 import type { NodeReport } from "../NodeReport.ts"
 import { NodeTable } from "../NodeTable.ts"
 import type { UpdateInfo } from "../UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
+import type { Audience } from "./roster.ts"
 
 /** A report is told anew after this long, whatever it says. */
 const repeatAfterMs = 10_000
 const lookAtLoadEveryMs = 250
 
-/** Reports this node to the others from now on. Returns what tells its state at once. */
-export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
+type Say = (to: ClientConnection) => Effect.Effect<void>
+
+/** Reports this node to its audience from now on. Returns what tells its state at once. */
+export const startReporting = Effect.fnUntraced(function* (
+  report: NodeReport,
+  audience: Effect.Effect<Audience>
+) {
   const links = yield* Links
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
@@ -30,8 +38,15 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
   const tell = (to: ClientConnection, info: UpdateInfo) =>
     Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => told.add(to))))
 
+  const forAudience = (say: Say) =>
+    Effect.flatMap(audience, (hears) => {
+      if (hears === "all") return forAll(say)
+      const connected = Array.from(links.connected().values())
+      return Effect.succeed(connected.filter(({ node }) => hears(node)).map(say))
+    })
+
   /** Each node that is connected once, and each address where another one may be. */
-  const forAll = (say: (to: ClientConnection) => Effect.Effect<void>) =>
+  const forAll = (say: Say) =>
     Effect.map(links.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
       const connected = links.connected()
       const isElsewhere = (address: string) => {
@@ -49,7 +64,7 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
     last = { info, atMs: nowMs() }
     told = new WeakSet()
     yield* table.report(info)
-    yield* Effect.all(yield* forAll((to) => tell(to, info)), {
+    yield* Effect.all(yield* forAudience((to) => tell(to, info)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -62,7 +77,9 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
     for (const { protocol } of links.connected().values()) if (protocol === 1) return false
     if (!(yield* report.holds(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    const words = yield* forAll((to) => (told.has(to) ? Effect.ignore(to.alive) : tell(to, info)))
+    const words = yield* forAudience((to) =>
+      told.has(to) ? Effect.ignore(to.alive) : tell(to, info)
+    )
     // A slow node does not delay the others.
     for (const word of words) yield* Effect.forkChild(word, { startImmediately: true })
     return true
@@ -72,9 +89,11 @@ export const startReporting = Effect.fnUntraced(function* (report: NodeReport) {
     UpdateScheduler.layer({ current: report.current, broadcast, confirm })
   )
   const scheduler = Context.get(context, UpdateScheduler)
+  const isLarge = () => SubscriptionRef.getUnsafe(table.nodes).size > meshMax
   yield* Effect.flatMap(report.load, (load) =>
     Effect.andThen(
-      scheduler.signal({ _tag: "LoadChanged", load }),
+      // In a large cloud the load goes along with the report of each second.
+      isLarge() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
       // That a node is no longer idle may show a little later.
       (load.inFlight + load.queued > 0 ? Effect.sleep : pause)(lookAtLoadEveryMs)
     )
