@@ -1,0 +1,121 @@
+/** Counts what idle nodes cost, by their number: `pnpm bench-nodes`. See `--help`. */
+import { Client } from "@distri/core/client/Client"
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { type Connection, Transport } from "@distri/core/transport/Transport"
+import * as DistriNode from "@distri/node/DistriNode"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as References from "effect/References"
+import * as Result from "effect/Result"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { spawnSync } from "node:child_process"
+import { freePorts } from "../freePorts.ts"
+
+const help = `Counts what idle nodes cost, by their number.
+
+  pnpm bench-nodes [COUNT...]     default: 3 7 10 30 100; each takes 40 s or more
+
+For each count, one process starts that many nodes at once, in memory, over TCP on loopback, each told of all.
+After 15 s it counts frames and processor time for 20 s. "found" is how many nodes a client then reaches
+that was told of one replica.
+`
+const settleSeconds = 15
+const windowSeconds = 20
+const columns = [
+  "nodes",
+  "ready, s",
+  "connections",
+  "messages/s",
+  "a node",
+  "kB/s",
+  "CPU ms/s",
+  "a node",
+  "found"
+]
+
+const print = (cells: ReadonlyArray<string | number>) =>
+  process.stdout.write(`${cells.map((cell) => String(cell).padStart(12)).join("")}\n`)
+
+const counts = { connections: 0, frames: 0, bytes: 0 }
+
+const count = (bytes: number) => {
+  counts.frames++
+  counts.bytes += bytes
+  return true
+}
+
+const counting = (connection: Connection): Connection => ({
+  ...connection,
+  send: (head, body) =>
+    Effect.map(connection.send(head, body), () => void count(head.length + (body?.length ?? 0))),
+  offer: (head, headBytes, body, leave) =>
+    connection.offer?.(head, headBytes, body, leave) === true && count(headBytes + body.length)
+})
+
+const whileOpen = Effect.acquireRelease(
+  Effect.sync(() => counts.connections++),
+  () => Effect.sync(() => counts.connections--)
+)
+
+const counted = ({ dial, listen }: Transport["Service"]) =>
+  Transport.of({
+    dial: (address) => Effect.tap(Effect.map(dial(address), counting), whileOpen),
+    listen: (at) =>
+      Effect.map(listen(at), ({ address, run }) => ({
+        address,
+        run: (handler) => run((connection) => handler(counting(connection)))
+      }))
+  })
+
+const foundFrom = (seed: string) =>
+  Client.use(({ collectStats }) => Effect.delay(collectStats, "1 second")).pipe(
+    Effect.map((all) => Array.from(all.values()).filter(Result.isSuccess).length),
+    Effect.provide(Client.layer({ seeds: [seed] }))
+  )
+
+const measure = Effect.fnUntraced(function* (nodes: number) {
+  const ports = yield* Effect.promise(() => freePorts(nodes))
+  const seeds = ports.map((port) => `127.0.0.1:${port}`).toSorted()
+  const start = (listen: string) => Layer.build(CloudNode.layer(RpcGroup.make(), { listen, seeds }))
+  const startMs = performance.now()
+  yield* Effect.forEach(seeds, start, { concurrency: "unbounded" })
+  const readySeconds = (performance.now() - startMs) / 1000
+  yield* Effect.sleep(settleSeconds * 1000)
+
+  const before = { ...counts, cpu: process.cpuUsage() }
+  yield* Effect.sleep(windowSeconds * 1000)
+  const { system, user } = process.cpuUsage(before.cpu)
+  const cpuMs = (system + user) / 1000 / windowSeconds
+  const frames = (counts.frames - before.frames) / windowSeconds
+  const kilobytes = (counts.bytes - before.bytes) / 1000 / windowSeconds
+  const rates = [frames, frames / nodes, kilobytes, cpuMs, cpuMs / nodes]
+  print([
+    nodes,
+    readySeconds.toFixed(1),
+    counts.connections,
+    ...rates.map((rate) => rate.toFixed(1)),
+    yield* foundFrom(seeds.at(-1)!)
+  ])
+  // Draining the nodes one after the other would take longer than the measurement.
+  return process.exit()
+})
+
+const args = process.argv.slice(2)
+if (args[0] === "--child") {
+  await measure(Number(args[1])).pipe(
+    Effect.scoped,
+    Effect.updateService(Transport, counted),
+    Effect.provideService(References.MinimumLogLevel, "Error"),
+    Effect.provide(DistriNode.layer),
+    Effect.runPromise
+  )
+} else if (args.every((arg) => /^[1-9]\d*$/.test(arg))) {
+  print(columns)
+  for (const nodes of args.length > 0 ? args : ["3", "7", "10", "30", "100"]) {
+    const child = [...process.execArgv, import.meta.filename, "--child", nodes]
+    if (spawnSync(process.execPath, child, { stdio: "inherit" }).status !== 0) process.exit(1)
+  }
+} else {
+  process.stdout.write(help)
+  process.exitCode = args.includes("--help") ? 0 : 1
+}
