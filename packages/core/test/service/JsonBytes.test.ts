@@ -83,7 +83,14 @@ it.effect("[LI28] no data, another encoding and any depth get an answer", () =>
 
 it.effect("[LI28] a line end is no part of a bare id or name", () =>
   Effect.gen(function* () {
-    const ids = { "1\n": "1", "\ufeff1\r\n": "1", '"1"\n': "1", '"1\\n"': "1\n", "a \n": "a " }
+    const ids = {
+      "1\n": "1",
+      "\ufeff1\r\n": "1",
+      '"1"\n': "1",
+      '"1\\n"': "1\n",
+      "a \r\n \n": "a",
+      "a ": "a "
+    }
     for (const [data, id] of Object.entries(ids))
       assert.strictEqual((yield* payload(Database.GetDocument, data)).id, id)
     for (const service of [CreateCollection, Database.DeleteCollection])

@@ -57,11 +57,13 @@ export const inCollection =
       ([collection, read]) => ({ collection, [field]: read }) as never
     )
 
-/** A name or an id: JSON text, or as it is, without the line end that `echo` and editors add. */
+/** A name or an id: JSON text, or as it is, without the line end and the spaces around it that `echo` and editors add. */
 const bare = (text: string): Effect.Effect<string> =>
   Schema.decodeEffect(Schema.fromJsonString(Schema.String))(text).pipe(
     // What is not JSON is taken as the name itself.
-    Effect.orElseSucceed(() => text.replace(/(?<![\r\n])[\r\n]+$/, ""))
+    Effect.orElseSucceed(() =>
+      /[\r\n]/.test(text.slice(text.trimEnd().length)) ? text.trimEnd() : text
+    )
   )
 
 const named = (text: string) => Effect.map(bare(text.trim()), (collection) => ({ collection }))

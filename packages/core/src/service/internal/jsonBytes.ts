@@ -1,7 +1,7 @@
 /** Reads the JSON that callers send as bytes. What would arrive changed is refused, with place and cure. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { largeNumbers, roundingIssue, syntaxIssue } from "../pure/JsonText.ts"
+import { largeNumbers, roundingIssue, type Steps, syntaxIssue } from "../pure/JsonText.ts"
 
 // Without `fatal` bytes that are no text would arrive as other text.
 const utf8 = new TextDecoder("utf-8", { fatal: true })
@@ -18,14 +18,25 @@ export const textOf = (data: Uint8Array): Effect.Effect<string, string> =>
 const isUtf16 = ([first, second]: Uint8Array) =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
 
+const finish = <A>(steps: Steps<A>): Effect.Effect<A> => {
+  const step = steps.next()
+  return step.done === true
+    ? Effect.succeed(step.value)
+    : Effect.flatMap(Effect.yieldNow, () => finish(steps))
+}
+
 const parse = (text: string): Effect.Effect<unknown, string> =>
-  Effect.try({ try: () => JSON.parse(text), catch: () => syntaxIssue(text) })
+  Effect.try(() => JSON.parse(text)).pipe(
+    Effect.catch(() => Effect.flip(finish(syntaxIssue(text))))
+  )
+
+const roundingIn = (text: string, json: unknown) => finish(roundingIssue(text, largeNumbers(json)))
 
 /** Succeeds with `json`, unless one of its numbers differs from what `text` says. */
-const exact = (text: string, json: unknown): Effect.Effect<unknown, string> => {
-  const issue = roundingIssue(text, largeNumbers(json))
-  return issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
-}
+const exact = (text: string, json: unknown): Effect.Effect<unknown, string> =>
+  Effect.flatMap(roundingIn(text, json), (issue) =>
+    issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
+  )
 
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parse(text), (json) => exact(text, json))
@@ -38,7 +49,7 @@ export const decoderOf = (schema: Schema.Top) => {
   return Effect.fnUntraced(function* (data: Uint8Array) {
     const text = yield* textOf(data)
     const json = yield* parse(text)
-    const rounding = roundingIssue(text, largeNumbers(json))
+    const rounding = yield* roundingIn(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
       rounding === undefined ? message : `${message}\n${rounding}`
     )

@@ -4,10 +4,14 @@
  * Both walk the text again, and run only once something is suspect.
  */
 
+/** A walk that pauses now and then, so that a long text does not hold up the node. */
+export type Steps<A> = Generator<void, A, void>
+const valuesPerStep = 20_000
+
 /** Where `text` breaks the grammar of JSON, and how. */
-export const syntaxIssue = (text: string): string => {
+export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
-  const { at, expected = "JSON" } = walk(text, () => false) ?? { at: 0 }
+  const { at, expected = "JSON" } = (yield* walk(text, () => false)) ?? { at: 0 }
   const lines = text.slice(0, at).split(/\r\n?|\n/)
   const place = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
   return `the data is not JSON: at ${place}, expected ${expected}, found ${shown(text, at)}`
@@ -27,9 +31,12 @@ export const largeNumbers = (json: unknown): ReadonlySet<number> => {
 }
 
 /** The first number of `text` that was rounded to one of `large`, with its path and the cure. */
-export const roundingIssue = (text: string, large: ReadonlySet<number>): string | undefined => {
+export function* roundingIssue(
+  text: string,
+  large: ReadonlySet<number>
+): Steps<string | undefined> {
   if (large.size === 0) return undefined
-  const stop = walk(text, (literal) => large.has(Number(literal)) && isRounded(literal))
+  const stop = yield* walk(text, (literal) => large.has(Number(literal)) && isRounded(literal))
   if (stop === undefined) return undefined
   const literal = text.slice(stop.at, endOf(number, text, stop.at))
   const steps = stop.path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`))
@@ -85,7 +92,7 @@ interface Stop {
 }
 
 /** Reads `text` up to its first mistake, or the first number that `isWanted`. No recursion: any depth is safe. */
-const walk = (text: string, isWanted: (literal: string) => boolean): Stop | undefined => {
+function* walk(text: string, isWanted: (literal: string) => boolean): Steps<Stop | undefined> {
   const path: Array<string | number> = []
   let at = 0
   const expect = (expected: string): Stop => ({ at, path, expected })
@@ -127,6 +134,9 @@ const walk = (text: string, isWanted: (literal: string) => boolean): Stop | unde
     return skips(word) ? afterValue() : expect("a value")
   }
   let stop = value()
-  while (stop === undefined && path.length > 0) stop = value()
+  for (let values = 1; stop === undefined && path.length > 0; values++) {
+    if (values % valuesPerStep === 0) yield
+    stop = value()
+  }
   return stop
 }
