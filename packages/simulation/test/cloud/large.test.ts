@@ -11,7 +11,7 @@ import * as Stream from "effect/Stream"
 import * as Sim from "../../src/sim/Sim.ts"
 
 it.effect(
-  "[LI21] [LI22] [LI23] replicas know of each other through the leader, and the next one",
+  "[LI21] [LI22] replicas know of each other through the leader, and the next one",
   () =>
     Effect.gen(function* () {
       const dialled = new Map<string, number>()

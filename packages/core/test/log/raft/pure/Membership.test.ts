@@ -203,6 +203,12 @@ describe("voters that are too many", () => {
     assert.deepStrictEqual(next(situation({ voters, self: "d/1" })), remove("c/1"))
   })
 
+  it("[LI23] a new leader keeps its voters until the replicas had time to ask it", () => {
+    const five = situation({ voters: ["a/1", "b/1", "c/1", "d/1", "e/1"] })
+    assert.isUndefined(next({ ...five, ledMs: 14_999 }))
+    assert.deepStrictEqual(next({ ...five, ledMs: 15_000 }), remove("e/1"))
+  })
+
   it("[LM3] a cloud of two keeps the two voters it has, since each has everything", () => {
     assert.isUndefined(next(situation({ voters: ["a/1", "b/1"] })))
   })
