@@ -101,7 +101,7 @@ export const read = Effect.fnUntraced(function* (
 
   const file = path.resolve(text)
   const { bytes, mode } = yield* Effect.tryPromise({
-    try: async () => ({ bytes: await fs.readFile(file), mode: (await fs.stat(file)).mode }),
+    try: async () => ({ bytes: await fs.readFile(text), mode: (await fs.stat(text)).mode }),
     catch: (cause) => damaged(unread((cause as NodeJS.ErrnoException).code))
   })
   // Windows has no such rights.

@@ -4,6 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as TestClock from "effect/testing/TestClock"
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -84,6 +85,68 @@ it.live("[WA10] a lock is had by one, in this process too, and says who is in th
   })
 )
 
+it.effect("[LI1] the lock that every release takes is back after a copy of the folder", () =>
+  Effect.gen(function* () {
+    const { disk, directory } = yield* machine
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        yield* disk.lock(directory)
+        assert.include(lockAsFirstRelease(directory), "database is locked")
+        for (let round = 0; round < 2; round++) {
+          fs.cpSync(directory, yield* temporary, { recursive: true })
+          yield* TestClock.adjust("1 second")
+          assert.include(lockAsFirstRelease(directory), "database is locked")
+        }
+      })
+    )
+    assert.strictEqual(lockAsFirstRelease(directory), "")
+    assert.strictEqual(fs.statSync(`${directory}/lock`).size, 0)
+  })
+)
+
+it.effect.runIf(process.platform === "linux")("[LI1] a folder stays locked without its file", () =>
+  Effect.gen(function* () {
+    const { disk, directory } = yield* machine
+    yield* disk.lock(directory)
+    fs.rmSync(`${directory}/lock`)
+    assert.strictEqual((yield* Effect.flip(disk.lock(directory))).reason, "InUse")
+  })
+)
+
+it.effect("[LI1] a lock file that is read-only is refused", () =>
+  Effect.gen(function* () {
+    const { disk, directory } = yield* machine
+    const file = `${directory}/lock`
+    const database = new (process.getBuiltinModule("node:sqlite").DatabaseSync)(file)
+    database.exec("VACUUM")
+    database.close()
+    // File modes do not stop root. SQLite also only reads a file of a later "write version".
+    fs.writeFileSync(file, fs.readFileSync(file).fill(3, 18, 19))
+    assert.include(yield* Effect.flip(disk.lock(directory)), { reason: "Denied", path: file })
+  })
+)
+
+it.effect("[LI2] a path through a symbolic link and .. means what it means to the system", () =>
+  Effect.gen(function* () {
+    const { disk, directory } = yield* machine
+    fs.mkdirSync(`${directory}/volume/current`, { recursive: true })
+    fs.symlinkSync(`${directory}/volume/current`, `${directory}/link`)
+    const data = `${directory}/link/../new/../data/node`
+    yield* disk.makeDirectory(data)
+    yield* disk.lock(data)
+    assert.deepStrictEqual(fs.readdirSync(`${directory}/volume/data/node`), ["lock"])
+  })
+)
+
+it.effect("[LI2] a read may ask for 2 GiB and more", () =>
+  Effect.gen(function* () {
+    const { disk, directory } = yield* machine
+    const file = yield* disk.open(`${directory}/f`, "create")
+    yield* file.writeAt(0, Uint8Array.of(1, 2, 3))
+    assert.deepStrictEqual([...(yield* file.readAt(0, 2 ** 31 + 8))], [1, 2, 3])
+  })
+)
+
 it.live("[WA9] folders are made with those above them, files are read and written anywhere", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
@@ -133,6 +196,13 @@ it.live("[WA13] a device that is full says so", () =>
     assert.include(refused.message, "it is full; make room")
   })
 )
+
+/** What another process is told when it takes the lock of the file alone. */
+const lockAsFirstRelease = (directory: string) => {
+  const program = `new (require("node:sqlite").DatabaseSync)("lock").exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE")`
+  const options = { cwd: directory, encoding: "utf8" } as const
+  return childProcess.spawnSync(process.execPath, ["--no-warnings", "-e", program], options).stderr
+}
 
 /** Another process, which appends until it is killed. */
 const append = (directory: string) =>

@@ -53,7 +53,7 @@ export const damaged = (folder: string) =>
 export const read = Effect.fnUntraced(function* (folder: string) {
   const text = yield* attempt(folder, "read", () =>
     fs
-      .readFile(path.join(folder, "peer.json"), "utf8")
+      .readFile(`${folder}/peer.json`, "utf8")
       .catch((error) => (codeOf(error) === "ENOENT" ? undefined : Promise.reject(error)))
   )
   if (text === undefined) return undefined
@@ -62,7 +62,7 @@ export const read = Effect.fnUntraced(function* (folder: string) {
 
 /** After a crash the file is the old one or the new one. Only its user can read it. */
 export const write = Effect.fnUntraced(function* (folder: string, content: PeerFile) {
-  const file = path.join(folder, "peer.json")
+  const file = `${folder}/peer.json`
   yield* attempt(folder, "written", async () => {
     await fs.writeFile(`${file}.part`, Schema.encodeSync(PeerFile)(content), {
       mode: 0o600,

@@ -41,7 +41,7 @@ export interface Options {
   readonly cluster: string
   /**
    * Default 64 MiB; the folder takes two more than its entries need. Smaller ones are filled sooner,
-   * each at the price of two syncs.
+   * each at the price of two syncs. More than 1 GiB counts as 1 GiB: a start reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
   /** For tests only. */
@@ -73,7 +73,8 @@ export const layer = (
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { directory, segmentBytes = 64 * 1024 * 1024, breaks = {} } = options
+  const { directory, breaks = {} } = options
+  const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
   const folder = { disk: brokenDisk(yield* Disk, breaks), directory }
   const { incarnation, held, ends } = yield* openFolder(folder, options, breaks)
   const snapshots = SnapshotFiles.make(folder, held?.state)
