@@ -46,10 +46,10 @@ export interface CarrierOptions {
   readonly memory?: ByteSize.Input
   /** The largest file that `hide` writes; default, and at most, 128 MiB, which `find` reads. */
   readonly fileMax?: ByteSize.Input
-  /** The cover for callers who send none: a JPEG, PNG or WebP file. Default: a painted landscape. */
+  /** The cover for callers who send none: a JPEG, PNG, WebP, TIFF or AVIF file. Default: a painted landscape. */
   readonly cover?: Uint8Array
   /**
-   * Leaves libvips its three decoders, no cache and one thread a job. For the whole process, so
+   * Leaves libvips the decoders of covers, no cache and one thread a job. For the whole process, so
    * only where nothing else uses sharp. Default false.
    */
   readonly hardenSharp?: boolean
@@ -85,6 +85,7 @@ const bytesOf = (size: ByteSize.Input | undefined, otherwise: number) =>
 
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   if (options.hardenSharp === true) yield* Vips.harden
+  yield* Vips.fitToPool
   const covers = yield* makeCovers(options.cover)
   const fileMaxBytes = Math.min(bytesOf(options.fileMax, Find.fileMaxBytes), Find.fileMaxBytes)
   const admission = Admission.make({
@@ -112,8 +113,17 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     yield* Sliced.run(LowBits.embed(samples, 0, header, 1))
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
     if (store) return yield* Sliced.run(storedPng(samples, size))
-    const file = yield* smallPng(samples, size)
-    return file.length <= fileMaxBytes ? file : yield* tooLarge(body, size, fileMaxBytes, bits)
+    const spare = samples.subarray(CoverSize.samplesFor(body.length, bits))
+    // Row filters halve a photograph, but only cost time where most samples carry noise.
+    for (const isFiltered of 2 * spare.length > samples.length
+      ? [true, true, false]
+      : [false, true]) {
+      const file = yield* smallPng(samples, size, isFiltered)
+      if (file.length <= fileMaxBytes) return file
+      // Without its grain a photograph is a third smaller.
+      yield* Sliced.run(LowBits.clear(spare, bits))
+    }
+    return yield* tooLarge(body, size, fileMaxBytes, bits)
   })
 
   return Carrier.of({
@@ -130,8 +140,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   })
 })
 
-interface AvailableCover extends CoverSize.Size {
-  readonly decodeBytes: number
+interface AvailableCover extends Cover.Inspected {
   readonly pixels: Effect.Effect<Cover.Pixels, CoverError>
 }
 
@@ -161,7 +170,6 @@ const makeCovers = Effect.fnUntraced(function* (ownFile: Uint8Array | undefined)
     if (known !== undefined) return decoded(known)
     return {
       ...size,
-      decodeBytes: 4 * CoverSize.pixelsOf(size),
       pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
     }
   })
@@ -198,9 +206,13 @@ const tooLarge = (
 const aligned = (samples: Uint8Array) =>
   samples.byteOffset % 4 === 0 ? samples : new Uint8Array(samples)
 
-const smallPng = (samples: Uint8Array, { height, width }: CoverSize.Size) =>
+const smallPng = (
+  samples: Uint8Array,
+  { height, width }: CoverSize.Size,
+  adaptiveFiltering: boolean
+) =>
   Vips.run(() =>
     Vips.open(samples, { raw: { width, height, channels: 3 } })
-      .png({ compressionLevel: 6, palette: false, adaptiveFiltering: false })
+      .png({ compressionLevel: 6, palette: false, adaptiveFiltering })
       .toBuffer()
   )

@@ -6,8 +6,8 @@ import * as Schema from "effect/Schema"
  *   they are, a quarter of the size.
  * - `bits`: low bits of each sample that carry the body. 1 doubles the file; 4 halves it and can
  *   be seen in smooth areas. Default 2.
- * - `cover.bytes`: a JPEG, PNG or WebP file, at most 16 MiB and 24 megapixels. Default: the
- *   cover of whoever hides. Nothing of its metadata is kept; its orientation is applied.
+ * - `cover.bytes`: a JPEG, PNG, WebP, TIFF or AVIF file, at most 16 MiB and 24 megapixels. Default:
+ *   the carrier's own cover. Nothing of its metadata is kept; its orientation is applied.
  * - `cover.size`: `crop`, a window of the cover as large as the body needs (default, fastest);
  *   `fit`, the whole cover at that size; `keep`, the cover's own size. Each is enlarged when the
  *   body needs more.

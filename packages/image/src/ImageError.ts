@@ -25,7 +25,7 @@ export class UnsupportedCover extends Schema.TaggedError<UnsupportedCover>()("Un
   allowed: Schema.Array(Schema.String)
 }) {
   override get message() {
-    return `a cover is a ${this.allowed.join(", ")} file; this one is ${this.found}`
+    return `a cover is a ${this.allowed.join(", ")} file; this one is ${this.found}. Save the picture in one of those formats`
   }
 }
 
@@ -41,7 +41,7 @@ export class CoverTooLarge extends Schema.TaggedError<CoverTooLarge>()("CoverToo
   unit: Schema.Literals(["bytes", "pixels"])
 }) {
   override get message() {
-    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are taken`
+    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are taken; send a smaller one, or, if it was to keep its size, ask for the size "fit"`
   }
 }
 

@@ -30,20 +30,43 @@ export const contentMaxBytes = 4 * 1024 * 1024
 // An answer has at most 16 MiB; some of it is the key and the frame around it.
 const answerMaxBytes = 16 * 1024 * 1024 - 4096
 
-const parseOptions = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(HideOptions)))
+/** A parameter is too short for most covers, so `cover.bytes` may count the bytes of one that ends the data. */
+const Parameter = Schema.Struct({
+  ...HideOptions.fields,
+  cover: Schema.optionalKey(
+    Schema.Struct({
+      ...HideOptions.fields.cover.schema.fields,
+      bytes: Schema.optionalKey(Schema.Union([Schema.Uint8Array, Schema.Natural]))
+    })
+  )
+})
+
+const parse = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(Parameter)))
 
 /** At byte level the options are one parameter of JSON, and none is the defaults. */
-const optionsFrom = (params: ReadonlyArray<string>): Effect.Effect<HideOptions, string> =>
-  params[0] === undefined
-    ? Effect.succeed({})
-    : Effect.mapError(parseOptions(params[0]), (error) => error.message)
+const fromBytes = Effect.fnUntraced(function* (
+  data: Uint8Array,
+  [parameter]: ReadonlyArray<string>
+): Effect.fn.Return<{ readonly data: Uint8Array; readonly options: HideOptions }, string> {
+  if (parameter === undefined) return { data, options: {} }
+  const options = yield* Effect.mapError(parse(parameter), ({ message }) => message)
+  const bytes = options.cover?.bytes
+  if (typeof bytes !== "number") return { data, options: options as HideOptions }
+  const at = data.length - bytes
+  if (at < 0)
+    return yield* Effect.fail(
+      `cover.bytes is ${bytes}, and the data has ${data.length} bytes; send the content and then the cover as the data`
+    )
+  const cover = { ...options.cover, bytes: data.subarray(at) }
+  return { data: data.subarray(0, at), options: { ...options, cover } }
+})
 
 /**
  * Seals a picture and hides it. **The node sees the picture and the key**; who minds uses `Hide`.
  *
  * As bytes: the data is the picture, from 1 byte of anything; the reply is the key (32 bytes)
  * and then the file, which `Envelope.split` takes apart. An optional parameter holds the options
- * as JSON: `{"bits":4}`.
+ * as JSON: `{"bits":4}`. With `{"cover":{"bytes":90000}}` the last 90,000 bytes of the data are the cover.
  *
  * @category services
  * @since 0.1.0
@@ -59,7 +82,7 @@ export class Encrypt extends Service.make("Encrypt", {
   repeat: "pure",
   concurrency: "cores",
   bytes: {
-    decode: (data, params) => Effect.map(optionsFrom(params), (options) => ({ data, options })),
+    decode: fromBytes,
     encode: ({ file, key }) => Effect.sync(() => Envelope.join(key, file))
   }
 }) {}
@@ -80,7 +103,8 @@ export class Hide extends Service.make("Hide", {
   repeat: "pure",
   concurrency: "cores",
   bytes: {
-    decode: (file, params) => Effect.map(optionsFrom(params), (options) => ({ file, options }))
+    decode: (bytes, params) =>
+      Effect.map(fromBytes(bytes, params), ({ data, options }) => ({ file: data, options }))
   }
 }) {}
 

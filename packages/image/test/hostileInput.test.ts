@@ -23,7 +23,9 @@ layer(carrierLayer())("a hostile cover", (it) => {
     ["nothing", new Uint8Array(), "nothing"],
     ["an SVG", text("<svg xmlns='http://www.w3.org/2000/svg' width='9' height='9'/>"), "text"],
     ["a GIF", text("GIF89a\x01\x00\x01\x00"), "gif"],
-    ["a TIFF", Uint8Array.of(0x49, 0x49, 0x2a, 0, 8, 0, 0, 0), "something else"],
+    ["a HEIC", text("\0\0\0\x18ftypmif1\0\0\0\0mif1heic"), "is heic"],
+    ["a video", text("\0\0\0\x14ftypisom\0\0\0\0mp41"), "something else"],
+    ["a BMP", text("BM6\0\0\0\0\0\0\0"), "bmp"],
     ["an XML declaration", text("<?xml version='1.0'?><svg/>"), "text"],
     ["random bytes", noise(500), "something else"]
   ])("[IM7] that is %s never reaches a decoder", ([, bytes, found]) =>
@@ -89,7 +91,7 @@ layer(carrierLayer())("a hostile file to open", (it) => {
     })
   )
 
-  it.effect("[IM7] other than 8-bit RGB, or over 40 megapixels, is NotDistri", () =>
+  it.effect("[IM7] of any kind without a header, or over 40 megapixels, is NotDistri", () =>
     Effect.gen(function* () {
       const files = yield* Effect.all([
         vips(() => pixels(64, 64, 1).toColourspace("b-w").png().toBuffer()),

@@ -1,4 +1,5 @@
 import { assert, it } from "@effect/vitest"
+import * as Envelope from "@distri/core/peer/Envelope"
 import * as Effect from "effect/Effect"
 import sharp from "sharp"
 import { Carrier } from "../src/Carrier.ts"
@@ -30,6 +31,10 @@ it.effect("[IM11] the process keeps its own sharp, unless hardenSharp asks for i
       assert.strictEqual(sharp.cache().memory.max, 0)
       const png = yield* vips(() => sharp({ create: blank }).png().toBuffer())
       assert.strictEqual(yield* tagOf(carrier.find(png)), "NotDistri")
+      for (const format of ["tiff", "avif"] as const) {
+        const bytes = yield* vips(() => sharp(png).toFormat(format, { effort: 0 }).toBuffer())
+        yield* carrier.hide(yield* Envelope.seal(svg), { cover: { bytes } })
+      }
     }).pipe(Effect.provide(carrierLayer({ hardenSharp: true })))
   })
 )

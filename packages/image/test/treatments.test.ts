@@ -21,6 +21,12 @@ layer(carrierLayer())("what happens to a picture on its way", (it) => {
     ["another PNG encoder", (file) => sharp(file).png({ compressionLevel: 9 }).toBuffer()],
     ["row filters", (file) => sharp(file).png({ adaptiveFiltering: true }).toBuffer()],
     ["interlacing", (file) => sharp(file).png({ progressive: true }).toBuffer()],
+    ["an alpha channel", (file) => sharp(file).ensureAlpha().png().toBuffer()],
+    ["16 bits", (file) => sharp(file).toColourspace("rgb16").png().toBuffer()],
+    [
+      "16 bits and alpha",
+      (file) => sharp(file).ensureAlpha().toColourspace("rgb16").png().toBuffer()
+    ],
     ["lossless WebP", (file) => sharp(file).webp({ lossless: true }).toBuffer()],
     [
       "metadata",

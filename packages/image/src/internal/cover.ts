@@ -25,11 +25,16 @@ export interface Pixels extends Size {
 
 const bytesMax = 16 * 1024 * 1024
 const pixelsMax = 24_000_000
-const allowed = ["jpeg", "png", "webp"]
+const allowed = ["jpeg", "png", "webp", "tiff", "avif", ...(Vips.readsHeic ? ["heic"] : [])]
+
+export interface Inspected extends Size {
+  /** The memory that decoding takes. */
+  readonly decodeBytes: number
+}
 
 /** The size of a cover as it will be seen, from its header alone. */
-export const inspect: (bytes: Uint8Array) => Effect.Effect<Size, CoverError> = Effect.fnUntraced(
-  function* (bytes) {
+export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError> =
+  Effect.fnUntraced(function* (bytes) {
     const format = formatOf(bytes)
     if (!allowed.includes(format)) return yield* new UnsupportedCover({ found: format, allowed })
     if (bytes.length > bytesMax) {
@@ -39,24 +44,40 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<Size, CoverError> = E
       () => Vips.open(bytes, { ...Vips.carefully, limitInputPixels: false }).metadata(),
       () => new CoverDamaged()
     )
-    if (header.format !== format) {
+    const isHeif = format === "avif" || format === "heic"
+    if (header.format !== (isHeif ? "heif" : format)) {
       return yield* new UnsupportedCover({ found: "something else", allowed })
     }
     const found = pixelsOf(header)
     if (found > pixelsMax)
       return yield* new CoverTooLarge({ found, max: pixelsMax, unit: "pixels" })
-    return header.autoOrient
-  }
-)
+    // libheif holds the whole picture, where other decoders hold some rows.
+    return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * found }
+  })
 
-/** The pixels of a cover that `inspect` accepted. */
+/** The pixels of a cover that `inspect` accepted. What is transparent lies on white. */
 export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
+  Effect.catchTag(pixelsIn(bytes, Vips.carefully.failOn), "CoverDamaged", (damaged) =>
+    // Some cameras leave out the end marker. If more is missing, the decoder warns.
+    formatOf(bytes) === "jpeg" ? pixelsIn(withEndMarker(bytes), "warning") : Effect.fail(damaged)
+  )
+
+const withEndMarker = (jpeg: Uint8Array) => {
+  const whole = new Uint8Array(jpeg.length + 2)
+  whole.set(jpeg)
+  whole.set([0xff, 0xd9], jpeg.length)
+  return whole
+}
+
+const pixelsIn = (bytes: Uint8Array, failOn: "error" | "warning") =>
   Vips.run(
     () =>
-      Vips.open(bytes, { ...Vips.carefully, limitInputPixels: pixelsMax })
+      Vips.open(bytes, { ...Vips.carefully, failOn, limitInputPixels: pixelsMax })
         .autoOrient()
         .toColourspace("srgb")
-        .removeAlpha()
+        // Without this sharp leaves a picture of 16 bits that has a profile in P3.
+        .withIccProfile("srgb", { attach: false })
+        .flatten({ background: "white" })
         .raw()
         .toBuffer({ resolveWithObject: true }),
     () => new CoverDamaged()

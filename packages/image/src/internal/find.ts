@@ -45,7 +45,7 @@ export const inPicture = Effect.fnUntraced(function* (
   return { sealId, body }
 })
 
-/** The dimensions of a picture that can be one of ours: lossless RGB of 8 bits. */
+/** The dimensions of a picture that can be one of ours: lossless RGB. An editor may have added alpha or bits. */
 const inspect = Effect.fnUntraced(function* (
   file: Uint8Array
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
@@ -58,8 +58,7 @@ const inspect = Effect.fnUntraced(function* (
   const pixels = CoverSize.pixelsOf(header)
   const ours =
     header.format === format &&
-    header.channels === 3 &&
-    header.depth === "uchar" &&
+    header.channels >= 3 &&
     pixels <= CoverSize.pixelsMax &&
     pixels * 3 >= CoverSize.headerSamples
   if (!ours) return yield* new NotDistri()
@@ -84,6 +83,7 @@ const firstSamples = (file: Uint8Array, size: CoverSize.Size, samples: number) =
           width: size.width,
           height: Math.ceil(samples / 3 / size.width)
         })
+        .removeAlpha()
         .raw()
         .toBuffer(),
     () => new ImageDamaged()

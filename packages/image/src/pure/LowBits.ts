@@ -96,3 +96,11 @@ export function* extract(
   }
   return bytes
 }
+
+/** Sets the low bits of all samples to 0, about a megabyte a slice. @category functions */
+export function* clear(samples: Uint8Array, bits: Bits): Generator<void, void> {
+  for (let at = 0; at < samples.length; at++) {
+    samples[at]! &= 0xff << bits
+    if (at % 0x100000 === 0xfffff) yield
+  }
+}

@@ -6,10 +6,29 @@
  */
 
 /** @category models */
-export type Format = "jpeg" | "png" | "webp" | "gif" | "text" | "nothing" | "something else"
+export type Format =
+  | "jpeg"
+  | "png"
+  | "webp"
+  | "tiff"
+  | "avif"
+  | "heic"
+  | "gif"
+  | "bmp"
+  | "jxl"
+  | "text"
+  | "nothing"
+  | "something else"
 
 const starts = (bytes: Uint8Array, at: number, ...expected: ReadonlyArray<number>): boolean =>
   expected.every((byte, nth) => bytes[at + nth] === byte)
+
+/** AVIF and HEIC share a container, whose first box lists what is inside. */
+const brandOf = (bytes: Uint8Array): Format => {
+  const brands = String.fromCharCode(...bytes.subarray(8, bytes[3]))
+  if (/avi[fs]/.test(brands)) return "avif"
+  return /he[iv][cxms]/.test(brands) ? "heic" : "something else"
+}
 
 /**
  * @category functions
@@ -23,6 +42,13 @@ export const formatOf = (bytes: Uint8Array): Format => {
     return "webp"
   }
   if (starts(bytes, 0, 0x47, 0x49, 0x46, 0x38)) return "gif"
+  if (starts(bytes, 4, 0x66, 0x74, 0x79, 0x70)) return brandOf(bytes)
+  // In both byte orders; 43 is BigTIFF.
+  for (const version of [42, 43])
+    if (starts(bytes, 0, 0x49, 0x49, version, 0) || starts(bytes, 0, 0x4d, 0x4d, 0, version))
+      return "tiff"
+  if (starts(bytes, 0, 0x42, 0x4d) && starts(bytes, 6, 0, 0, 0, 0)) return "bmp"
+  if (starts(bytes, 0, 0xff, 0x0a) || starts(bytes, 4, 0x4a, 0x58, 0x4c, 0x20)) return "jxl"
   return bytes.subarray(0, 64).every((byte) => byte >= 0x20 || (byte >= 0x09 && byte <= 0x0d))
     ? "text"
     : "something else"
