@@ -12,6 +12,7 @@
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
 import { invariant } from "../invariant.ts"
+import * as Footprint from "../state/Footprint.ts"
 import type { Collection, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { next, type LogIndex, type LogTime } from "../value/LogIndex.ts"
@@ -55,14 +56,17 @@ export const keep = (draft: Draft, before: Collection | undefined, changed: Coll
   state.collections = Tree.set(state.collections, changed.name, dated, edit)
   state.documents += changed.documents.size - (before?.documents.size ?? 0)
   state.bytes += changed.bytes - (before?.bytes ?? 0)
+  state.footprint += Footprint.ofCollection(changed) - (before ? Footprint.ofCollection(before) : 0)
 }
 
 /** Takes a collection away, with all that is in it. @category combinators */
-export const drop = (draft: Draft, { bytes, documents, name, uid }: Collection): void => {
+export const drop = (draft: Draft, dropped: Collection): void => {
+  const { bytes, documents, name, uid } = dropped
   const { changes, edit, state } = draft
   state.collections = Tree.remove(state.collections, name, edit)
   state.documents -= documents.size
   state.bytes -= bytes
+  state.footprint -= Footprint.ofCollection(dropped)
   changes.push({ index: state.index, op: changes.length, collection: name, uid, kind: "dropped" })
 }
 

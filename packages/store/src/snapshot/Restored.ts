@@ -7,6 +7,7 @@
  */
 import * as resultBytes from "../apply/resultBytes.ts"
 import { ofKeys } from "../state/rememberedSum.ts"
+import * as Footprint from "../state/Footprint.ts"
 import * as State from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Value } from "../value/Value.ts"
@@ -59,6 +60,7 @@ export const makeRestored = (start: Start): Restored => {
         ),
         documents: found.reduce((sum, { documents }) => sum + documents.size, 0),
         bytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
+        footprint: found.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
         ...remembered,
         resultBytes: resultBytes.sum(remembered),
         keysSum: ofKeys(remembered.keys)

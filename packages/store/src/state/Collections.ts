@@ -13,6 +13,7 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Fields } from "../value/Value.ts"
 import { place } from "./Digest.ts"
+import * as Footprint from "./Footprint.ts"
 import * as IndexKeys from "./IndexKeys.ts"
 import * as Indexes from "./Indexes.ts"
 import { byText, type Collection, type CollectionOptions, type Index } from "./State.ts"
@@ -54,6 +55,7 @@ export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
   documents: Tree.empty<string, Stored>(byText),
   indexes: inOrder(withExpires(indexes, options).map(Indexes.make)),
   bytes: 0,
+  footprint: 0,
   sum: 0
 })
 
@@ -74,13 +76,23 @@ export const restore = (
     indexes.push(index)
   }
   let bytes = 0
+  let footprint = 0
   let sum = 0
   for (const each of stored) {
     bytes += each.bytes
+    footprint += each.footprint
     sum = Fingerprint.add(sum, place(each))
   }
   for (const index of indexes) bytes += index.bytes
-  return done({ ...make(shape), version, documents, indexes: inOrder(indexes), bytes, sum })
+  return done({
+    ...make(shape),
+    version,
+    documents,
+    indexes: inOrder(indexes),
+    bytes,
+    footprint,
+    sum
+  })
 }
 
 /**
@@ -116,7 +128,11 @@ export const store = (
     if (found._tag !== "Keys") return found
   }
   const kept = (normalize?.(document) ?? document) as Document
-  return { _tag: "Stored", stored: { document: kept, rev, bytes, fingerprint, expiresMs } }
+  const footprint = Footprint.ofDocument(kept)
+  return {
+    _tag: "Stored",
+    stored: { document: kept, rev, bytes, footprint, fingerprint, expiresMs }
+  }
 }
 
 /**
@@ -183,6 +199,7 @@ export const put = (
       Indexes.put(index, turnovers[at]!, stored, edit)
     ),
     bytes: collection.bytes + bytes,
+    footprint: collection.footprint + stored.footprint - (before?.footprint ?? 0),
     sum: Fingerprint.add(kept, place(stored))
   })
 }
@@ -200,6 +217,7 @@ export const take = (collection: Collection, id: string, edit: Tree.Edit): Colle
     documents: Tree.remove(collection.documents, id, edit),
     indexes,
     bytes,
+    footprint: collection.footprint - before.footprint,
     sum: without(collection.sum, before)
   }
 }

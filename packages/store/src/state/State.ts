@@ -17,6 +17,8 @@ export interface Stored {
   readonly rev: LogIndex
   /** Size of its canonical text in UTF-8. */
   readonly bytes: number
+  /** About how much heap it takes (see `Footprint`). */
+  readonly footprint: number
   /** Fingerprint of its canonical text. */
   readonly fingerprint: number
   /** When it expires, if its collection has such a field and it holds a date. Else `Infinity`. */
@@ -69,6 +71,8 @@ export interface Collection {
   readonly indexes: ReadonlyArray<Index>
   /** Invariant: the sum of its documents' and index entries' sizes (ST20). */
   readonly bytes: number
+  /** Invariant: the sum of its documents' footprints. */
+  readonly footprint: number
   /** Invariant: the sum of its documents' fingerprints, each taken with its `rev`. */
   readonly sum: number
 }
@@ -104,6 +108,8 @@ export interface State {
   readonly documents: number
   /** Sizes of all collections. */
   readonly bytes: number
+  /** Footprints of all collections, with their indexes. */
+  readonly footprint: number
   readonly sessions: Tree.Tree<string, Session>
   /** Invariant: the sizes of all results of sessions, added up (see `resultBytes`). */
   readonly resultBytes: number
@@ -130,6 +136,7 @@ export const empty: State = {
   collections: Tree.empty<string, Collection>(byText),
   documents: 0,
   bytes: 0,
+  footprint: 0,
   sessions: Tree.empty<string, Session>(byText),
   resultBytes: 0,
   keys: Tree.empty<string, Remembered>(byText),

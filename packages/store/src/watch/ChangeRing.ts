@@ -19,6 +19,8 @@ export interface RingLimits {
   readonly changesMax: number
   /** Canonical bytes of the documents before and after. Default 64 MiB. */
   readonly bytesMax: number
+  /** Heap of the changes and of their documents. Default: no limit. */
+  readonly footprintMax?: number | undefined
 }
 
 /** @category configuration */
@@ -31,6 +33,7 @@ export class ChangeRing {
   #changes: Array<Change | Dropped | undefined> = []
   #first = 0
   #bytes = 0
+  #footprint = 0
   #oldest = Place.after(start)
   #end = Place.after(start)
 
@@ -64,10 +67,15 @@ export class ChangeRing {
     for (const change of changes) {
       this.#changes.push(change)
       this.#bytes += bytesOf(change)
+      this.#footprint += footprintOf(change)
     }
     this.#end = Place.after(index)
-    const { bytesMax, changesMax } = this.#limits
-    while (this.length > 0 && (this.length > changesMax || this.#bytes > bytesMax)) this.#forget()
+    const { bytesMax, changesMax, footprintMax = Infinity } = this.#limits
+    while (
+      this.length > 0 &&
+      (this.length > changesMax || this.#bytes > bytesMax || this.#footprint > footprintMax)
+    )
+      this.#forget()
     if (this.#first > spareMax && this.#first > this.length) {
       this.#changes = this.#changes.slice(this.#first)
       this.#first = 0
@@ -79,6 +87,7 @@ export class ChangeRing {
     this.#changes = []
     this.#first = 0
     this.#bytes = 0
+    this.#footprint = 0
     this.#end = Place.after(index)
     this.#oldest = this.#end
   }
@@ -105,6 +114,7 @@ export class ChangeRing {
     this.#changes[this.#first] = undefined
     this.#first += 1
     this.#bytes -= bytesOf(change)
+    this.#footprint -= footprintOf(change)
     this.#oldest = { index: change.index, op: change.op + 1 }
   }
 }
@@ -114,3 +124,9 @@ const spareMax = 1024
 
 const bytesOf = (change: Change | Dropped) =>
   change.kind === "dropped" ? 0 : (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
+
+const footprintOf = (change: Change | Dropped) =>
+  100 +
+  (change.kind === "dropped"
+    ? 0
+    : Math.max(change.before?.footprint ?? 0, change.after?.footprint ?? 0))

@@ -297,6 +297,7 @@ describe("store", () => {
       rev: at(7),
       bytes: text.length + 1,
       fingerprint: Fingerprint.of(text),
+      footprint: 226,
       expiresMs: Infinity
     })
   })

@@ -19,6 +19,7 @@ const change = (index: number, op: number, bytes: number): Change => ({
     rev: index as LogIndex,
     bytes,
     fingerprint: 0,
+    footprint: 10 * bytes,
     expiresMs: Infinity
   }
 })

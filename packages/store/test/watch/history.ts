@@ -104,5 +104,6 @@ const stored = (_id: string, n: number, rev: LogIndex): Stored => ({
   rev,
   bytes: 10,
   fingerprint: n,
+  footprint: 0,
   expiresMs: Infinity
 })
