@@ -14,9 +14,12 @@ import { Load } from "@distri/core/cloud/Load"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
+import * as fs from "node:fs"
 import * as os from "node:os"
 import * as perfHooks from "node:perf_hooks"
-import * as v8 from "node:v8"
+import * as Memory from "./internal/memory.ts"
+import { cores } from "./internal/processLimits.ts"
 
 const halfSpan = Duration.millis(2500)
 const intervalMs = 10
@@ -34,7 +37,14 @@ const makeHistogram = Effect.acquireRelease(
 /** A process that worked for less of half a span is idle. */
 const busyMinMs = 100
 
+const textOf = (file: string) =>
+  Result.getOrElse(
+    Result.try(() => fs.readFileSync(file, "utf8")),
+    () => ""
+  )
+
 const make = Effect.gen(function* () {
+  const { memory, ratio } = yield* Memory.make
   const { eventLoopUtilization } = perfHooks.performance
   let older = yield* makeHistogram
   let younger = yield* makeHistogram
@@ -51,14 +61,14 @@ const make = Effect.gen(function* () {
   return Load.of({
     sample: Effect.sync(() => {
       if (isBusy()) for (const histogram of [older, younger]) histogram.enable()
-      const heap = v8.getHeapStatistics()
       const tickMs = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
       return {
         eventLoopP99Ms: Math.max(0, tickMs - intervalMs),
-        heapRatio: heap.used_heap_size / heap.heap_size_limit
+        heapRatio: ratio()
       }
     }),
-    cores: os.availableParallelism()
+    cores: cores(os.availableParallelism(), textOf),
+    memory
   })
 })
 

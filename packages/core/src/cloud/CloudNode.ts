@@ -40,6 +40,7 @@ import type * as Collection from "../database/Collection.ts"
 import { Database } from "../database/Database.ts"
 import { Halt } from "../Halt.ts"
 import { LogMember, noCloud } from "../log/LogMember.ts"
+import { memoryShares } from "../memoryShares.ts"
 import { millisOf } from "../millisOf.ts"
 import * as RaftLog from "../log/RaftLog.ts"
 import { ClusterId, type Unavailable } from "../log/ReplicatedLog.ts"
@@ -64,7 +65,7 @@ import {
 } from "../transport/Transport.ts"
 import { drain } from "./Drain.ts"
 import { Extension } from "./Extension.ts"
-import type { Load } from "./Load.ts"
+import { Load } from "./Load.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import * as Collections from "./internal/collections.ts"
 import * as Offer from "./internal/offer.ts"
@@ -225,9 +226,12 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provideMerge(Halt.layer)
   )
   const Peers = Links.layer({ seeds: others, hello: { cluster, node } })
-  const Log = RaftLog.layer({ ...options.log, cluster: clusterId, node }).pipe(
+  const { memory } = yield* Load
+  const shares = memoryShares(memory?.heapBytes)
+  const { retainedMaxBytes = shares.log, segmentBytes = shares.log } = options.log ?? {}
+  const Log = RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node }).pipe(
     Layer.provide(RaftPeers.layer),
-    Layer.provide(yield* storageOf(options, node, clusterId))
+    Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
   )
   const Handlers = Layer.mergeAll(
     DatabaseServices.layer,
@@ -247,24 +251,24 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
   // As far below what is retained as by default, or a full leader would wait for a snapshot for ever.
-  const retained = options.log?.retainedMaxBytes
-  const compactAfterBytes = retained === undefined ? undefined : (retained * 3) / 8
+  const compactAfterBytes = (retainedMaxBytes * 3) / 8
   return Layer.effect(CloudNode, serve(listener, options, cluster)).pipe(
     Layer.provide(Router),
     Layer.provide(Handlers),
-    Layer.provideMerge(Database.layer({ home: address, compactAfterBytes })),
+    Layer.provideMerge(Database.layer({ home: address, compactAfterBytes, memory })),
     Layer.provide(NodeReport.StatsSource.layer),
     Layer.provide(Log),
     Layer.provide(Peers),
     Layer.provide(Table),
     Layer.provide(Layer.succeed(CurrentRefusedNames, new RefusedNames())),
-    Layer.provide(Layer.succeed(ServiceLimits, { ...Admission.defaultLimits, ...options.limits }))
+    Layer.provide(Layer.succeed(ServiceLimits, Admission.limitsFor(shares.bodies, options.limits)))
   )
 })
 
 /** The layer that keeps this node's part of the log. */
 const storageOf = Effect.fnUntraced(function* (
-  { data, log }: CloudNodeOptions,
+  data: string | undefined,
+  segmentBytes: number,
   node: NodeId,
   cluster: ClusterId
 ) {
@@ -272,7 +276,7 @@ const storageOf = Effect.fnUntraced(function* (
   const disk = yield* Effect.serviceOption(Disk)
   if (disk._tag === "None") return yield* new NoDisk({ data })
   return Layer.provide(
-    DiskStorage.layer({ directory: data, node, cluster, segmentBytes: log?.segmentBytes }),
+    DiskStorage.layer({ directory: data, node, cluster, segmentBytes }),
     Layer.succeed(Disk, disk.value)
   )
 })

@@ -11,6 +11,7 @@ import type { Proof } from "../transport/Proof.ts"
 
 /**
  * The words of the first release for `callers`: `internal` is `nodes`, and the other two are the default.
+ * `database` marks the services that a node still takes when its memory is nearly full.
  *
  * @category models
  * @since 0.1.0

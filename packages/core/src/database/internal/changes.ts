@@ -17,10 +17,11 @@ type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
  */
 export const make = ({
   bytesMax = defaultLimits.bytesMax,
-  changesMax = defaultLimits.changesMax
+  changesMax = defaultLimits.changesMax,
+  footprintMax
 }: Limits = {}) =>
   Effect.sync(() => {
-    const ring = new ChangeRing({ bytesMax, changesMax })
+    const ring = new ChangeRing({ bytesMax, changesMax, footprintMax })
     // By collection, so that a change wakes nobody whom it does not concern.
     const signals = new Map<LogIndex, Deferred.Deferred<void, Unavailable>>()
     let stopped: Unavailable | undefined

@@ -12,8 +12,6 @@ const idleMs = 60_000
 const lifeMs = 600_000
 /** A state that nobody read for this long makes room when another is to be kept. */
 const restMs = 5000
-/** Documents that were replaced or deleted since a state, in bytes: so much memory it may hold. */
-const defaultHeldMax = 128 * 1024 * 1024
 
 interface Root {
   readonly state: State
@@ -32,8 +30,10 @@ interface Cursor {
 /**
  * The states that snapshot cursors read. Cursors of the same state share it. A cursor in use never
  * makes room for a new one: whoever reads on would have to begin again, and push out the next.
+ *
+ * `heldMax`: bytes of documents that may be replaced or deleted since a state that is kept.
  */
-export const make = (heldMax = defaultHeldMax) => {
+export const make = (heldMax: number) => {
   const cursors = new Map<string, Cursor>()
   // A map remembers the order of insertion, and a use puts a root last.
   const roots = new Map<State, Root>()

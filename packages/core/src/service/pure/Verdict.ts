@@ -3,7 +3,7 @@
  * can do least about comes first.
  */
 import type { Overloaded } from "../Refusal.ts"
-import { accountOf, type Lane, type State } from "./AdmissionState.ts"
+import { accountOf, canStart, type Lane, type State } from "./AdmissionState.ts"
 
 export interface Arrival {
   readonly id: number
@@ -78,12 +78,12 @@ const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
   }
   if (
     state.heldBytes + state.replyBytes + arrival.bytes > limits.heldBytesMax ||
-    arrival.heapRatio > limits.heapRatioMax
+    (arrival.heapRatio > limits.heapRatioMax && lane.decodingBytesMax === undefined)
   ) {
     return overloaded("memory")
   }
   if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
-  const mustWait = lane.running >= lane.concurrency
+  const mustWait = lane.queue.length > 0 || !canStart(lane, arrival.bytes)
   // Behind those that wait for something to happen nobody queues: one that only asks what has
   // happened would starve there.
   const queueMax = lane.waits ? 0 : limits.queueMax

@@ -1,0 +1,79 @@
+/** Measures the heap of this process against V8's limit, and all its memory against its container's. */
+import type { Memory } from "@distri/core/cloud/Load"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as os from "node:os"
+import {
+  constants,
+  type NodeGCPerformanceDetail,
+  performance,
+  PerformanceObserver
+} from "node:perf_hooks"
+import * as v8 from "node:v8"
+import * as vm from "node:vm"
+import { oldHeapBytes } from "./processLimits.ts"
+
+/** Both are below the 0.85 at which a node sheds requests, so writes that add are refused first. */
+const heapSafe = 0.7
+const containerSafe = 0.8
+
+/** Between two collections that are asked for: a second for each 50 MB, so they take little of the time. */
+const bytesPerPauseMs = 50_000
+
+export const make = Effect.gen(function* () {
+  const containerBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
+  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
+  const oldBytes = oldHeapBytes(v8.getHeapStatistics().heap_size_limit, flags, containerBytes)
+  let spare = { bytes: Infinity }
+  let collectedMs = 0
+
+  yield* onFullCollection(() => {
+    collectedMs = performance.now()
+    const inContainer = containerSafe * containerBytes - residentBytes()
+    spare = { bytes: Math.min(heapSafe * oldBytes - usedOldBytes(), inContainer) }
+  })
+
+  const memory: Memory = {
+    heapBytes: Math.min(oldBytes, containerBytes / 2),
+    spare: () => spare,
+    collect: () => {
+      if (performance.now() - collectedMs < oldBytes / bytesPerPauseMs) return
+      collectedMs = performance.now()
+      // The one way to start a collection that marks in steps, and so does not stop the node.
+      void vm.measureMemory({ execution: "eager" })
+    }
+  }
+  const ratio = () => {
+    const used = Math.max(usedOldBytes() / oldBytes, residentBytes() / containerBytes)
+    // It may be garbage, which a node that sheds its requests would not collect.
+    if (used > containerSafe) memory.collect()
+    return used
+  }
+  return { memory, ratio }
+})
+
+/** Reads a file, which fails while the process has no descriptor left. */
+const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
+
+const usedOldBytes = () =>
+  v8
+    .getHeapSpaceStatistics()
+    .reduce(
+      (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.space_used_size),
+      0
+    )
+
+const onFullCollection = (listener: () => void) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      const observer = new PerformanceObserver((list) => {
+        if (list.getEntries().some(isFull)) listener()
+      })
+      observer.observe({ entryTypes: ["gc"] })
+      return observer
+    }),
+    (observer) => Effect.sync(() => observer.disconnect())
+  )
+
+const isFull = (entry: object) =>
+  (entry as { detail: NodeGCPerformanceDetail }).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR
