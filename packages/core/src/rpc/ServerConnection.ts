@@ -113,7 +113,8 @@ const greet = Effect.fnUntraced(function* (
   const identity = identify(proof, greeting.theirs.node)
   if (typeof identity === "string") return
   const name = nameOf(identity)
-  const caller = { connection: number, identity, isLocal: proof._tag === "Local" }
+  const disconnect = connection.cut ?? connection.close
+  const caller = { connection: number, disconnect, identity, isLocal: proof._tag === "Local" }
   const { relay } = greeting.theirs
   const session =
     relay !== undefined && identity._tag === "Client"
@@ -121,7 +122,7 @@ const greet = Effect.fnUntraced(function* (
       : run(context, connection, greeting, caller)
   if (name === undefined) return yield* session
   const refused = names.until(name, seenOf(identity, greeting.theirs.seen))
-  yield* Effect.raceFirst(session, Effect.andThen(refused, connection.cut ?? connection.close))
+  yield* Effect.raceFirst(session, Effect.andThen(refused, disconnect))
 })
 
 /** Only a node has a copy of the database. */

@@ -18,6 +18,7 @@ const ready = (overrides: Partial<Admission.Limits> = {}) => {
     [
       { service: "Slow", concurrency: 1, counted: true },
       { service: "Wide", concurrency: 2, counted: true },
+      { service: "Write", concurrency: 9, counted: true, decodingBytesMax: 100 },
       { service: "Stats", concurrency: 256, counted: false },
       { service: "Watch", concurrency: 3, counted: true, waits: true }
     ],
@@ -45,6 +46,37 @@ const take = (state: Admission.State, id: number, overrides: Partial<Admission.A
   assert.strictEqual(verdict._tag, "Accepted")
   return Admission.uploaded(state, id, overrides.nowMs ?? 0)
 }
+
+describe("memory", () => {
+  it("[LI6] a full heap sheds services but not the database, which decodes a bounded amount", () => {
+    const state = ready()
+    assert.include(Admission.arrive(state, arrival(1, { heapRatio: 0.9 })), { reason: "memory" })
+    const write = (id: number, bytes: number) =>
+      take(state, id, { service: "Write", bytes, heapRatio: 0.9 })
+    assert.lengthOf(write(2, 300), 1)
+    for (const id of [3, 4, 5]) assert.isEmpty(write(id, 50))
+    assert.deepStrictEqual(
+      Admission.finished(state, 2, true, 1).map(({ id }) => id),
+      [3, 4]
+    )
+  })
+
+  it("[LI7] uploads leave a reserve, and those that stand still make room on demand", () => {
+    const state = ready()
+    const ask = (id: number, bytes: number) =>
+      Admission.arrive(state, arrival(id, { bytes, remainingMs: 60_000 }))._tag
+    assert.deepStrictEqual(
+      [ask(1, 400), ask(2, 400), ask(3, 200)],
+      ["Accepted", "Accepted", "Overloaded"]
+    )
+    take(state, 4, { remainingMs: 60_000 })
+    assert.isEmpty(Admission.tick(state, 1999))
+    Admission.progressed(state, 2, 1999)
+    assert.isEmpty(Admission.tick(state, 2500))
+    ask(5, 200)
+    assert.deepStrictEqual(Admission.tick(state, 2500), [{ _tag: "Disconnect", id: 1 }])
+  })
+})
 
 describe("Admission", () => {
   it("starts requests first come, first served, as many as the service allows", () => {

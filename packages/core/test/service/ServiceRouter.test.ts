@@ -6,10 +6,12 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
 import { Load } from "../../src/cloud/Load.ts"
 import { Halt } from "../../src/Halt.ts"
+import { defaultLimits } from "../../src/service/pure/Admission.ts"
 import * as Service from "../../src/service/Service.ts"
-import { ServiceRouter } from "../../src/service/ServiceRouter.ts"
+import { ServiceLimits, ServiceRouter } from "../../src/service/ServiceRouter.ts"
 
 class One extends Service.make("One", { payload: Schema.Uint8Array, concurrency: 1 }) {}
 
@@ -61,4 +63,59 @@ it.effect(
         assert.strictEqual(router.standing().running, 0)
       }).pipe(Effect.provide(context))
     }).pipe(Effect.scoped)
+)
+
+class Page extends Service.make("Page", {
+  payload: Schema.Uint8Array,
+  success: Schema.Uint8Array,
+  access: "database",
+  repeat: "read"
+}) {}
+
+it.effect(
+  "[LI7] clients that do not read hold a bounded amount, and keep no other client out",
+  () => {
+    const gate = Deferred.makeUnsafe<void>()
+    const Router = ServiceRouter.layer(RpcGroup.make(Page), "a").pipe(
+      Layer.provide(Page.toLayer(() => Effect.as(Deferred.await(gate), new Uint8Array(100)))),
+      Layer.provide([Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto]),
+      Layer.provide(Layer.succeed(ServiceLimits, { ...defaultLimits, heldBytesMax: 1000 }))
+    )
+    return Effect.gen(function* () {
+      const router = yield* ServiceRouter
+      yield* router.open
+      const ends = [0, 1, 2, 3].map(() => Deferred.makeUnsafe<void>())
+      const pages = [0, 0, 0, 0]
+      /** Only connection 0 reads its answers. */
+      const ask = (connection: number, size: number) => {
+        const disconnect = Effect.asVoid(Deferred.succeed(ends[connection]!, undefined))
+        const taken = router.arrive(
+          { connection, disconnect, identity: { _tag: "Anonymous" }, isLocal: true },
+          {
+            target: { service: "Page", mode: "bytes" },
+            size,
+            remainingMs: 1e4,
+            log: "",
+            seen: 0,
+            idempotencyKey: undefined
+          },
+          ({ outcome }) => {
+            if (outcome !== "refused") pages[connection]!++
+            return connection === 0 ? undefined : Deferred.await(ends[connection]!)
+          }
+        )
+        if ("id" in taken) router.start(taken.id, new Uint8Array(size))
+        return "id" in taken
+      }
+      for (const connection of [1, 2, 3]) for (let nth = 0; nth < 20; nth++) ask(connection, 1)
+      yield* Deferred.succeed(gate, undefined)
+      yield* TestClock.adjust("2 seconds")
+      assert.isTrue(ask(0, 1))
+      assert.isFalse(ask(0, 500))
+      yield* TestClock.adjust("50 millis")
+      assert.deepStrictEqual(ends.map(Deferred.isDoneUnsafe), [false, true, true, true])
+      assert.deepStrictEqual(pages, [1, 16, 0, 0])
+      assert.isTrue(ask(0, 500))
+    }).pipe(Effect.provide(Router))
+  }
 )

@@ -128,7 +128,9 @@ export class ServedRequests {
     const respond: Respond = (answer, load) => {
       // The caller may have given the number to another request after an interrupt.
       if (this.#ids.get(wireId) === id) this.#forget(wireId)
-      return this.#replyNow(wireId, answer, load) ? undefined : this.#reply(wireId, answer, load)
+      return this.#replyNow(wireId, answer, load)
+        ? undefined
+        : this.#reply(wireId, answer, load, id)
     }
     const open: Open = (load) => this.#open(wireId, id, load)
     const taken = this.#router.arrive(this.#caller, head, respond, open)
@@ -193,15 +195,27 @@ export class ServedRequests {
     return offer(Wire.written, length, body)
   }
 
-  #reply(wireId: number, answer: Answer, load: Wire.LoadHead): Effect.Effect<void, ConnectionLost> {
-    return Effect.timeoutOrElse(this.#send(wireId, answer, load), {
+  /** `id`: the router's, if it took the request. */
+  #reply(
+    wireId: number,
+    answer: Answer,
+    load: Wire.LoadHead,
+    id = 0
+  ): Effect.Effect<void, ConnectionLost> {
+    return Effect.timeoutOrElse(this.#send(wireId, answer, load, id), {
       duration: replyMax,
       orElse: () => this.#connection.close
     })
   }
 
-  #send(wireId: number, answer: Answer, load: Wire.LoadHead): Effect.Effect<void, ConnectionLost> {
-    const { send } = this.#connection
+  #send(
+    wireId: number,
+    answer: Answer,
+    load: Wire.LoadHead,
+    id: number
+  ): Effect.Effect<void, ConnectionLost> {
+    const send: Connection["send"] = (...parts) =>
+      Effect.map(this.#connection.send(...parts), () => this.#router.progress(id))
     const { body = new Uint8Array(), ...outcome } = answer
     const head = Wire.encodeReply(this.#heads, wireId, { ...outcome, size: body.length, load })
     if (body.length <= Body.inlineMaxBytes) return send(head, body)

@@ -4,6 +4,7 @@
  */
 import type { Overloaded } from "../Refusal.ts"
 import { accountOf, canStart, type Lane, type State } from "./AdmissionState.ts"
+import { takesBody } from "./ByteBudget.ts"
 
 export interface Arrival {
   readonly id: number
@@ -69,7 +70,8 @@ const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
     reason,
     retryAfterMs: lane.waits ? retryWaitsMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
   })
-  const { bytes, requests } = accountOf(state, lane, arrival.connection)
+  const account = accountOf(state, lane, arrival.connection)
+  const { bytes, requests } = account
   if (
     requests >= (lane.waits ? limits.connectionWaitsMax : limits.connectionMax) ||
     (requests > 0 && bytes + arrival.bytes > limits.connectionBytesMax)
@@ -77,7 +79,7 @@ const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
     return overloaded("connection")
   }
   if (
-    state.heldBytes + state.replyBytes + arrival.bytes > limits.heldBytesMax ||
+    !takesBody(state, account, arrival.bytes) ||
     (arrival.heapRatio > limits.heapRatioMax && lane.decodingBytesMax === undefined)
   ) {
     return overloaded("memory")
