@@ -1,0 +1,107 @@
+/**
+ * Fills a cloud of small nodes until it refuses, then reads, restarts a node, deletes and adds again:
+ * `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`. Ends with status 1 if a step fails.
+ */
+import { Client } from "@distri/core/client/Client"
+import * as DistriNode from "@distri/node/DistriNode"
+import type { Fields } from "@distri/store/value/Value"
+import * as Console from "effect/Console"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import { type ChildProcess, fork } from "node:child_process"
+import { once } from "node:events"
+import { readFileSync } from "node:fs"
+import { parseArgs } from "node:util"
+import { freePorts } from "../freePorts.ts"
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: {
+    heap: { type: "string", default: "128" },
+    nodes: { type: "string", default: "1" },
+    data: { type: "string" }
+  }
+})
+
+const list = <A>(length: number, make: () => A) => Array.from({ length }, make)
+const word = () => String.fromCharCode(...list(8, () => 97 + Math.random() * 26))
+
+const shapes: Record<string, () => Fields> = {
+  people: () => ({ name: word(), age: 30, text: "x".repeat(175) }),
+  texts: () => ({ text: "x".repeat(100_000) }),
+  bytes: () => ({ bytes: new Uint8Array(100_000) }),
+  objects: () => ({ list: list(5000, () => ({})) }),
+  // The estimate is a quarter of the truth here, so the measurement has to refuse.
+  names: () => Object.fromEntries(list(50, () => [word(), 1]))
+}
+
+const start = (listen: string, seeds: ReadonlyArray<string>) => {
+  const data = values.data === undefined ? [] : [`--data=${values.data}/${listen.split(":")[1]}`]
+  const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...data]
+  const execArgv = [...process.execArgv, `--max-old-space-size=${values.heap}`]
+  return Effect.acquireRelease(
+    Effect.sync(() => fork(new URL("../log/node.ts", import.meta.url), args, { execArgv })),
+    (child) => Effect.sync(() => child.kill("SIGKILL"))
+  ).pipe(
+    Effect.tap((child) => Effect.promise(() => once(child, "message"))),
+    Effect.timeout("1 minute")
+  )
+}
+
+/** Fails for a process that has ended. Linux only. */
+const peakMiB = ({ pid }: ChildProcess) =>
+  Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024)
+
+const story = Effect.fnUntraced(function* (collection: string) {
+  const ports = yield* Effect.promise(() => freePorts(Number(values.nodes)))
+  const seeds = ports.map((port) => `127.0.0.1:${port}`)
+  const nodes = yield* Effect.forEach(seeds, (seed) => start(seed, seeds), {
+    concurrency: "unbounded"
+  })
+  const { documents } = yield* Effect.provideContext(
+    Client,
+    yield* Layer.build(Client.layer({ seeds }))
+  )
+  const fill = Effect.suspend(() =>
+    documents.execute(
+      { _tag: "AddDocument", collection, document: shapes[collection]!() },
+      { timeout: "1 minute" }
+    )
+  ).pipe(
+    Effect.retry({
+      while: ({ _tag }) => _tag === "Overloaded",
+      schedule: Schedule.spaced(100),
+      times: 20
+    }),
+    Effect.forever,
+    Effect.catchTag("DatabaseFull", () => Effect.void),
+    Effect.replicateEffect(128, { concurrency: "unbounded" }),
+    Effect.andThen(documents.count(collection))
+  )
+  yield* documents.execute({ _tag: "CreateCollection", collection })
+  const full = yield* fill
+  const peaks = nodes.map(peakMiB)
+  if (nodes.length >= 3 || values.data !== undefined) {
+    nodes[0]!.kill()
+    yield* Effect.promise(() => once(nodes[0]!, "exit"))
+    nodes[0] = yield* start(seeds[0]!, seeds)
+  }
+  const limit = Math.min(10_000, Math.ceil(full / 10))
+  const left = yield* documents
+    .execute({ _tag: "DeleteDocuments", collection, filter: {}, limit })
+    .pipe(
+      Effect.andThen(documents.count(collection)),
+      Effect.repeat({ until: (count) => count <= full / 2 })
+    )
+  const again = yield* fill
+  const peak = Math.max(...peaks, ...nodes.map(peakMiB))
+  yield* Console.log(
+    `${collection}: DatabaseFull at ${full}, deleted to ${left}, DatabaseFull at ${again}; at most ${peak} MiB resident`
+  )
+  if (again === left) return yield* Effect.die("deleting made no room")
+}, Effect.scoped)
+
+Effect.forEach(positionals.length > 0 ? positionals : Object.keys(shapes), (shape) =>
+  story(shape)
+).pipe(Effect.provide(DistriNode.layer), DistriNode.runMain)

@@ -1,0 +1,58 @@
+import { assert, it } from "@effect/vitest"
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import { writer } from "./nodes.ts"
+
+const collection = "a"
+const text = { text: "x".repeat(30_000) }
+
+/** A database that may take 1 MiB of heap. */
+const small = Effect.gen(function* () {
+  const process = { spare: { bytes: Infinity }, collections: 0 }
+  const memory = {
+    heapBytes: 16 * 1024 * 1024,
+    spare: () => process.spare,
+    collect: () => void process.collections++
+  }
+  const { count, execute } = (yield* writer({ memory })).database.documents
+  yield* execute({ _tag: "CreateCollection", collection })
+  return {
+    process,
+    remove: (limit: number) => execute({ _tag: "DeleteDocuments", collection, filter: {}, limit }),
+    /** How many documents there are when the database is full. */
+    fill: (document: Fields) =>
+      execute({ _tag: "AddDocument", collection, document }).pipe(
+        Effect.replicateEffect(100),
+        Effect.catchTag("DatabaseFull", () => Effect.void),
+        Effect.andThen(count(collection))
+      )
+  }
+})
+
+it.effect.each<readonly [string, Fields, number]>([
+  ["30 kB of text", text, 35],
+  ["3 kB of empty objects", { list: Array.from({ length: 1000 }, () => ({})) }, 17]
+])(
+  "[LI5] documents of %s fill the heap's share, and a delete makes room at once",
+  ([, document, fit]) =>
+    Effect.gen(function* () {
+      const { fill, remove } = yield* small
+      assert.strictEqual(yield* fill(document), fit)
+      yield* remove(3)
+      assert.strictEqual(yield* fill(document), fit)
+    })
+)
+
+it.effect("[LI5] the database takes no more than the process has to spare", () =>
+  Effect.gen(function* () {
+    const { fill, process, remove } = yield* small
+    process.spare = { bytes: 100_000 }
+    assert.strictEqual(yield* fill(text), 4)
+    assert.strictEqual(process.collections, 1)
+    process.spare = { bytes: -1_000_000 }
+    yield* remove(2)
+    assert.isAtLeast(yield* fill(text), 4)
+    process.spare = { bytes: 1e9 }
+    assert.strictEqual(yield* fill(text), 35)
+  })
+)

@@ -1,0 +1,50 @@
+import { assert, it, vi } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Memory from "../src/internal/memory.ts"
+import { cores, oldHeapBytes } from "../src/internal/processLimits.ts"
+
+const mebibyte = 1024 * 1024
+
+it.each([
+  ["", 2240, 2036],
+  ["--max-old-space-size=128", 320, 128],
+  ["--max-old-space-size=512 --max_old_space_size=128", 320, 128],
+  ["--max-old-space-size-percentage=25", 448, 256],
+  ["--max-semi-space-size=64", 704, 512]
+])("[LI5] with the flags '%s' and a heap of %i MiB, %i hold what stays", (flags, total, old) => {
+  assert.closeTo(oldHeapBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
+})
+
+it.effect(
+  "[LI5] a container bounds the heap, and all memory of the process counts against it",
+  () =>
+    Effect.gen(function* () {
+      vi.spyOn(process, "constrainedMemory").mockReturnValue(512 * mebibyte)
+      vi.spyOn(process.memoryUsage, "rss").mockReturnValue(384 * mebibyte)
+      const { memory, ratio } = yield* Memory.make
+      assert.deepStrictEqual([memory.heapBytes, ratio()], [256 * mebibyte, 0.75])
+    }).pipe(Effect.ensuring(Effect.sync(() => vi.restoreAllMocks())))
+)
+
+it.each<readonly [string, string, Record<string, string>, number]>([
+  ["no cgroup", "", {}, 16],
+  ["no quota", "0::/\n", { "cpu.max": "max 100000\n" }, 16],
+  ["half a processor", "0::/\n", { "cpu.max": "50000 100000\n" }, 1],
+  ["a quota further up", "0::/a/b\n", { "a/cpu.max": "200000 100000\n" }, 2],
+  [
+    "cgroup v1",
+    "3:cpu,cpuacct:/docker/1\n",
+    { "cpu,cpuacct/cpu.cfs_quota_us": "50000\n", "cpu,cpuacct/cpu.cfs_period_us": "100000\n" },
+    1
+  ],
+  [
+    "cgroup v1 and no quota",
+    "1:cpu:/\n",
+    { "cpu/cpu.cfs_quota_us": "-1\n", "cpu/cpu.cfs_period_us": "100000\n" },
+    16
+  ]
+])("[LI8] counts the cores with %s", (_, groups, files, expected) => {
+  const read = (file: string) =>
+    file === "/proc/self/cgroup" ? groups : (files[file.replace("/sys/fs/cgroup/", "")] ?? "")
+  assert.strictEqual(cores(16, read), expected)
+})
