@@ -33,7 +33,7 @@ const shapes: Record<string, () => Fields> = {
   bytes: () => ({ bytes: new Uint8Array(100_000) }),
   objects: () => ({ list: list(5000, () => ({})) }),
   // The estimate is a quarter of the truth here, so the measurement has to refuse.
-  names: () => Object.fromEntries(list(50, () => [word(), 1]))
+  names: () => Object.fromEntries(list(10, () => [word(), 1]))
 }
 
 const start = (listen: string, seeds: ReadonlyArray<string>) => {

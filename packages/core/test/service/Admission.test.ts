@@ -133,10 +133,12 @@ describe("Admission", () => {
     const state = ready()
     take(state, 1, { bytes: 10 })
     Admission.finished(state, 1, true, 1, 995)
-    const verdict = Admission.arrive(state, arrival(2))
+    const verdict = Admission.arrive(state, arrival(2, { connection: 1 }))
     assert.deepInclude(verdict, { _tag: "Overloaded", reason: "memory" })
     Admission.released(state, 1)
-    assert.deepInclude(Admission.arrive(state, arrival(3)), { _tag: "Accepted" })
+    assert.deepInclude(Admission.arrive(state, arrival(3, { connection: 1, bytes: 400 })), {
+      _tag: "Accepted"
+    })
   })
 
   it("[CL10] an expired request never starts", () => {
