@@ -44,7 +44,7 @@ const textOf = (file: string) =>
   )
 
 const make = Effect.gen(function* () {
-  const { memory, ratio } = yield* Memory.make
+  const { memory, ratio } = yield* Memory.make()
   const { eventLoopUtilization } = perfHooks.performance
   let older = yield* makeHistogram
   let younger = yield* makeHistogram

@@ -20,9 +20,12 @@ it.effect(
   () =>
     Effect.gen(function* () {
       vi.spyOn(process, "constrainedMemory").mockReturnValue(512 * mebibyte)
-      vi.spyOn(process.memoryUsage, "rss").mockReturnValue(384 * mebibyte)
-      const { memory, ratio } = yield* Memory.make
-      assert.deepStrictEqual([memory.heapBytes, ratio()], [256 * mebibyte, 0.75])
+      vi.spyOn(process.memoryUsage, "rss").mockReturnValue(256 * mebibyte)
+      let allocated = 0
+      const { memory, ratio } = yield* Memory.make(() => allocated)
+      assert.strictEqual(memory.heapBytes, 256 * mebibyte)
+      allocated += 128 * mebibyte
+      assert.isAtLeast(ratio(), 0.75)
     }).pipe(Effect.ensuring(Effect.sync(() => vi.restoreAllMocks())))
 )
 

@@ -20,7 +20,7 @@ const containerSafe = 0.8
 /** Between two collections that are asked for: a second for each 50 MB, so they take little of the time. */
 const bytesPerPauseMs = 50_000
 
-export const make = Effect.gen(function* () {
+export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = heapAndBuffers) {
   const containerBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
   const oldBytes = oldHeapBytes(v8.getHeapStatistics().heap_size_limit, flags, containerBytes)
@@ -43,8 +43,13 @@ export const make = Effect.gen(function* () {
       void vm.measureMemory({ execution: "eager" })
     }
   }
+  const programBytes = residentBytes() - allocatedBytes()
   const ratio = () => {
-    const used = Math.max(usedOldBytes() / oldBytes, residentBytes() / containerBytes)
+    // Freed buffers stay resident, and new requests use them again: by that figure shedding might never end.
+    const used = Math.max(
+      usedOldBytes() / oldBytes,
+      (programBytes + allocatedBytes()) / containerBytes
+    )
     // It may be garbage, which a node that sheds its requests would not collect.
     if (used > containerSafe) memory.collect()
     return used
@@ -54,6 +59,11 @@ export const make = Effect.gen(function* () {
 
 /** Reads a file, which fails while the process has no descriptor left. */
 const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
+
+const heapAndBuffers = () => {
+  const heap = v8.getHeapStatistics()
+  return heap.total_physical_size + heap.external_memory
+}
 
 const usedOldBytes = () =>
   v8
