@@ -21,8 +21,8 @@ export const memoryShares = (heapBytes = Infinity) => {
     results: share(16, 64),
     /** Bodies that one service of the database works on. Decoded, they may take fifty times as much. */
     decoding: share(256),
-    /** Entries that the log retains, and one segment on a disk. Mostly outside the heap. */
-    log: share(16, 64),
+    /** Entries that the log retains, and one segment on a disk. With less, a short pause costs a snapshot. */
+    log: Math.max(share(16, 64), share(8, 16)),
     /** Bodies of requests and answers. Outside the heap. */
     bodies: share(4, 256)
   }
