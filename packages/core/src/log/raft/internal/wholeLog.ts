@@ -170,19 +170,26 @@ const consume = (options: Options): NonNullable<Log["consume"]> => {
       next = (next + entries.length) as LogIndex
       return take(entries)
     }
-    /** Ends when a fiber has to go on, after what it returns. */
-    const listen = Effect.callback<void, E>((resume) => {
+    /** What `take` left to do. It runs outside of the race: its entries are not handed out again. */
+    let left: ReturnType<Take<E>>
+    const finish = Effect.suspend(() => {
+      const rest = left ?? Effect.void
+      left = undefined
+      return rest
+    })
+    /** Ends when a fiber has to go on. */
+    const listen = Effect.callback<void>((resume) => {
       const found = core()
       if (found?.follows !== true) return resume(Effect.void)
       const { published } = found
       const onNew = () => {
         if (next > published.last && !isClosed()) return
         const isHere = next >= published.first && !isClosed()
-        const left = isHere ? takeSome(published.from(next)) : Effect.void
+        left = isHere ? takeSome(published.from(next)) : Effect.void
         // A node that was just taken out of the members is sent nothing more.
         if (left === undefined && next > published.last && found.follows) return
         published.listeners.delete(onNew)
-        resume(left === undefined ? Effect.yieldNow : Effect.asVoid(left))
+        resume(left === undefined ? Effect.yieldNow : Effect.void)
       }
       published.listeners.add(onNew)
       onNew()
@@ -197,6 +204,7 @@ const consume = (options: Options): NonNullable<Log["consume"]> => {
     return Effect.suspend(() => batch(options, next)).pipe(
       Effect.flatMap((entries) => takeSome(entries) ?? Effect.void),
       Effect.andThen(Effect.raceFirst(listen, alone)),
+      Effect.andThen(finish),
       Effect.forever
     )
   }
