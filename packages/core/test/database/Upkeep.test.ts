@@ -189,6 +189,22 @@ it.effect("[DB16] a full database refuses what adds, and lets delete", () =>
   })
 )
 
+it.effect("[LI16] with as many documents as it may have, a database takes what adds none", () =>
+  Effect.gen(function* () {
+    const { execute } = (yield* writer({ maxDocuments: 1 })).database.documents
+    yield* execute(create)
+    yield* execute(add({ _id: "1" }))
+    const update = { _tag: "UpdateDocument", collection: "a", id: "1", inc: { n: 1 } } as const
+    yield* execute(update)
+    yield* execute({ _tag: "Batch", operations: [{ ...update, upsert: true }] })
+    const adding = execute({
+      _tag: "Batch",
+      operations: [update, { ...update, id: "2", upsert: true }]
+    })
+    assert.strictEqual((yield* Effect.flip(adding))._tag, "DatabaseFull")
+  })
+)
+
 it.effect("[SE4] a full database takes a refusal, and only from the cloud itself", () =>
   Effect.gen(function* () {
     const { database } = yield* writer({ maxDocuments: 1 })
