@@ -67,12 +67,13 @@ describe("typed collections of a cloud", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[DB19] the pages of a snapshot come from the node that keeps it", () =>
+  simulated("[DB19][LI17] the pages of a snapshot come from the node that keeps it", () =>
     Effect.gen(function* () {
       yield* startThree
       const users = (yield* startClient(ports)).collection(Users)
       yield* offered(users.count())
       yield* users.addAll(Array.from({ length: 100 }, (_, at) => user(at)))
+      assert.lengthOf((yield* users.read({}, { limit: 1001 })).found, 100)
       const found = yield* users.stream({}, { mode: "snapshot", limit: 7 }).pipe(
         Stream.tap(({ document }) => users.update(document["_id"], { set: { name: "changed" } })),
         Stream.runCollect
