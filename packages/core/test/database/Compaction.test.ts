@@ -12,7 +12,7 @@ import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import type { Database } from "../../src/database/Database.ts"
 import * as Compaction from "../../src/database/internal/compaction.ts"
-import { ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
+import { LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { AppendEntry } from "../../src/service/LogServices.ts"
 import { Overloaded } from "../../src/service/Refusal.ts"
 import { passing } from "../passing.ts"
@@ -280,4 +280,38 @@ it.effect("[DB15] a snapshot for which there is no room is tried again after a w
     yield* ask
     assert.strictEqual(tried, 2)
   })
+)
+
+it.effect(
+  "[LI15] filling a database writes less than twice its size, and long work ends in a snapshot",
+  () =>
+    Effect.gen(function* () {
+      const mebibyte = 1024 * 1024
+      const { context, log } = yield* single({})
+      /** The index of a state is its size in MiB. */
+      let written = 0
+      const write = (index: LogIndex) =>
+        Effect.sync(() => {
+          written += index
+          return { id: "", index, bytes: 0 }
+        })
+      const info = { ...log.info, durability: "disk" as const }
+      const kept = { ...log, info, snapshots: { ...log.snapshots, write }, forget: () => {} }
+      const make = Effect.provide(
+        Compaction.make(24 * mebibyte),
+        Context.add(context, ReplicatedLog, kept)
+      )
+      const stateOf = (size: number) => ({
+        ...State.empty,
+        index: LogIndex.make(size),
+        bytes: size * mebibyte
+      })
+      yield* (yield* make).applied(stateOf(1), 100, 100) ?? Effect.void
+      assert.strictEqual(written, 1)
+      const { applied } = yield* make
+      for (let size = 8; size <= 1024; size += 8)
+        yield* applied(stateOf(size), 8 * mebibyte) ?? Effect.void
+      assert.isAbove(written, 512)
+      assert.isBelow(written, 2 * 1024)
+    })
 )

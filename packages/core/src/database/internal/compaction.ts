@@ -10,6 +10,8 @@ import * as Sha256 from "../../sha256.ts"
 
 const mebibyte = 1024 * 1024
 const pageBytes = 4096
+/** About as many bytes of ordinary entries are applied between two pauses. */
+const sliceBytes = mebibyte / 2
 
 /**
  * Keeps the log short: each time `afterBytes` of entries were applied, those before the last such moment
@@ -18,7 +20,8 @@ const pageBytes = 4096
  *
  * Most logs forget them without a snapshot, since it takes as long as all that is in the database. One is
  * written when another node needs it (`whenWanted`), and on a disk once there is twice as much to read
- * again as the database has, and at least 24 MiB. Each node waits a little longer, and not as long as the others:
+ * again as the database has, and at least 24 MiB; of a large database, half as much. So filling it costs in
+ * proportion to its size (LI15). Each node waits a little longer, and not as long as the others:
  * while one writes, the rest answer. A log that cannot forget gets a snapshot each time.
  *
  * On a node that does not write the log this does nothing.
@@ -85,12 +88,15 @@ export const make = Effect.fnUntraced(function* (afterBytes: number) {
   return {
     /** The copy begins anew with the snapshot at `index`. */
     restored: countFrom,
-    /** `bytes` of entries, which came together, led to `state`. Returns what is to do for that, if anything. */
-    applied: (state: State, bytes: number) => {
+    /**
+     * `bytes` of entries, which came together, led to `state`. Returns what is to do for that, if anything.
+     * Entries that needed `pauses` count as longer: without a snapshot each start would repeat their work.
+     */
+    applied: (state: State, bytes: number, pauses = 0) => {
       appliedBytes += bytes
-      loggedBytes += bytes
+      loggedBytes += Math.max(bytes, pauses * sliceBytes)
       diskBytes += Math.max(bytes, pageBytes)
-      const isLong = loggedBytes >= patience * twice(state, 24, 128)
+      const isLong = loggedBytes >= patience * Math.max(twice(state, 24, 128), state.bytes / 2)
       // A write that comes alone takes a page, however small it is.
       if (isOnDisk && (isLong || diskBytes >= twice(state, 128, 512)))
         return compact(state, previous)
