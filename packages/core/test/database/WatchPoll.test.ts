@@ -4,6 +4,7 @@ import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
 import * as fc from "fast-check"
 import type { Operation, SingleOperation } from "@distri/store/command/Command"
+import { always } from "@distri/store/filter/Matcher"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Changes from "../../src/database/internal/changes.ts"
@@ -66,9 +67,12 @@ describe("a round of a watch", () => {
 
   it.effect("a push wakes once, and only those of its collection", () =>
     Effect.gen(function* () {
-      const { changed, push } = yield* Changes.make()
+      const { changed, push, ring } = yield* Changes.make()
       const wait = (uid: number) =>
-        Effect.forkScoped(changed(LogIndex.make(uid)), { startImmediately: true })
+        Effect.forkScoped(
+          changed({ watcher: { ...always, uid: LogIndex.make(uid) }, keys: [], place: ring.end }),
+          { startImmediately: true }
+        )
       const pushed = (index: number, uid: number) =>
         push(LogIndex.make(index), [
           {

@@ -13,6 +13,7 @@ import type { State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
+import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 import { answer, remember } from "./exactlyOnce.ts"
 import { expireDocuments } from "./expiry.ts"
@@ -48,14 +49,21 @@ export interface Applied extends Effects {
  * @category combinators
  * @since 0.1.0
  */
-export const apply = (before: State, entry: Entry): Applied => {
-  const edit = Tree.makeEdit()
-  try {
-    return step(before, entry, edit)
-  } catch (defect) {
-    stopOn(defect)
-    return failed(before, entry, defect)
-  }
+export const apply = (before: State, entry: Entry): Applied => Work.finish(alone(before, entry))
+
+const alone = (before: State, entry: Entry): Work.Work<Applied> =>
+  Work.orElse(
+    () => step(before, entry, Tree.makeEdit()),
+    (defect) => {
+      stopOn(defect)
+      return failed(before, entry, defect)
+    }
+  )
+
+/** The state after some entries, and what each of them did. @category models @since 0.1.0 */
+export interface AppliedBatch {
+  readonly state: State
+  readonly applied: ReadonlyArray<Effects>
 }
 
 /**
@@ -64,36 +72,46 @@ export const apply = (before: State, entry: Entry): Applied => {
  * @category combinators
  * @since 0.1.0
  */
-export const applyBatch = (
+export const applyBatch = (before: State, entries: ReadonlyArray<Entry>): AppliedBatch =>
+  Work.finish(applyInSteps(before, entries))
+
+/**
+ * As `applyBatch`, with pauses between entries and inside them. `before` stays readable meanwhile.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const applyInSteps = (
   before: State,
   entries: ReadonlyArray<Entry>
-): { readonly state: State; readonly applied: ReadonlyArray<Effects> } => {
+): Work.Work<AppliedBatch> => {
   const edit = Tree.makeEdit()
-  try {
-    return applyAll(before, entries, (state, entry) => step(state, entry, edit))
-  } catch (defect) {
-    stopOn(defect)
-    // It may have been thrown halfway through a change in place: one by one, each on its own.
-    return applyAll(before, entries, apply)
-  }
+  return Work.orElse(
+    () => applyAll(before, entries, (state, entry) => step(state, entry, edit)),
+    (defect) => {
+      stopOn(defect)
+      // It may have been thrown halfway through a change in place: one by one, each on its own.
+      return applyAll(before, entries, alone)
+    }
+  )
 }
 
 const applyAll = (
   before: State,
   entries: ReadonlyArray<Entry>,
-  one: (state: State, entry: Entry) => Applied
-) => {
-  let state = before
-  const applied = entries.map((entry): Effects => {
-    const { changes, defect, result, state: after } = one(state, entry)
-    state = after
-    if (result === undefined) return { changes }
-    return defect === undefined ? { result, changes } : { result, changes, defect }
-  })
-  return { state, applied }
+  one: (state: State, entry: Entry) => Work.Work<Applied>
+): Work.Work<AppliedBatch> => {
+  const all = { state: before, applied: [] as Array<Effects> }
+  const note = ({ changes, defect, result, state }: Applied) => {
+    all.state = state
+    if (result === undefined) all.applied.push({ changes })
+    else all.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
+    return all
+  }
+  return Work.reduce(entries, all, ({ state }, entry) => Work.andThen(one(state, entry), note))
 }
 
-const step = (before: State, entry: Entry, edit: Tree.Edit): Applied => {
+const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
   const draft = Draft.make(before, entry, edit)
   const { command } = entry
   if (command === undefined) return { state: draft.state, changes: [] }
@@ -102,10 +120,11 @@ const step = (before: State, entry: Entry, edit: Tree.Edit): Applied => {
   if (nobody !== undefined) return { state: draft.state, result: nobody, changes: [] }
   const answered = answer(draft.state, sender)
   if (answered !== undefined) return { state: draft.state, result: answered, changes: [] }
-  const result = run(draft, command)
-  if (result._tag !== "Written") return refused(before, entry, sender, result, edit)
-  remember(draft, sender, result)
-  return { state: draft.state, result, changes: draft.changes }
+  return Work.andThen(run(draft, command), (result): Applied => {
+    if (result._tag !== "Written") return refused(before, entry, sender, result, edit)
+    remember(draft, sender, result)
+    return { state: draft.state, result, changes: draft.changes }
+  })
 }
 
 /** Nothing of the command's draft is kept: it may be half done. */
@@ -134,7 +153,7 @@ const stopOn = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
-const run = (draft: Draft.Draft, { language, operation }: Command): Result => {
+const run = (draft: Draft.Draft, { language, operation }: Command): Work.Work<Result> => {
   if (language > draft.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
   const refused = checkOutside(operation)

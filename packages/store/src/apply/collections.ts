@@ -9,8 +9,9 @@ import { collectionsMax } from "../command/Limits.ts"
 import * as Collections from "../state/Collections.ts"
 import type { IndexDefinition } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
+import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
-import { due, expireAll } from "./expiry.ts"
+import { countPresent, expireUntil } from "./expiry.ts"
 
 /** @category combinators */
 export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Draft.Outcome => {
@@ -26,16 +27,22 @@ export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Dr
 }
 
 /** @category combinators */
-export const remove = (draft: Draft.Draft, op: typeof DeleteCollection.Type): Draft.Outcome => {
+export const remove = Work.fn(function* (
+  draft: Draft.Draft,
+  op: typeof DeleteCollection.Type
+): Work.Steps<Draft.Outcome> {
   const before = Draft.collection(draft, op.collection)
   if (before === undefined) return Draft.noCollection(op.collection)
-  const present = before.documents.size - due(before, draft.state).length
+  const present = yield* Work.wait(countPresent(before, draft.state))
   Draft.drop(draft, before)
   return Draft.written(draft, present, present)
-}
+})
 
 /** @category combinators */
-export const createIndex = (draft: Draft.Draft, op: typeof CreateIndex.Type): Draft.Outcome => {
+export const createIndex = Work.fn(function* (
+  draft: Draft.Draft,
+  op: typeof CreateIndex.Type
+): Work.Steps<Draft.Outcome> {
   const before = Draft.collection(draft, op.collection)
   if (before === undefined) return Draft.noCollection(op.collection)
   const asked = definition(op.index)
@@ -45,16 +52,15 @@ export const createIndex = (draft: Draft.Draft, op: typeof CreateIndex.Type): Dr
   if (same?.unique === unique && equals(same.keys, keys)) return Draft.written(draft, 0, 0)
   const refused =
     Collections.indexRefusal(before, asked) ??
-    Collections.buildRefusal(before.documents.size - due(before, draft.state).length)
+    Collections.buildRefusal(yield* Work.wait(countPresent(before, draft.state)))
   if (refused !== undefined) return refused
-  Draft.protect(draft)
   // Building meets every document, so what has expired goes first.
-  const present = expireAll(draft, before, Infinity)
-  const built = Collections.withIndex(present, asked)
+  const present = yield* Work.wait(expireUntil(draft, before, () => false))
+  const built = yield* Work.wait(Collections.withIndex(present, asked))
   if (built._tag !== "Put") return built
   Draft.keep(draft, before, built.collection)
   return Draft.written(draft, 0, 0)
-}
+})
 
 /** @category combinators */
 export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Draft.Outcome => {

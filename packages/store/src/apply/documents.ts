@@ -16,16 +16,17 @@ import { find } from "../query/find.ts"
 import * as Collections from "../state/Collections.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import { update as updated } from "../update/Update.ts"
+import { updateInSteps } from "../update/Update.ts"
 import { equals } from "../value/Compare.ts"
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 import { expire, expireUntil, isExpired } from "./expiry.ts"
 
 /** @category combinators */
-export const add = (draft: Draft.Draft, op: typeof AddDocument.Type): Draft.Outcome => {
+export const add = (draft: Draft.Draft, op: typeof AddDocument.Type): Work.Work<Draft.Outcome> => {
   const collection = Draft.collection(draft, op.collection)
   if (collection === undefined) return Draft.noCollection(op.collection)
   const document = documentOf(op) as Document
@@ -33,12 +34,14 @@ export const add = (draft: Draft.Draft, op: typeof AddDocument.Type): Draft.Outc
   const found = Tree.get(collection.documents, id)
   if (present(draft, found) !== undefined) return duplicate(collection, "_id", id)
   const made = keptForm(draft, collection, document)
-  if (made._tag !== "Stored") return made
-  return put(draft, collection, made.stored, found) ?? Draft.written(draft, 0, 1, id)
+  return made._tag === "Stored" ? put(draft, collection, made.stored, found) : made
 }
 
 /** @category combinators */
-export const update = (draft: Draft.Draft, op: typeof UpdateDocument.Type): Draft.Outcome => {
+export const update = (
+  draft: Draft.Draft,
+  op: typeof UpdateDocument.Type
+): Work.Work<Draft.Outcome> => {
   const { collection: name, id, ifRev, upsert } = op
   const collection = Draft.collection(draft, name)
   if (collection === undefined) return Draft.noCollection(name)
@@ -48,17 +51,20 @@ export const update = (draft: Draft.Draft, op: typeof UpdateDocument.Type): Draf
     return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before?.rev ?? start)
   if (refused !== undefined) return refused
-  const made = changed(draft, collection, before?.document ?? { _id: id }, op)
-  if (made._tag !== "Stored") return made
-  const matched = before === undefined ? 0 : 1
-  // What would stay as it is keeps its revision, and nobody who watches it is told.
-  if (before !== undefined && isSame(before, made.stored))
-    return Draft.written(draft, matched, 0, id)
-  return put(draft, collection, made.stored, found) ?? Draft.written(draft, matched, 1, id)
+  Work.spend(before?.bytes ?? 0)
+  return Work.andThen(changed(draft, collection, before?.document ?? { _id: id }, op), (made) => {
+    if (made._tag !== "Stored") return made
+    // What would stay as it is keeps its revision, and no watcher is told.
+    if (before !== undefined && isSame(before, made.stored)) return Draft.written(draft, 1, 0, id)
+    return put(draft, collection, made.stored, found)
+  })
 }
 
 /** @category combinators */
-export const remove = (draft: Draft.Draft, op: typeof DeleteDocument.Type): Draft.Outcome => {
+export const remove = (
+  draft: Draft.Draft,
+  op: typeof DeleteDocument.Type
+): Work.Work<Draft.Outcome> => {
   const { collection: name, id, ifRev } = op
   const collection = Draft.collection(draft, name)
   if (collection === undefined) return Draft.noCollection(name)
@@ -66,35 +72,30 @@ export const remove = (draft: Draft.Draft, op: typeof DeleteDocument.Type): Draf
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before.rev)
   if (refused !== undefined) return refused
-  Draft.keep(draft, collection, take(draft, collection, before))
-  return Draft.written(draft, 1, 1, id)
+  return Work.andThen(take(draft, collection, before), (left) => {
+    Draft.keep(draft, collection, left)
+    return Draft.written(draft, 1, 1, id)
+  })
 }
 
 /** @category combinators */
-export const removeMatches = (
+export const removeMatches = Work.fn(function* (
   draft: Draft.Draft,
   op: typeof DeleteDocuments.Type
-): Draft.Outcome => {
+): Work.Steps<Draft.Outcome> {
   const collection = Draft.collection(draft, op.collection)
   if (collection === undefined) return Draft.noCollection(op.collection)
   const filter = Filter.parse(op.filter)
   if (filter._tag !== "Filter") return filter
-  const { limit = Infinity } = op
-  const matches: Array<Stored> = []
-  const found = find(collection, filter.node, draft.state.time)
-  while (matches.length < limit && found.next()) {
-    if (matches.length === matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
-    matches.push(found.value)
-  }
+  Work.spend(Work.entryCost * filter.text.length)
+  const max = Math.min(op.limit ?? Infinity, matchesMax + 1)
+  const matches = yield* Work.wait(find(collection, filter.node, draft.state.time, max))
   const count = matches.length
-  if (count > 0)
-    Draft.keep(
-      draft,
-      collection,
-      matches.reduce((left, stored) => take(draft, left, stored), collection)
-    )
+  if (count > matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
+  const taken = Work.reduce(matches, collection, (left, stored) => take(draft, left, stored))
+  if (count > 0) Draft.keep(draft, collection, yield* Work.wait(taken))
   return Draft.written(draft, count, count)
-}
+})
 
 /** The document that was found, unless it has expired. */
 const present = ({ state }: Draft.Draft, found: Stored | undefined) =>
@@ -117,10 +118,9 @@ const duplicate = ({ name }: Collection, index: string, id: string): OperationRe
   id
 })
 
-const take = (draft: Draft.Draft, from: Collection, stored: Stored): Collection => {
-  const { _id: id } = stored.document
+const take = (draft: Draft.Draft, from: Collection, stored: Stored): Work.Work<Collection> => {
   Draft.note(draft, from, { kind: "deleted", before: stored })
-  return Collections.take(from, id, draft.edit)
+  return Collections.take(from, stored, draft.edit)
 }
 
 /** What `op` makes of `before`. */
@@ -132,10 +132,11 @@ const changed = (
 ) => {
   const { _id } = before
   if (op.replace !== undefined) return keptForm(draft, collection, { ...op.replace, _id })
-  const after = updated(before, op)
-  return after._tag === "Updated"
-    ? Collections.store(collection, after.document, draft.state.index)
-    : after
+  return Work.andThen(updateInSteps(before, op), (after) =>
+    after._tag === "Updated"
+      ? Collections.store(collection, after.document, draft.state.index)
+      : after
+  )
 }
 
 /** A document as it came in a command, which is only copied when nothing is wrong with it. */
@@ -145,59 +146,50 @@ const keptForm = (draft: Draft.Draft, collection: Collection, document: Document
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)
 
-/** Puts `stored` in the place of what was `found` under its id; undefined if that is done. */
+/** Puts `stored` in the place of what was `found` under its id. */
 const put = (
   draft: Draft.Draft,
   collection: Collection,
   stored: Stored,
   found: Stored | undefined
-): OperationRefused | undefined => {
+): Work.Work<Draft.Outcome> => {
+  const { _id: id } = stored.document
   const before = present(draft, found)
-  const free = freed(draft, collection, stored.document, before === found ? undefined : found)
-  if (free._tag !== "Put") return free
-  let done = Collections.put(free.collection, before, stored, draft.edit)
-  if (done._tag === "CollectionFull") {
-    const roomy = withRoom(draft, free.collection, before, stored)
-    done = Collections.put(roomy, before, stored, draft.edit)
-  }
-  if (done._tag !== "Put") return done
-  if (before === undefined) Draft.note(draft, collection, { kind: "added", after: stored })
-  else Draft.note(draft, collection, { kind: "updated", before, after: stored })
-  Draft.keep(draft, collection, done.collection)
-  return undefined
+  return Work.andThen(Collections.growth(collection, before, stored), (growth) => {
+    if (growth._tag !== "Growth") return growth
+    const holders = Collections.holders(collection, stored.document, growth)
+    const holder = holders.find((each) => !isExpired(each.stored, draft.state))
+    if (holder !== undefined)
+      return duplicate(collection, holder.index, holder.stored.document["_id"])
+    const expired = holders.map((each) => each.stored)
+    if (found !== undefined && found !== before) expired.unshift(found)
+    const isFree = expired.length === 0 && hasRoom(collection, growth)
+    return Work.andThen(isFree ? collection : freed(draft, collection, expired, growth), (free) => {
+      const done = Collections.put(free, before, stored, growth, draft.edit)
+      if (done._tag !== "Put") return done
+      if (before === undefined) Draft.note(draft, collection, { kind: "added", after: stored })
+      else Draft.note(draft, collection, { kind: "updated", before, after: stored })
+      Draft.keep(draft, collection, done.collection)
+      return Draft.written(draft, before === undefined ? 0 : 1, 1, id)
+    })
+  })
 }
 
-/** The collection without so many expired documents that there is room for `stored`. */
-const withRoom = (
-  draft: Draft.Draft,
-  full: Collection,
-  before: Stored | undefined,
-  stored: Stored
-): Collection => {
-  const growth = Collections.growth(full, before, stored)
-  if (growth._tag !== "Growth") return full
-  return expireUntil(draft, full, (left) => Collections.refusalToGrow(left, growth) === undefined)
-}
+const hasRoom = (collection: Collection, growth: Collections.Growth) =>
+  Collections.refusalToGrow(collection, growth) === undefined
 
-/** The collection without expired documents that stand in the way of `document`: `same` has its id. */
+/** The collection without the `expired` documents, and without so many other expired ones that it can grow. */
 const freed = (
   draft: Draft.Draft,
   collection: Collection,
-  document: Document,
-  same: Stored | undefined
-): Collections.Put | OperationRefused => {
-  const holders = Collections.holders(collection, document)
-  const holder = holders.find(({ stored }) => !isExpired(stored, draft.state))
-  if (holder !== undefined) {
-    const { _id: other } = holder.stored.document
-    return duplicate(collection, holder.index, other)
-  }
-  if (same === undefined && holders.length === 0) return { _tag: "Put", collection }
+  expired: ReadonlyArray<Stored>,
+  growth: Collections.Growth
+): Work.Work<Collection> => {
   Draft.protect(draft)
-  let free = collection
-  // One that holds several keys goes once.
-  const first = same === undefined ? [] : [same]
-  for (const stored of new Set([...first, ...holders.map(({ stored }) => stored)]))
-    free = expire(draft, free, stored)
-  return { _tag: "Put", collection: free }
+  return Work.andThen(
+    // One that holds several keys goes once.
+    Work.reduce([...new Set(expired)], collection, (left, stored) => expire(draft, left, stored)),
+    (free) =>
+      hasRoom(free, growth) ? free : expireUntil(draft, free, (left) => hasRoom(left, growth))
+  )
 }

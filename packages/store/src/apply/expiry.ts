@@ -11,21 +11,21 @@ import * as KeyText from "../state/KeyText.ts"
 import type { Collection, IndexKey, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { isDate } from "../value/Compare.ts"
+import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 
 /** @category predicates */
 export const isExpired = ({ expiresMs }: Stored, { time }: State): boolean => expiresMs <= time
 
 /** Takes an expired document out of `from`. @category combinators */
-export const expire = (draft: Draft.Draft, from: Collection, stored: Stored): Collection => {
-  const { _id: id } = stored.document
+export const expire = (
+  draft: Draft.Draft,
+  from: Collection,
+  stored: Stored
+): Work.Work<Collection> => {
   Draft.note(draft, from, { kind: "expired", before: stored })
-  return Collections.take(from, id, draft.edit)
+  return Collections.take(from, stored, draft.edit)
 }
-
-/** Takes up to `max` expired documents out of `from`, those first that expired first. @category combinators */
-export const expireAll = (draft: Draft.Draft, from: Collection, max: number): Collection =>
-  due(from, draft.state, max).reduce((left, stored) => expire(draft, left, stored), from)
 
 /**
  * Takes expired documents out of `from`, those first that expired first, until what is left is
@@ -33,45 +33,52 @@ export const expireAll = (draft: Draft.Draft, from: Collection, max: number): Co
  *
  * @category combinators
  */
-export const expireUntil = (
+export const expireUntil = Work.fn(function* (
   draft: Draft.Draft,
   from: Collection,
   isEnough: (left: Collection) => boolean
-): Collection => {
+): Work.Steps<Collection> {
   const { time } = draft.state
   // What is walked stays as it is while others are taken out.
   Draft.protect(draft)
   const entry = dated(from, time)
   let left = from
-  while (!isEnough(left) && entry?.next() === true) left = expire(draft, left, entry.value)
+  while (!isEnough(left) && entry?.next() === true)
+    left = yield* Work.wait(expire(draft, left, entry.value))
   return left
-}
+})
 
-/** Expired documents of a collection, at most `max`, in the order in which they expired. @category getters */
-export const due = (
+/** How many documents of a collection have not expired. @category getters */
+export const countPresent = Work.fn(function* (
   collection: Collection,
-  { time }: State,
-  max = Infinity
-): ReadonlyArray<Stored> => {
-  const found: Array<Stored> = []
+  { time }: State
+): Work.Steps<number> {
+  let count = collection.documents.size
   const entry = dated(collection, time)
-  while (found.length < max && entry?.next() === true) found.push(entry.value)
-  return found
-}
+  while (entry?.next() === true) {
+    count -= 1
+    Work.spend(Work.entryCost)
+    if (Work.isDue()) yield
+  }
+  return count
+})
 
 /** The leader's command: takes away what has expired, in all collections. @category combinators */
-export const expireDocuments = (draft: Draft.Draft): Written => {
+export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Steps<Written> {
   let count = 0
   // What is walked stays as it is while others are taken out.
   Draft.protect(draft)
   for (const [, before] of Tree.entries(draft.state.collections)) {
-    const changed = expireAll(draft, before, expireMax - count)
+    const least = before.documents.size - (expireMax - count)
+    const changed = yield* Work.wait(
+      expireUntil(draft, before, (left) => left.documents.size <= least)
+    )
     if (changed === before) continue
     count += before.documents.size - changed.documents.size
     Draft.keep(draft, before, changed)
   }
   return Draft.written(draft, count, count)
-}
+})
 
 /** When the next document expires; `Infinity` if none does. @category getters */
 export const dueMs = ({ collections }: State): number => {
@@ -88,7 +95,7 @@ const dated = ({ indexes }: Collection, time: number): Tree.Scan<IndexKey, Store
   const index = indexes.find(({ name }) => name === Collections.expiresIndex)
   if (index === undefined) return undefined
   const within = (key: IndexKey) => {
-    const date = KeyText.valueAt(key, 0)
+    const date = KeyText.outlineAt(key, 0)
     return !isDate(date) ? -1 : date.getTime() > time ? 1 : 0
   }
   return Tree.scan(index.entries, { within })

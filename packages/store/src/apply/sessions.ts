@@ -5,6 +5,7 @@ import { ofKey } from "../state/rememberedSum.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
+import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 import * as resultBytes from "./resultBytes.ts"
 
@@ -50,6 +51,7 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
     keys = Tree.remove(keys, name, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
+  Work.spend(forgetMax * Work.entryCost)
   draft.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
   return Draft.written(draft, 0, 0)
 }

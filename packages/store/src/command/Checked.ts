@@ -11,13 +11,19 @@ import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { Fields } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import type * as Command from "./Command.ts"
 import { batchMax, documentMaxBytes, indexesMax } from "./Limits.ts"
 import { operationText } from "./operationText.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
 /** Why `operation` is refused on its own. @category predicates */
-export const check = (operation: Command.Operation): Refused | undefined => run(operation, "all")
+export const check = (operation: Command.Operation): Refused | undefined =>
+  Work.finish(checkInSteps(operation))
+
+/** As `check`, with pauses. @category predicates */
+export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | undefined> =>
+  run(operation, "all")
 
 /**
  * As `check`, without what applying `operation` looks at anyway: the contents of documents
@@ -26,11 +32,11 @@ export const check = (operation: Command.Operation): Refused | undefined => run(
  * @category predicates
  */
 export const checkOutside = (operation: Command.Operation): Refused | undefined =>
-  run(operation, "outside")
+  Work.finish(run(operation, "outside"))
 
 type Depth = "all" | "outside"
 
-const run = (operation: Command.Operation, depth: Depth): Refused | undefined => {
+const run = (operation: Command.Operation, depth: Depth): Work.Work<Refused | undefined> => {
   switch (operation._tag) {
     case "Batch":
       return checkBatch(operation, depth)
@@ -81,21 +87,23 @@ export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type)
 const checkBatch = (
   { operations }: typeof Command.Batch.Type,
   depth: Depth
-): Refused | undefined => {
+): Work.Work<Refused | undefined> => {
   if (operations.length > batchMax)
     return { _tag: "LimitReached", what: "operations in a batch", max: batchMax }
   const seen = new Set<string>()
-  for (let position = 0; position < operations.length; position += 1) {
-    const operation = operations[position]!
+  return Work.reduce(operations, undefined, (refused: Refused | undefined, operation, position) => {
+    if (refused !== undefined) return refused
     const { _tag } = operation
-    const reason =
+    const checked =
       onceInBatch.has(_tag) && seen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
         : checkSingle(operation, depth)
-    if (reason !== undefined) return { _tag: "BatchRefused", position, reason }
     seen.add(_tag)
-  }
-  return undefined
+    return Work.andThen(
+      checked,
+      (reason): Refused | undefined => reason && { _tag: "BatchRefused", position, reason }
+    )
+  })
 }
 
 /** Each of these may go through a whole collection, while all other commands wait. */
@@ -107,7 +115,7 @@ const onceInBatch: ReadonlySet<Command.SingleOperation["_tag"]> = new Set([
 const checkSingle = (
   operation: Command.SingleOperation,
   depth: Depth
-): OperationRefused | undefined => {
+): Work.Work<OperationRefused | undefined> => {
   if (!Canonical.isName(operation.collection))
     return invalid(
       "collection",
@@ -173,13 +181,13 @@ const checkIndex = (
 const checkUpdate = (
   op: typeof Command.UpdateDocument.Type,
   depth: Depth
-): OperationRefused | undefined => {
+): Work.Work<OperationRefused | undefined> => {
   const { id, inc, replace, set, unset } = op
   const changes = set !== undefined || unset !== undefined || inc !== undefined
   if (replace === undefined) {
     if (!changes) return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
-    const found = depth === "all" ? Changes.of(op) : undefined
-    return found === undefined || found._tag === "Branch" ? undefined : found
+    if (depth === "outside") return undefined
+    return Work.andThen(Changes.of(op), (found) => (found._tag === "Branch" ? undefined : found))
   }
   if (changes) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const before = own(replace, "_id")

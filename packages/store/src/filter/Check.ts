@@ -4,9 +4,10 @@
  * It runs for every document of a scan: no allocation, and each closure sees one type of operand,
  * so that the engine keeps its comparison fast.
  */
-import { compare, equals, isFields, rank, typeName } from "../value/Compare.ts"
+import { compare, equals, isFields, rank, typeNames } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 import type { RangeOperator, RangeValue, TypeName } from "./Node.ts"
+import * as ValueSet from "./ValueSet.ts"
 
 /** @category models */
 export type Predicate = (value: Value | undefined) => boolean
@@ -33,37 +34,33 @@ export const equal = (operand: Value): Check => ({ self: equalTo(operand), eleme
 
 const equalTo = (operand: Value): Predicate => {
   if (operand === null) return (value) => value === null || value === undefined
-  if (typeof operand === "object") return (value) => equals(value, operand)
-  return (value) => value === operand
+  if (typeof operand !== "object") return (value) => value === operand
+  // The operand is taken apart once, and not again for each element of a long list.
+  if (Array.isArray(operand)) {
+    const items = operand.map(equalTo)
+    return (value) =>
+      Array.isArray(value) &&
+      value.length === items.length &&
+      items.every((isEqual, at) => isEqual(value[at]))
+  }
+  if (!isFields(operand)) return (value) => equals(value, operand)
+  const members = Object.entries(operand).map(([name, each]) => ({ name, isEqual: equalTo(each) }))
+  return (value) =>
+    isFields(value) &&
+    members.every(({ isEqual, name }) => Object.hasOwn(value, name) && isEqual(value[name])) &&
+    Object.keys(value).length === members.length
 }
 
 /** @category constructors */
 export const among = (operands: ReadonlyArray<Value>): Check => {
   if (operands.length === 1) return equal(operands[0]!)
-  const plain = new Set<Value | undefined>(operands.filter((value) => typeof value !== "object"))
-  if (operands.includes(null)) plain.add(null).add(undefined)
-  const others = operands
-    .filter((value) => typeof value === "object" && value !== null)
-    .toSorted(compare)
-  const self: Predicate =
-    others.length === 0
-      ? (value) => plain.has(value)
-      : (value) => plain.has(value) || (typeof value === "object" && holds(others, value))
-  return { self, elements: true }
-}
-
-/** Whether `value` is in `sorted`. */
-const holds = (sorted: ReadonlyArray<Value>, value: Value): boolean => {
-  let from = 0
-  let to = sorted.length
-  while (from < to) {
-    const middle = (from + to) >>> 1
-    const order = compare(value, sorted[middle])
-    if (order === 0) return true
-    if (order < 0) to = middle
-    else from = middle + 1
+  if (operands.some((value) => typeof value === "object" && value !== null)) {
+    const { find } = ValueSet.make(operands)
+    return { self: (value) => find(value) !== undefined, elements: true }
   }
-  return false
+  const plain = new Set<Value | undefined>(operands)
+  if (plain.has(null)) plain.add(undefined)
+  return { self: (value) => plain.has(value), elements: true }
 }
 
 /** @category constructors */
@@ -73,10 +70,10 @@ export const prefix = (text: string): Check => ({
 })
 
 /** @category constructors */
-export const type = (types: ReadonlyArray<TypeName>): Check => ({
-  self: (value) => value !== undefined && types.includes(typeName(value)),
-  elements: true
-})
+export const type = (types: ReadonlyArray<TypeName>): Check => {
+  const byRank = typeNames.map((name) => types.includes(name))
+  return { self: (value) => value !== undefined && byRank[rank(value)]!, elements: true }
+}
 
 /** @category constructors */
 export const size = (length: number): Check => ({

@@ -9,6 +9,7 @@ import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
 import type { Node, Test } from "./Node.ts"
 import { member, own, some, step, type Segment } from "./Path.ts"
+import * as ValueSet from "./ValueSet.ts"
 
 /** Whether `node` is true of a document. @category constructors */
 export const compile = (node: Node): ((document: Fields) => boolean) => ofNode(node)
@@ -46,17 +47,51 @@ const ofConjunction = (nodes: ReadonlyArray<Node>): Check.Predicate => {
   return all([...fields, ...predicates])
 }
 
-/** No segments: the value itself is tested. */
-const ofTests = (segments: ReadonlyArray<Segment>, tests: ReadonlyArray<Test>): Check.Predicate => {
+/** No segments: the value itself is tested. @category constructors */
+export const ofTests = (
+  segments: ReadonlyArray<Segment>,
+  tests: ReadonlyArray<Test>
+): Check.Predicate => {
   const checks: Array<Check.Check> = []
-  const negations: Array<Check.Predicate> = []
+  const others: Array<Check.Predicate> = []
   for (const test of tests) {
-    if (test._tag === "Not") negations.push(not(ofTests(segments, test.tests)))
+    if (test._tag === "Not") others.push(not(ofTests(segments, test.tests)))
     else if (test._tag === "Exists" && !test.exists)
-      negations.push(not(reaches(segments, [Check.exists])))
+      others.push(not(reaches(segments, [Check.exists])))
+    else if (test._tag === "All" && test.values.length > separateMax)
+      others.push(reachesAll(segments, test.values))
     else checks.push(...checksOf(test))
   }
-  return all(checks.length === 0 ? negations : [reaches(segments, checks), ...negations])
+  return all(checks.length === 0 ? others : [reaches(segments, checks), ...others])
+}
+
+/** Up to so many values of `$all`, a walk for each is faster than one walk with a set. */
+const separateMax = 4
+
+/** Whether each of `values` equals something that `segments` lead to, or an element of it. */
+const reachesAll = (
+  segments: ReadonlyArray<Segment>,
+  values: ReadonlyArray<Value>
+): Check.Predicate => {
+  const { find, size } = ValueSet.make(values)
+  /** For each value, the last walk that met it: nothing has to be cleared between walks. */
+  const metIn = new Float64Array(size)
+  let walk = 0
+  let missing = 0
+  const completes: Check.Predicate = (value) => {
+    const at = find(value)
+    if (at === undefined || metIn[at] === walk) return false
+    metIn[at] = walk
+    missing -= 1
+    return missing === 0
+  }
+  const visit: Check.Predicate = (value) =>
+    completes(value) || (Array.isArray(value) && value.some(completes))
+  return (document) => {
+    walk += 1
+    missing = size
+    return some(document, segments, 0, visit)
+  }
 }
 
 const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<Check.Check> => {

@@ -90,7 +90,7 @@ const withinKeys = (
   return (key) => {
     const side = isInStretch(key)
     if (side !== 0) return side
-    const order = bounds.length === 0 ? 0 : within(bounds, KeyText.valueAt(key, start.length))
+    const order = bounds.length === 0 ? 0 : within(bounds, KeyText.outlineAt(key, start.length))
     return order === 0 && passed !== undefined && passed(key) ? edge : order
   }
 }

@@ -3,7 +3,8 @@ import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Stored } from "../state/State.ts"
 import * as Canonical from "../value/Canonical.ts"
-import type { Fields, Value } from "../value/Value.ts"
+import type { Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import type { Page } from "./Query.ts"
 import type { Located } from "./Search.ts"
 import * as Sort from "./Sort.ts"
@@ -28,6 +29,7 @@ export class Draft {
   add(stored: Stored): boolean {
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
+    if (project !== undefined) Work.spend(stored.bytes)
     const document = project === undefined ? stored.document : project(stored.document)
     const bytes = project === undefined ? stored.bytes : size(document)
     if (this.bytes + bytes > Limits.pageMaxBytes) return false
@@ -38,15 +40,24 @@ export class Draft {
   }
 
   /** `isMore`: documents come after these. */
-  end(isMore: boolean): { readonly _tag: "Page"; readonly page: Page } | ReadRefused {
+  end(isMore: boolean): Work.Work<Ended> {
     const { found, last, located } = this
     if (!isMore || last === undefined) return { _tag: "Page", page: { found } }
     const { prepared, search } = located
-    const position = Sort.positionOf(prepared.sort, last.document)
-    if (position.values.length > 0 && size(position.values) > positionMaxBytes) return tooLong
-    const next = { uid: search.collection.uid, query: prepared.fingerprint, position }
-    return { _tag: "Page", page: { found, next } }
+    return Work.andThen(Sort.positionOf(prepared.sort, last), (position): Ended => {
+      if (isTooLong(position.values)) return tooLong
+      const next = { uid: search.collection.uid, query: prepared.fingerprint(), position }
+      return { _tag: "Page", page: { found, next } }
+    })
   }
+}
+
+type Ended = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
+
+/** Stops at the first value that is too much. In a list each is followed by a comma or a bracket. */
+const isTooLong = (values: ReadonlyArray<Value>): boolean => {
+  let bytes = 1
+  return values.some((value) => (bytes += size(value) + 1) > positionMaxBytes)
 }
 
 const tooLong: ReadRefused = {
@@ -55,7 +66,7 @@ const tooLong: ReadRefused = {
   issue: `a document has more than ${positionMaxBytes} bytes there, too much for a cursor`
 }
 
-const size = (value: Fields | ReadonlyArray<Value>): number => {
+const size = (value: Value): number => {
   const measured = Canonical.measure(value)
   return measured._tag === "Measured" ? measured.bytes : 0
 }

@@ -1,16 +1,17 @@
 /**
  * The documents of an access that have not expired and that the whole filter is true of, each once.
  *
- * Looks at as many as it is allowed to, so that whoever reads can let others run in between.
+ * Stops after as many as it is allowed to look at, or when a pause is due, so that others can run.
  */
+import * as Matcher from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import type { Document } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import type { Candidates } from "./Candidates.ts"
 
 /** @category models */
 export interface Options {
-  readonly matches: (document: Document) => boolean
+  readonly matcher: Matcher.Matcher
   /** Of the state: what has expired by then is not there. */
   readonly time: LogTime
   /** Whether a document can come several times. */
@@ -27,14 +28,16 @@ export class Matches {
   ended = false
 
   private readonly candidates: Candidates
-  private readonly matches: Options["matches"]
+  private readonly matcher: Matcher.Matcher
   private readonly time: LogTime
   private readonly seen: Set<string> | undefined
   private left = 0
+  /** The filter has paused in the middle of a document. */
+  private pending: { readonly stored: Stored; readonly verdict: Work.Paused<boolean> } | undefined
 
-  constructor(candidates: Candidates, { matches, multi, time }: Options) {
+  constructor(candidates: Candidates, { matcher, multi, time }: Options) {
     this.candidates = candidates
-    this.matches = matches
+    this.matcher = matcher
     this.time = time
     this.seen = multi ? new Set() : undefined
   }
@@ -44,21 +47,31 @@ export class Matches {
     this.left = budget
   }
 
-  /** False at the end, or when as many were looked at as is allowed. */
+  /** False at the end, when as many were looked at as is allowed, or when a pause is due. */
   next(): boolean {
-    while (this.left > 0) {
+    const { pending } = this
+    if (pending !== undefined) {
+      this.pending = undefined
+      if (this.accepts(pending.stored, pending.verdict.resume())) return true
+    }
+    while (this.left > 0 && !Work.isDue()) {
       const stored = this.candidates()
       this.ended = stored === undefined
       if (stored === undefined) return false
       this.left -= 1
       this.scanned += 1
       // The filter first: few pass it, and `expiresMs` stands elsewhere in memory.
-      if (this.matches(stored.document) && stored.expiresMs > this.time && this.isNew(stored)) {
-        this.value = stored
-        return true
-      }
+      const verdict = Matcher.test(this.matcher, stored)
+      if (verdict !== false && this.accepts(stored, verdict)) return true
     }
     return false
+  }
+
+  private accepts(stored: Stored, verdict: Work.Work<boolean>): boolean {
+    if (typeof verdict !== "boolean") this.pending = { stored, verdict }
+    if (verdict !== true || stored.expiresMs <= this.time || !this.isNew(stored)) return false
+    this.value = stored
+    return true
   }
 
   private isNew({ document: { _id: id } }: Stored): boolean {

@@ -3,10 +3,10 @@
  * keeps it.
  */
 import type { ReadRefused } from "../command/Refusal.ts"
-import { compile } from "../filter/compile.ts"
 import * as Filter from "../filter/Filter.ts"
+import * as Matcher from "../filter/Matcher.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import type { Document, Fields } from "../value/Value.ts"
+import type { Fields } from "../value/Value.ts"
 import * as Clauses from "./Clauses.ts"
 import * as Projection from "./Projection.ts"
 import type { Query } from "./Query.ts"
@@ -18,11 +18,11 @@ export interface Prepared {
   readonly collection: string
   /** Undefined if the query has no filter. */
   readonly clauses: Clauses.Clauses | undefined
-  readonly matches: (document: Document) => boolean
+  readonly matcher: Matcher.Matcher
   readonly sort: Sort.Sort
   readonly project: ((document: Fields) => Fields) | undefined
-  /** Of filter, sort and projection: a cursor belongs to one such combination. */
-  readonly fingerprint: number
+  /** Of filter, sort and projection: a cursor belongs to one such combination. Most reads need none. */
+  readonly fingerprint: () => number
 }
 
 /** @category constructors */
@@ -35,16 +35,13 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
   if (projection?._tag === "InvalidQuery") return projection
   // The collection too: those that one batch creates have the same uid.
   const parts = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
-  const text = JSON.stringify([query.collection, ...parts])
   return {
     _tag: "Prepared",
     collection: query.collection,
     clauses: filter === undefined ? undefined : Clauses.of(filter.node),
-    matches: filter === undefined ? always : compile(filter.node),
+    matcher: filter === undefined ? Matcher.always : Matcher.make(filter.node),
     sort,
     project: projection?.project,
-    fingerprint: Fingerprint.of(text)
+    fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...parts]))
   }
 }
-
-export const always = () => true

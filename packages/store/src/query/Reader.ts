@@ -12,6 +12,7 @@
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
+import * as Work from "../Work.ts"
 import { Draft } from "./Draft.ts"
 import type { Matches } from "./Matches.ts"
 import { plan, type Access } from "./plan.ts"
@@ -28,7 +29,10 @@ export interface More {
 /** @category models */
 export interface Reader<A> {
   readonly _tag: "Reader"
-  /** Looks at up to `budget` documents. Not to be called again once it gave something else than `More`. */
+  /**
+   * Looks at up to `budget` documents, and stops sooner when a pause is due (`Work`). Not to be called again
+   * once it gave something else than `More`.
+   */
   readonly next: (budget: number) => More | A | ReadRefused
 }
 
@@ -64,8 +68,10 @@ export const more: More = { _tag: "More" }
 
 const belongs = ({ position, query, uid }: Resume, { prepared, search }: Located): boolean =>
   uid === search.collection.uid &&
-  query === prepared.fingerprint &&
+  query === prepared.fingerprint() &&
   position.values.length === prepared.sort.keys.length
+
+type Portion = More | PageRead | ReadRefused
 
 class Pages implements Reader<PageRead> {
   readonly _tag = "Reader"
@@ -78,6 +84,7 @@ class Pages implements Reader<PageRead> {
   /** If the matches do not come in order. */
   private top: Top | undefined
   private matched = 0
+  private paused: Work.Paused<Portion> | undefined
 
   constructor(located: Located, limit: number, resume: Resume | undefined) {
     const { prepared, search } = located
@@ -91,27 +98,33 @@ class Pages implements Reader<PageRead> {
     this.top = access.ordered ? undefined : new Top(prepared.sort, limit + 1, after)
   }
 
-  next(budget: number): More | PageRead | ReadRefused {
+  next(budget: number): Portion {
     this.matches.allow(Math.max(1, budget))
-    return this.top === undefined ? this.take() : this.choose(this.top)
+    const { paused, top } = this
+    const portion = paused?.resume() ?? (top === undefined ? this.take() : this.choose(top))
+    this.paused = Work.isPaused(portion) ? portion : undefined
+    return Work.isPaused(portion) ? more : portion
   }
 
-  private take(): More | PageRead | ReadRefused {
+  private take(): Work.Work<Portion> {
     const { draft, matches } = this
     while (matches.next()) if (!draft.add(matches.value)) return draft.end(true)
     return matches.ended ? draft.end(false) : more
   }
 
-  private choose(top: Top): More | PageRead | ReadRefused {
+  private choose(top: Top): Work.Work<Portion> {
     const { draft, matches } = this
     while (matches.next()) {
       this.matched += 1
       if (this.matched > Limits.sortMax) return this.fallBack()
-      top.add(matches.value)
+      const added = top.add(matches.value)
+      if (Work.isPaused(added)) return Work.andThen(added, () => more)
     }
     if (!matches.ended) return more
-    for (const stored of top.sorted()) if (!draft.add(stored)) return draft.end(true)
-    return draft.end(false)
+    const allFit = Work.andThen(top.sorted(), (sorted) =>
+      Work.reduce(sorted, true, (fits: boolean, stored) => fits && draft.add(stored))
+    )
+    return Work.andThen(allFit, (fits) => draft.end(!fits))
   }
 
   private fallBack(): More | ReadRefused {

@@ -1,9 +1,9 @@
 /** What is looked for, and where: everything about a query but its order and its pages. */
 import type { ReadRefused } from "../command/Refusal.ts"
+import type { Matcher } from "../filter/Matcher.ts"
 import type { Collection, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import type { Document } from "../value/Value.ts"
 import * as Candidates from "./Candidates.ts"
 import * as Clauses from "./Clauses.ts"
 import { Matches } from "./Matches.ts"
@@ -16,7 +16,7 @@ import type { Sort } from "./Sort.ts"
 export interface Search {
   readonly collection: Collection
   readonly clauses: Clauses.Clauses
-  readonly matches: (document: Document) => boolean
+  readonly matcher: Matcher
   /** What has expired by then is not there. */
   readonly time: LogTime
 }
@@ -35,14 +35,14 @@ export const locate = (state: State, query: Query | Prepared): Located | ReadRef
   const collection = Tree.get(state.collections, prepared.collection)
   if (collection === undefined)
     return { _tag: "CollectionNotFound", collection: prepared.collection }
-  const { clauses = Clauses.none, matches } = prepared
-  return { _tag: "Located", search: { collection, clauses, matches, time: state.time }, prepared }
+  const { clauses = Clauses.none, matcher } = prepared
+  return { _tag: "Located", search: { collection, clauses, matcher, time: state.time }, prepared }
 }
 
 /** With `after`, of an ordered access, what comes after it. @category constructors */
 export const run = (search: Search, access: Access, sort: Sort, after?: Position): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
-    matches: search.matches,
+    matcher: search.matcher,
     time: search.time,
     multi: access.index?.multi === true
   })

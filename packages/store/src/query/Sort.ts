@@ -13,8 +13,12 @@
  */
 import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, values, type Path } from "../filter/Path.ts"
-import { compare as compareValues } from "../value/Compare.ts"
+import { reach, several } from "../state/IndexKeys.ts"
+import * as KeyText from "../state/KeyText.ts"
+import type { Stored } from "../state/State.ts"
+import { compare as compareValues, isDate, isFields } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import type { Position } from "./Query.ts"
 
 /** 1 goes up, -1 goes down. @category models */
@@ -60,10 +64,29 @@ export const parse = (
 }
 
 /** Where a document stands in the order. @category getters */
-export const positionOf = ({ keys }: Sort, document: Document): Position => {
+export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Work<Position> => {
   const { _id: id } = document
-  return { values: keys.length === 0 ? none : keys.map((key) => valueOf(document, key)), id }
+  if (keys.length === 0) return { values: [], id }
+  const found = Work.map(keys, (key) => {
+    Work.spend(bytes)
+    return valueOf(document, key)
+  })
+  return Work.andThen(found, (all) => ({ values: all, id }))
 }
+
+/** The position, if each path leads to one value that is compared in no time. @category getters */
+export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
+  const { _id: id } = document
+  const found = keys.map(({ path }) => reach(document, path) ?? null)
+  return found.every(isShort) ? { values: found, id } : undefined
+}
+
+const isShort = (value: Value | typeof several): value is Value => {
+  if (typeof value === "string") return value.length <= shortMax
+  return typeof value === "object" ? value === null || isDate(value) : value !== several
+}
+
+const shortMax = 512
 
 /** Negative if `a` comes first. @category comparing */
 export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): number => {
@@ -74,16 +97,42 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
   return a.id === b.id ? 0 : a.id < b.id ? -idSign : idSign
 }
 
-const none: ReadonlyArray<Value> = []
+/** As `compare`, where comparing the values of one path may cost `bytes`. @category comparing */
+export const compareInSteps = (
+  sort: Sort,
+  a: Position,
+  b: Position,
+  bytes: number
+): Work.Work<number> => {
+  const byValues = Work.reduce(sort.keys, 0, (order, { sign }, at) => {
+    if (order !== 0) return order
+    Work.spend(bytes)
+    return compareValues(a.values[at], b.values[at]) * sign
+  })
+  return Work.andThen(byValues, (order) => order || compare(byId, a, b) * sort.idSign)
+}
 
 const valueOf = (document: Document, { path, sign }: SortKey): Value => {
-  const reached = values(document, path)
-  if (reached.length === 1 && !Array.isArray(reached[0])) return reached[0] ?? null
   let found: Value | undefined
-  for (const value of reached.flat() as ReadonlyArray<Value | undefined>)
-    if (found === undefined || compareValues(value, found) * sign < 0) found = value ?? null
+  /** Objects and arrays meet as texts, so that a large one is not walked again for each rival. */
+  let foundText: string | undefined
+  const offer = (value: Value = null) => {
+    const text = isNested(found) && isNested(value) ? KeyText.of(value) : undefined
+    const order =
+      text === undefined
+        ? compareValues(value, found)
+        : compareValues(text, (foundText ??= KeyText.of(found!)))
+    if (found !== undefined && order * sign >= 0) return
+    found = value
+    foundText = text
+  }
+  for (const reached of values(document, path))
+    if (Array.isArray(reached)) for (const item of reached) offer(item)
+    else offer(reached)
   return found ?? null
 }
+
+const isNested = (value: Value | undefined) => Array.isArray(value) || isFields(value)
 
 const invalid = (path: string, issue: string): typeof InvalidQuery.Encoded => ({
   _tag: "InvalidQuery",

@@ -1,13 +1,9 @@
 /** Counts the documents of a query, and explains how they are found. */
+import { countPresent } from "../apply/expiry.ts"
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
-import { expiresIndex } from "../state/Collections.ts"
-import * as KeyText from "../state/KeyText.ts"
-import type { Collection, State } from "../state/State.ts"
-import * as Tree from "../tree/Tree.ts"
-import { date } from "../value/Compare.ts"
-import type { LogTime } from "../value/LogIndex.ts"
-import * as Clauses from "./Clauses.ts"
+import type { State } from "../state/State.ts"
+import * as Work from "../Work.ts"
 import type { Matches } from "./Matches.ts"
 import { describe, plan, type Access, type Choice } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
@@ -35,8 +31,14 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { prepared, search } = located
   const { collection } = search
   if (prepared.clauses === undefined) {
-    const all = collection.documents.size - expired(collection, state.time)
-    return { _tag: "Reader", next: () => ({ _tag: "Counted", count: all }) }
+    let rest = () => countPresent(collection, state)
+    const next = (): More | Counted => {
+      const all = rest()
+      if (!Work.isPaused(all)) return { _tag: "Counted", count: all }
+      rest = all.resume
+      return more
+    }
+    return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
   // What is found through several entries is remembered, to count it once; not without a limit.
@@ -115,15 +117,4 @@ class Tally<A> implements Reader<A> {
     if (!matches.ended) return more
     return this.finish({ access: this.access, scanned: matches.scanned, matched: this.matched })
   }
-}
-
-/** Documents that are due, and not removed yet. */
-const expired = ({ indexes }: Collection, time: LogTime): number => {
-  const index = indexes.find(({ name }) => name === expiresIndex)
-  if (index === undefined) return 0
-  const { order } = Clauses.range("$lte", date(time))
-  const due = Tree.scan(index.entries, { within: (key) => order(KeyText.valueAt(key, 0)) })
-  let found = 0
-  while (due.next()) found += 1
-  return found
 }

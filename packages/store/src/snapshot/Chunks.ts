@@ -8,6 +8,7 @@
  */
 import { invariant } from "../invariant.ts"
 import * as Crc32c from "../value/Crc32c.ts"
+import * as Work from "../Work.ts"
 
 /** Content that a chunk is filled up to: the last thing in it may go beyond. */
 export const chunkBytes = 256 * 1024
@@ -39,7 +40,7 @@ export const seal = (bytes: Uint8Array): Uint8Array => {
 /** @category models */
 export interface Reader {
   /** Takes the next bytes of the stream; what is wrong with them, if anything is. */
-  readonly push: (bytes: Uint8Array) => string | undefined
+  readonly push: (bytes: Uint8Array) => Work.Work<string | undefined>
   /** Where the stream is, for people. */
   readonly where: () => string
   /** Whether the last chunk is complete. */
@@ -52,7 +53,9 @@ export interface Reader {
  *
  * @category decoding
  */
-export const makeReader = (take: (content: Uint8Array) => string | undefined): Reader => {
+export const makeReader = (
+  take: (content: Uint8Array) => Work.Work<string | undefined>
+): Reader => {
   let bytes = new Uint8Array(headBytes)
   let filled = 0
   let count = 0
@@ -67,10 +70,10 @@ export const makeReader = (take: (content: Uint8Array) => string | undefined): R
     return
   }
 
-  const end = (): string | undefined => {
+  function* end(): Work.Steps<string | undefined> {
     const sum = new DataView(bytes.buffer).getUint32(0)
     if (Crc32c.of(bytes.subarray(lengthAt)) !== sum) return "the checksum differs"
-    const issue = take(bytes.subarray(headBytes))
+    const issue = yield* Work.wait(take(bytes.subarray(headBytes)))
     if (issue !== undefined) return issue
     count += 1
     start += bytes.length
@@ -80,18 +83,18 @@ export const makeReader = (take: (content: Uint8Array) => string | undefined): R
   }
 
   return {
-    push: (pushed) => {
+    push: Work.fn(function* (pushed: Uint8Array) {
       for (let at = 0; at < pushed.length;) {
         const some = Math.min(pushed.length - at, bytes.length - filled)
         bytes.set(pushed.subarray(at, at + some), filled)
         at += some
         filled += some
         if (filled < bytes.length) return
-        const issue = filled === headBytes ? begin() : end()
+        const issue = filled === headBytes ? begin() : yield* end()
         if (issue !== undefined) return issue
       }
       return
-    },
+    }),
     where: () => `chunk ${count}, at byte ${start}`,
     isWhole: () => filled === 0
   }

@@ -5,11 +5,10 @@
  * checked as if it came in commands, and what later code relies on, such as the order of keys, is
  * checked too.
  */
-import * as resultBytes from "../apply/resultBytes.ts"
-import { ofKeys } from "../state/rememberedSum.ts"
 import * as State from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Value } from "../value/Value.ts"
+import type * as Work from "../Work.ts"
 import { makeCollections } from "./RestoredCollections.ts"
 import { makeKeys, makeSessions } from "./RestoredResults.ts"
 
@@ -19,9 +18,9 @@ export type Start = Pick<State.State, "index" | "time" | "language">
 /** @category models */
 export interface Restored {
   /** What is wrong with the record, if anything is. Then no more may be added. */
-  readonly add: (record: Value) => string | undefined
+  readonly add: (record: Value) => Work.Work<string | undefined>
   /** The state of all records, or what is wrong with it. */
-  readonly finish: () => State.State | string
+  readonly finish: () => Work.Steps<State.State | string>
 }
 
 /** @category constructors */
@@ -47,10 +46,9 @@ export const makeRestored = (start: Start): Restored => {
           return unknown
       }
     },
-    finish: () => {
-      const found = collections.finish()
+    *finish() {
+      const found = yield* collections.finish()
       if (typeof found === "string") return found
-      const remembered = { sessions: sessions.finish(), ...keys.finish() }
       return {
         ...start,
         collections: Tree.fromSorted(
@@ -59,9 +57,8 @@ export const makeRestored = (start: Start): Restored => {
         ),
         documents: found.reduce((sum, { documents }) => sum + documents.size, 0),
         bytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
-        ...remembered,
-        resultBytes: resultBytes.sum(remembered),
-        keysSum: ofKeys(remembered.keys)
+        ...sessions.finish(),
+        ...(yield* keys.finish())
       }
     }
   }

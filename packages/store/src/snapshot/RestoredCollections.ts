@@ -8,6 +8,7 @@ import { isId } from "../value/Canonical.ts"
 import { isFields } from "../value/Compare.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { CollectionRecord } from "./Records.ts"
 
 interface Open {
@@ -25,11 +26,11 @@ export const makeCollections = (index: LogIndex) => {
   /** The id of the document before; no id is empty. */
   let last = ""
 
-  /** Only now its indexes are built, at once. */
-  const close = (): string | undefined => {
+  /** Only now its indexes are built, and their keys checked. */
+  function* close(): Work.Steps<string | undefined> {
     if (open === undefined) return
     const { shape, stored, version } = open
-    const restored = Collections.restore(shape, version, stored)
+    const restored = yield* Work.wait(Collections.restore(shape, version, stored))
     if (restored._tag !== "Put") return refusal(`the collection "${shape.name}"`, restored)
     done.push(restored.collection)
     open = undefined
@@ -37,8 +38,8 @@ export const makeCollections = (index: LogIndex) => {
   }
 
   return {
-    begin: (record: Value): string | undefined => {
-      const issue = close()
+    begin: Work.fn(function* (record: Value): Work.Steps<string | undefined> {
+      const issue = yield* close()
       if (issue !== undefined) return issue
       const read = decode(record)
       if (read._tag === "Failure") return read.failure.message
@@ -57,7 +58,7 @@ export const makeCollections = (index: LogIndex) => {
       open = { shape, version, empty: Collections.make(shape), stored: [] }
       last = ""
       return
-    },
+    }),
     addDocument: (record: ReadonlyArray<Value>): string | undefined => {
       if (open === undefined) return "a document outside of a collection"
       const { empty, stored } = open
@@ -72,7 +73,9 @@ export const makeCollections = (index: LogIndex) => {
       last = id
       return
     },
-    finish: (): ReadonlyArray<Collection> | string => close() ?? done
+    *finish(): Work.Steps<ReadonlyArray<Collection> | string> {
+      return (yield* close()) ?? done
+    }
   }
 }
 

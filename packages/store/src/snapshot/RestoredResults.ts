@@ -1,15 +1,20 @@
 /** Sessions, and the results of one-shot commands, as they are read from a snapshot. */
 import * as Schema from "effect/Schema"
+import { ofResult } from "../apply/resultBytes.ts"
+import { ofKey, ofSession } from "../state/rememberedSum.ts"
 import { empty, emptyResults, type Remembered, type Session, type State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
+import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
 
 /** `last`: the index of the state, in which nothing is younger. @category constructors */
 export const makeSessions = (last: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = empty.sessions
+  let resultBytes = 0
   let open: { readonly id: string; readonly session: Session } | undefined
   let results: Array<readonly [number, Remembered]> = []
 
@@ -17,6 +22,8 @@ export const makeSessions = (last: LogIndex) => {
     if (open === undefined) return
     const session = { ...open.session, results: Tree.fromSorted(emptyResults.compare, results) }
     sessions = Tree.set(sessions, open.id, session, edit)
+    // The digest at the end then finds this part of it made.
+    ofSession(open.id, session)
     results = []
   }
 
@@ -37,12 +44,14 @@ export const makeSessions = (last: LogIndex) => {
       const [, seq, index, time, result] = read.success
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
       if (index > last) return `a result of session "${open.id}" is of a later entry`
-      results.push([seq, { index, time, fingerprint: 0, result }])
+      const kept = { index, time, fingerprint: 0, result }
+      results.push([seq, kept])
+      resultBytes += ofResult(kept)
       return
     },
-    finish: (): State["sessions"] => {
+    finish: (): Pick<State, "sessions" | "resultBytes"> => {
       close()
-      return sessions
+      return { sessions, resultBytes }
     }
   }
 }
@@ -50,7 +59,7 @@ export const makeSessions = (last: LogIndex) => {
 /** `last`: the index of the state, in which nothing is younger. @category constructors */
 export const makeKeys = (last: LogIndex) => {
   const edit = Tree.makeEdit()
-  let { keys } = empty
+  let { keys, keysSum } = empty
   const order: Array<readonly [number, string]> = []
   return {
     add: (record: Value): string | undefined => {
@@ -60,13 +69,18 @@ export const makeKeys = (last: LogIndex) => {
       if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
       if (index > last) return "a result of a one-shot command is of a later entry"
       order.push([index, name])
-      keys = Tree.set(keys, name, { index, time, fingerprint, result }, edit)
+      const kept = { index, time, fingerprint, result }
+      keys = Tree.set(keys, name, kept, edit)
+      keysSum = Fingerprint.add(keysSum, ofKey(name, kept))
       return keys.size === order.length ? undefined : "two results of the same one-shot command"
     },
-    finish: (): Pick<State, "keys" | "keyOrder"> => ({
-      keys,
-      keyOrder: Tree.fromSorted(empty.keyOrder.compare, order)
-    })
+    *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum">> {
+      return {
+        keys,
+        keysSum,
+        keyOrder: yield* Work.wait(Tree.build(empty.keyOrder.compare, order))
+      }
+    }
   }
 }
 

@@ -17,6 +17,7 @@ import { equals } from "../value/Compare.ts"
 import * as Packed from "../value/Packed.ts"
 import * as Sha256 from "../value/Sha256.ts"
 import type { Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { chunkBytes, headBytes, makeReader, seal } from "./Chunks.ts"
 import * as Records from "./Records.ts"
 import { makeRestored, type Restored } from "./Restored.ts"
@@ -44,6 +45,8 @@ export interface Decoder {
    * refusal there is nothing but that refusal.
    */
   readonly push: (bytes: Uint8Array) => SnapshotRefused | undefined
+  /** As `push`, with pauses: the end of a collection builds its indexes. Finish it before the next push. */
+  readonly pushInSteps: (bytes: Uint8Array) => Work.Work<SnapshotRefused | undefined>
   /** The state, if all of a snapshot was pushed, and nothing else. */
   readonly finish: () => Loaded | SnapshotRefused
 }
@@ -87,12 +90,12 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
   let refused: SnapshotRefused | undefined
   const refuse = (issue: string): SnapshotRefused =>
     (refused = { _tag: "SnapshotRefused", where: reader.where(), issue })
+  const pushInSteps: Decoder["pushInSteps"] = (bytes) =>
+    refused ??
+    Work.andThen(reader.push(bytes), (issue) => (issue === undefined ? undefined : refuse(issue)))
   return {
-    push: (bytes) => {
-      if (refused !== undefined) return refused
-      const issue = reader.push(bytes)
-      return issue === undefined ? undefined : refuse(issue)
-    },
+    push: (bytes) => Work.finish(pushInSteps(bytes)),
+    pushInSteps,
     finish: () => {
       if (refused !== undefined) return refused
       const loaded = contents.loaded()
@@ -107,12 +110,12 @@ const makeContents = (hash: Sha256.Sha256) => {
   let begun: { readonly header: Records.Header; readonly restored: Restored } | undefined
   let loaded: Loaded | undefined
 
-  const finish = (footer: Value): string | undefined => {
+  function* finish(footer: Value): Work.Steps<string | undefined> {
     const read = decodeFooter(footer)
     if (read._tag === "Failure") return read.failure.message
     const { sha256: expected, digest: expectedDigest, ...counts } = read.success[1]
     if (!equals(hash.digest(), expected)) return "the SHA-256 differs"
-    const state = begun!.restored.finish()
+    const state = yield* begun!.restored.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
@@ -120,13 +123,14 @@ const makeContents = (hash: Sha256.Sha256) => {
     return
   }
 
-  const take = (content: Uint8Array): string | undefined => {
+  const take = Work.fn(function* (content: Uint8Array): Work.Steps<string | undefined> {
     if (loaded !== undefined) return "there is more after the footer"
-    const read = Packed.decode(content)
+    Work.spend(content.length)
+    const read = yield* Work.wait(Packed.decode(content))
     if (read._tag === "Issue") return `${read.path} ${read.issue}`
     const records = read.value
     if (!Array.isArray(records)) return "what is not a list of records"
-    if (begun !== undefined && isFooter(records)) return finish(records[0])
+    if (begun !== undefined && isFooter(records)) return yield* finish(records[0])
     hash.update(content)
     if (begun === undefined) {
       const begins = begin(records)
@@ -135,11 +139,12 @@ const makeContents = (hash: Sha256.Sha256) => {
       return
     }
     for (const record of records) {
-      const issue = begun.restored.add(record)
+      const added = begun.restored.add(record)
+      const issue = Work.isReady(added) ? added : yield* Work.wait(added)
       if (issue !== undefined) return issue
     }
     return
-  }
+  })
 
   return { take, loaded: () => loaded }
 }

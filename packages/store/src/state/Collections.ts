@@ -12,6 +12,7 @@ import { isDate } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Fields } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { place } from "./Digest.ts"
 import * as IndexKeys from "./IndexKeys.ts"
 import * as Indexes from "./Indexes.ts"
@@ -58,34 +59,35 @@ export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
 })
 
 /** A collection of these documents, which are in the order of their ids. @category constructors */
-export const restore = (
+export const restore = Work.fn(function* (
   shape: Shape,
   version: LogIndex,
   stored: ReadonlyArray<Stored>
-): Put | OperationRefused => {
-  const documents = Tree.fromSorted(
-    byText,
-    stored.map((each) => [idOf(each), each] as const)
-  )
-  const indexes: Array<Index> = []
-  for (const definition of withExpires(shape.indexes, shape.options)) {
-    const index = Indexes.build(definition, shape.name, documents, Indexes.unbounded)
-    if ("_tag" in index) return index
-    indexes.push(index)
-  }
+): Work.Steps<Put | OperationRefused> {
   let bytes = 0
   let sum = 0
-  for (const each of stored) {
+  const entries = Work.map(stored, (each) => {
+    Work.spend(Work.entryCost)
     bytes += each.bytes
     sum = Fingerprint.add(sum, place(each))
+    return [idOf(each), each] as const
+  })
+  const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
+  const indexes: Array<Index> = []
+  for (const definition of withExpires(shape.indexes, shape.options)) {
+    const index = yield* Work.wait(
+      Indexes.build(definition, shape.name, documents, Indexes.unbounded)
+    )
+    if ("_tag" in index) return index
+    indexes.push(index)
+    bytes += index.bytes
   }
-  for (const index of indexes) bytes += index.bytes
   return done({ ...make(shape), version, documents, indexes: inOrder(indexes), bytes, sum })
-}
+})
 
 /**
- * What `collection` would keep of the document, which is in normal form unless `normalize` is given. What is
- * stored can be `put`, as far as its contents go.
+ * What `collection` would keep of the document, which is in normal form unless `normalize` is given.
+ * Whether the indexes take it, `growth` says.
  *
  * @category constructors
  */
@@ -111,10 +113,6 @@ export const store = (
       path: expires!,
       issue: "an array does not say when it expires"
     }
-  for (const index of collection.indexes) {
-    const found = IndexKeys.keysOf(index, document)
-    if (found._tag !== "Keys") return found
-  }
   const kept = (normalize?.(document) ?? document) as Document
   return { _tag: "Stored", stored: { document: kept, rev, bytes, fingerprint, expiresMs } }
 }
@@ -127,10 +125,12 @@ export const store = (
  */
 export const holders = (
   { indexes }: Collection,
-  document: Document
+  document: Document,
+  { turnovers }: Growth
 ): ReadonlyArray<Indexes.Holder> => {
   const found: Array<Indexes.Holder> = []
-  for (const index of indexes) if (index.unique) Indexes.holders(index, document, found)
+  for (let at = 0; at < indexes.length; at += 1)
+    if (indexes[at]!.unique) Indexes.holders(indexes[at]!, document, turnovers[at]!.keys, found)
   return found
 }
 
@@ -144,16 +144,20 @@ export const growth = (
   collection: Collection,
   before: Stored | undefined,
   stored: Stored
-): Growth | OperationRefused => {
-  const turnovers: Array<Indexes.Turnover> = []
-  let bytes = stored.bytes - (before === undefined ? 0 : before.bytes)
-  for (const index of collection.indexes) {
-    const turnover = Indexes.turnover(index, before?.document, stored.document)
-    if (turnover._tag !== "Turnover") return turnover
-    turnovers.push(turnover)
-    bytes += turnover.bytes
+): Work.Work<Growth | OperationRefused> => {
+  const grown = {
+    _tag: "Growth" as const,
+    documents: before === undefined ? 1 : 0,
+    bytes: stored.bytes - (before === undefined ? 0 : before.bytes),
+    turnovers: [] as Array<Indexes.Turnover>
   }
-  return { _tag: "Growth", documents: before === undefined ? 1 : 0, bytes, turnovers }
+  return Work.reduce<Index, Growth | OperationRefused>(collection.indexes, grown, (sum, index) => {
+    const turnover = sum._tag === "Growth" ? Indexes.turnover(index, before, stored) : sum
+    if (turnover._tag !== "Turnover") return turnover
+    grown.turnovers.push(turnover)
+    grown.bytes += turnover.bytes
+    return grown
+  })
 }
 
 /** Why there is no room to grow. @category predicates */
@@ -168,10 +172,9 @@ export const put = (
   collection: Collection,
   before: Stored | undefined,
   stored: Stored,
+  grown: Growth,
   edit: Tree.Edit
 ): Put | OperationRefused => {
-  const grown = growth(collection, before, stored)
-  if (grown._tag !== "Growth") return grown
   const refused = refusalToGrow(collection, grown)
   if (refused !== undefined) return refused
   const { bytes, turnovers } = grown
@@ -187,21 +190,26 @@ export const put = (
   })
 }
 
-/** The same collection if it has no such document. @category combinators */
-export const take = (collection: Collection, id: string, edit: Tree.Edit): Collection => {
-  const before = Tree.get(collection.documents, id)
-  if (before === undefined) return collection
-  const indexes = collection.indexes.map((index) => Indexes.take(index, before, edit))
-  let bytes = collection.bytes - before.bytes
-  for (let at = 0; at < indexes.length; at += 1)
-    bytes += indexes[at]!.bytes - collection.indexes[at]!.bytes
-  return {
-    ...collection,
-    documents: Tree.remove(collection.documents, id, edit),
-    indexes,
-    bytes,
-    sum: without(collection.sum, before)
-  }
+/** Takes out a document that the collection has. @category combinators */
+export const take = (
+  collection: Collection,
+  before: Stored,
+  edit: Tree.Edit
+): Work.Work<Collection> => {
+  Work.spend(Work.entryCost)
+  const taken = Work.map(collection.indexes, (index) => Indexes.take(index, before, edit))
+  return Work.andThen(taken, (indexes) => {
+    let bytes = collection.bytes - before.bytes
+    for (let at = 0; at < indexes.length; at += 1)
+      bytes += indexes[at]!.bytes - collection.indexes[at]!.bytes
+    return {
+      ...collection,
+      documents: Tree.remove(collection.documents, idOf(before), edit),
+      indexes,
+      bytes,
+      sum: without(collection.sum, before)
+    }
+  })
 }
 
 /** Why the collection takes no such index, apart from its documents. @category predicates */
@@ -225,19 +233,19 @@ export const buildRefusal = (documents: number): OperationRefused | undefined =>
     : undefined
 
 /** Gives the collection an index of all that is in it. @category combinators */
-export const withIndex = (
+export const withIndex = Work.fn(function* (
   collection: Collection,
   definition: IndexDefinition
-): Put | OperationRefused => {
+): Work.Steps<Put | OperationRefused> {
   const { documents, indexes, name } = collection
   const refused = indexRefusal(collection, definition) ?? buildRefusal(documents.size)
   if (refused !== undefined) return refused
-  const index = Indexes.build(definition, name, documents, buildMax)
+  const index = yield* Work.wait(Indexes.build(definition, name, documents, buildMax))
   if ("_tag" in index) return index
   const bytes = collection.bytes + index.bytes
   const full = fullness(collection, documents.size, bytes)
   return full ?? done({ ...collection, indexes: inOrder([...indexes, index]), bytes })
-}
+})
 
 /** The same collection if it has no such index. @category combinators */
 export const withoutIndex = (collection: Collection, name: string): Collection => {

@@ -8,6 +8,7 @@ import type { OperationRefused } from "../command/Refusal.ts"
 import { invariant } from "../invariant.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { keysOf } from "./IndexKeys.ts"
 import * as KeyText from "./KeyText.ts"
 import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } from "./State.ts"
@@ -56,42 +57,69 @@ export interface BuildMax {
 export const unbounded: BuildMax = { entries: Infinity, bytes: Infinity }
 
 /** An index of documents that are there already. @category constructors */
-export const build = (
+export const build = Work.fn(function* (
   shape: IndexShape,
   collection: string,
   documents: Tree.Tree<string, Stored>,
   max: BuildMax
-): Index | OperationRefused => {
+): Work.Steps<Index | OperationRefused> {
   const index = make(shape)
-  const entries: Array<readonly [IndexKey, Stored]> = []
+  // A sort cannot pause. So the entries of each step are sorted by themselves, and then merged.
+  const runs: Array<ReadonlyArray<Entry>> = []
+  let run: Array<Entry> = []
   let { multi } = index
+  let count = 0
   let bytes = 0
   const each = Tree.scan(documents)
   while (each.next()) {
-    const found = keysOf(index, each.value.document)
+    const found = countedKeys(index, each.value)
     if (found._tag !== "Keys") return found
     multi ||= found.multi
+    count += found.keys.length
     for (const key of found.keys) {
       bytes += KeyText.size(key)
-      entries.push([key, each.value])
+      run.push([key, each.value])
     }
     // After each document, which is bounded by itself: the end may be more than fits into memory.
-    if (entries.length > max.entries) return beyond("entries", max.entries)
+    if (count > max.entries) return beyond("entries", max.entries)
     if (bytes > max.bytes) return beyond("bytes of keys", max.bytes)
+    if (!Work.isDue()) continue
+    runs.push(run.toSorted(byKey))
+    run = []
+    yield
   }
-  entries.sort(([a], [b]) => byText(a, b))
-  const id = index.unique ? firstHolder(index, entries) : undefined
+  const entries = yield* merged([...runs, run.toSorted(byKey)])
+  const id = index.unique ? yield* firstHolder(index, entries) : undefined
   if (id !== undefined) return { _tag: "DuplicateKey", collection, index: index.name, id }
-  return changed(index, Tree.fromSorted(byText, entries), multi, bytes)
+  return changed(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
+})
+
+type Entry = readonly [IndexKey, Stored]
+
+const byKey = (a: Entry, b: Entry) => byText(a[0], b[0])
+
+function* merged(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<ReadonlyArray<Entry>> {
+  if (runs.length === 1) return runs[0]!
+  const left = yield* merged(runs.slice(0, runs.length >>> 1))
+  const right = yield* merged(runs.slice(runs.length >>> 1))
+  const all = left.concat(right)
+  // Once `left` is used up, the rest of `right` is in its place.
+  for (let l = 0, r = 0, at = 0; l < left.length; at += 1) {
+    const entry = r < right.length && right[r]![0] < left[l]![0] ? right[r++]! : left[l++]!
+    all[at] = entry
+    Work.spend(entry[0].length)
+    if (Work.isDue()) yield
+  }
+  return all
 }
 
 /** What will have to be done. It changes nothing, so that a refusal leaves nothing half done. */
 export const turnover = (
   index: Index,
-  before: Document | undefined,
-  after: Document
+  before: Stored | undefined,
+  after: Stored
 ): Turnover | OperationRefused => {
-  const found = keysOf(index, after)
+  const found = countedKeys(index, after)
   if (found._tag !== "Keys") return found
   const { keys } = found
   const old = before === undefined ? none : keysOfStored(index, before)
@@ -121,21 +149,24 @@ export const put = (index: Index, change: Turnover, stored: Stored, edit: Tree.E
 }
 
 /** @category combinators */
-export const take = (index: Index, { document }: Stored, edit: Tree.Edit): Index => {
+export const take = (index: Index, stored: Stored, edit: Tree.Edit): Index => {
   let { bytes, entries } = index
-  for (const key of keysOfStored(index, document)) {
+  for (const key of keysOfStored(index, stored)) {
     entries = Tree.remove(entries, key, edit)
     bytes -= KeyText.size(key)
   }
   return changed(index, entries, index.multi, bytes)
 }
 
-/** Adds to `found` the other documents that have a key of `document`, which no two may have. */
-export const holders = (index: Index, document: Document, found: Array<Holder>): void => {
+/** Adds to `found` the other documents that have one of the `keys` of `document`, which no two may have. */
+export const holders = (
+  index: Index,
+  document: Document,
+  keys: ReadonlyArray<IndexKey>,
+  found: Array<Holder>
+): void => {
   const { _id: own } = document
-  const all = keysOf(index, document)
-  if (all._tag !== "Keys") return
-  for (const key of all.keys) {
+  for (const key of keys) {
     if (!isEnforced(index, key)) continue
     const entry = Tree.scan(index.entries, { within: beginsWith(valuesOf(key, document)) })
     while (entry.next())
@@ -166,22 +197,29 @@ const valuesOf = (key: IndexKey, { _id }: Document) => key.slice(0, key.length -
 const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
   !key.startsWith(KeyText.nothing.repeat(keys.length))
 
-const keysOfStored = (index: Index, document: Document): ReadonlyArray<IndexKey> => {
+/** Counts the work of making the keys, and of putting them into a tree or taking them out. */
+const countedKeys = (index: Index, { bytes, document }: Stored) => {
   const found = keysOf(index, document)
+  if (found._tag !== "Keys" || found.multi) Work.spend(bytes)
+  if (found._tag === "Keys") for (const key of found.keys) Work.spend(Work.entryCost + key.length)
+  return found
+}
+
+const keysOfStored = (index: Index, stored: Stored): ReadonlyArray<IndexKey> => {
+  const found = countedKeys(index, stored)
   invariant(found._tag === "Keys", "ST12: a stored document has keys in every index")
   return found.keys
 }
 
-const firstHolder = (
-  index: Index,
-  entries: ReadonlyArray<readonly [IndexKey, Stored]>
-): string | undefined => {
+function* firstHolder(index: Index, entries: ReadonlyArray<Entry>): Work.Steps<string | undefined> {
   for (let at = 1; at < entries.length; at += 1) {
     const [key, { document }] = entries[at - 1]!
     const [next, { document: other }] = entries[at]!
     // Of one document no two keys are equal.
     if (isEnforced(index, key) && valuesOf(key, document) === valuesOf(next, other))
       return idOf(document)
+    Work.spend(Work.entryCost + key.length)
+    if (Work.isDue()) yield
   }
   return undefined
 }

@@ -52,6 +52,14 @@ export const read = (text: string, count: number): Read => {
 /** The value whose text begins at `at`. @category decoding */
 export const valueAt = (text: string, at: number): Value => readValue({ text, at })
 
+/**
+ * As `valueAt`, but an array or an object comes empty: a range needs only their type.
+ *
+ * @category decoding
+ */
+export const outlineAt = (text: string, at: number): Value =>
+  text[at] === array ? [] : text[at] === object ? {} : valueAt(text, at)
+
 /** The text of null. */
 export const nothing = "\u0001"
 

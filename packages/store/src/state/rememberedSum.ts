@@ -19,13 +19,6 @@ export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }
 /** Of the result of a one-shot command. @category getters */
 export const ofKey = (name: string, kept: Remembered): number => ofRemembered(name, kept)
 
-/** Of all keys, for a state that was read back. @category getters */
-export const ofKeys = (keys: State["keys"]): number => {
-  let all = 0
-  for (const [name, kept] of Tree.entries(keys)) all = Fingerprint.add(all, ofKey(name, kept))
-  return all
-}
-
 /**
  * Of all sessions and their results. It is asked for a few times a second at most, while a session
  * changes with each of its writes: so it is made here, of what has changed since.
@@ -49,19 +42,21 @@ const once = <A extends object>(part: A, make: (part: A) => number): number => {
 const ofNode = (node: Tree.Node<string, Session>): number =>
   once(node, ({ children, keys, values }) =>
     children === undefined
-      ? sumOf(values, (session, at) => once(session, () => ofSession(keys[at]!, session)))
+      ? sumOf(values, (session, at) => ofSession(keys[at]!, session))
       : sumOf(children, ofNode)
   )
 
 const sumOf = <A>(parts: ReadonlyArray<A>, print: (part: A, at: number) => number): number =>
   parts.reduce((sum, part, at) => Fingerprint.add(sum, print(part, at)), 0)
 
-const ofSession = (id: string, { lowest, owner, results, seen }: Session): number => {
-  let all = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
-  for (const [seq, kept] of Tree.entries(results))
-    all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, kept))
-  return all
-}
+/** Of one session and its results. @category getters */
+export const ofSession = (id: string, session: Session): number =>
+  once(session, ({ lowest, owner, results, seen }) => {
+    let all = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
+    for (const [seq, kept] of Tree.entries(results))
+      all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, kept))
+    return all
+  })
 
 const ofRemembered = (name: string, { fingerprint, index, result, time }: Remembered) =>
   Fingerprint.of(`${index} ${time} ${fingerprint} ${textOf(result)} ${name}`)

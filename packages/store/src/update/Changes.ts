@@ -10,6 +10,7 @@ import { sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 
 /** What happens to the value at one path. @category models */
 export type Change =
@@ -24,14 +25,18 @@ export interface Branch {
 }
 
 /** What `op` asks for with `set`, `unset` and `inc`. @category constructors */
-export const of = (op: typeof UpdateDocument.Type): Branch | OperationRefused => {
-  const root = branch()
-  for (const { change, from, path } of asked(op)) {
-    const issue = change._tag === "Issue" ? change : add(root, path, change)
-    if (issue !== undefined) return refused(from, path, issue)
-  }
-  return root
+export const of = (op: typeof UpdateDocument.Type): Work.Work<Branch | OperationRefused> =>
+  Work.reduce(asked(op), branch(), gather)
+
+const gather = (root: Branch | OperationRefused, { change, from, path }: Asked) => {
+  if (root._tag !== "Branch") return root
+  Work.spend(pathCost * path.length)
+  const issue = change._tag === "Issue" ? change : add(root, path, change)
+  return issue === undefined ? root : refused(from, path, issue)
 }
+
+/** Of a character of a path: every second one may begin a branch. */
+const pathCost = 16
 
 interface Asked {
   readonly from: "set" | "unset" | "inc"
@@ -67,16 +72,17 @@ const branch = (): Branch => ({ _tag: "Branch", below: new Map() })
 const add = (root: Branch, text: string, change: Change): Issue.Issue | undefined => {
   const path = parsePath(text)
   if (path._tag === "Issue") return Issue.make(path.issue)
-  const names = path.segments.map(({ name }) => name)
-  if (names[0] === "_id") return Issue.make("the _id of a document never changes")
+  const { segments } = path
+  if (segments[0]!.name === "_id") return Issue.make("the _id of a document never changes")
   let at = root
-  for (const name of names.slice(0, -1)) {
+  for (let depth = 0; depth < segments.length - 1; depth += 1) {
+    const { name } = segments[depth]!
     const below = at.below.get(name) ?? branch()
     if (below._tag !== "Branch") return conflict
     at.below.set(name, below)
     at = below
   }
-  const last = names.at(-1)!
+  const last = segments.at(-1)!.name
   if (at.below.has(last)) return conflict
   at.below.set(last, change)
   return

@@ -16,6 +16,7 @@ import { isFields } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import * as Changes from "./Changes.ts"
 
 /** @category models */
@@ -28,12 +29,25 @@ export interface Updated {
 export const update = (
   document: Document,
   op: typeof UpdateDocument.Type
-): Updated | OperationRefused => {
+): Updated | OperationRefused => Work.finish(updateInSteps(document, op))
+
+/** As `update`, with pauses. @category combinators */
+export const updateInSteps = (
+  document: Document,
+  op: typeof UpdateDocument.Type
+): Work.Work<Updated | OperationRefused> => {
   const { _id } = document
   if (op.replace !== undefined)
     return { _tag: "Updated", document: { ...normalize(op.replace), _id } }
-  const changes = Changes.of(op)
-  if (changes._tag !== "Branch") return changes
+  return Work.andThen(Changes.of(op), (changes) =>
+    changes._tag === "Branch" ? changeDocument(document, changes) : changes
+  )
+}
+
+const changeDocument = (
+  document: Document,
+  changes: Changes.Branch
+): Updated | OperationRefused => {
   const run: Run = { issue: undefined }
   const changed = changeFields(run, document, changes)
   if (run.issue === undefined) return { _tag: "Updated", document: changed as Document }
@@ -91,18 +105,19 @@ const changeBelow = (
 
 const changeFields = (run: Run, fields: Fields, { below }: Changes.Branch): Fields => {
   const out: Record<string, Value> = { ...fields }
-  const gone = new Set<string>()
+  let gone: Set<string> | undefined
+  Work.spend(Work.entryCost * below.size)
   for (const [name, by] of below) {
     const value = change(run, Object.hasOwn(fields, name) ? fields[name] : undefined, by)
     if (run.issue !== undefined) {
       run.issue = Issue.inField(run.issue, name)
       return fields
     }
-    if (value === undefined) gone.add(name)
-    else out[name] = value
+    if (value !== undefined) out[name] = value
+    else if (Object.hasOwn(fields, name)) (gone ??= new Set()).add(name)
   }
   // Not by `delete`, which would leave a slower object behind.
-  return gone.size === 0
+  return gone === undefined
     ? out
     : Object.fromEntries(Object.entries(out).filter(([name]) => !gone.has(name)))
 }

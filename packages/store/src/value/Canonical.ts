@@ -10,6 +10,7 @@
  * there, size and fingerprint, comes without the text itself.
  */
 import { depthMax } from "../command/Limits.ts"
+import * as Work from "../Work.ts"
 import * as Base64 from "./Base64.ts"
 import { isDate, isPlain, sortedNames } from "./Compare.ts"
 import * as Fingerprint from "./Fingerprint.ts"
@@ -51,6 +52,7 @@ export const ofFilter = (value: unknown): Canonical | Issue.Issue => run(value, 
 export const measure = (value: unknown): Measured | Issue.Issue => {
   Units.clear(out)
   const issue = write(value, 1, false)
+  Work.spend(out.length)
   if (issue !== undefined) return issue
   const fingerprint = Fingerprint.ofUnits(out.units, out.length)
   return { _tag: "Measured", bytes: out.length + out.extra, fingerprint }
@@ -59,6 +61,7 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
 const run = (value: unknown, filter: boolean): Canonical | Issue.Issue => {
   Units.clear(out)
   const issue = write(value, 1, filter)
+  Work.spend(out.length)
   if (issue !== undefined) return issue
   return { _tag: "Canonical", text: Units.textOf(out), bytes: out.length + out.extra }
 }

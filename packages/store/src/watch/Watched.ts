@@ -10,10 +10,12 @@
  * A document that has expired stays in this set until an entry removes it, while reads hide it.
  */
 import { pageMax, pageMaxBytes } from "../command/Limits.ts"
+import * as Matcher from "../filter/Matcher.ts"
 import type { State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
+import * as Work from "../Work.ts"
 import type { Change, Dropped } from "./Change.ts"
 import type { ChangeRing } from "./ChangeRing.ts"
 import * as Place from "./Place.ts"
@@ -75,9 +77,18 @@ export const meaning = (
   { after, before }: Pick<Change, "before" | "after">
 ): Kind | undefined => {
   const did = before !== undefined && matches(before.document)
-  const does = after !== undefined && matches(after.document)
-  return does ? (did ? "changed" : "entered") : did ? "left" : undefined
+  return kindOf(did, after !== undefined && matches(after.document))
 }
+
+const meaningInSteps = (matcher: Matcher.Matcher, { after, before }: Change) =>
+  Work.andThen(before !== undefined && Matcher.test(matcher, before), (did: boolean) =>
+    Work.andThen(after !== undefined && Matcher.test(matcher, after), (does: boolean) =>
+      kindOf(did, does)
+    )
+  )
+
+const kindOf = (did: boolean, does: boolean): Kind | undefined =>
+  does ? (did ? "changed" : "entered") : did ? "left" : undefined
 
 /**
  * What `watcher` sees from `from` on, up to the version of `state`. The ring may be ahead of it.
@@ -90,7 +101,19 @@ export const look = (
   watcher: Watcher,
   from: Place.Place,
   limits: LookLimits = defaultLimits
-): Look => {
+): Look =>
+  Work.finish(
+    lookInSteps(ring, state, { ...watcher, ...Matcher.of(watcher.matches) }, from, limits)
+  )
+
+/** As `look`, with pauses, during which the ring may change. @category getters */
+export const lookInSteps = Work.fn(function* (
+  ring: ChangeRing,
+  state: State,
+  watcher: Watcher & Matcher.Matcher,
+  from: Place.Place,
+  limits: LookLimits
+): Work.Steps<Look> {
   const found = Tree.get(state.collections, watcher.collection)
   const current = found?.uid === watcher.uid ? found : undefined
   const end = Place.later(from, Place.after(state.index))
@@ -102,15 +125,19 @@ export const look = (
       : { _tag: "Forgotten" }
   }
   const seen: Array<Seen> = []
-  const first = ring.find(from)
   let bytes = 0
-  for (let at = first; at < ring.length; at += 1) {
+  for (let at = ring.find(from), passed = 0; at < ring.length; at += 1, passed += 1) {
     const change = ring.at(at)
     if (change.index > state.index) break
-    if (at - first >= limits.changesMax) return until(change, seen)
+    if (passed >= limits.changesMax) return until(change, seen)
     if (!concerns(change, watcher)) continue
     if (change.kind === "dropped") return { _tag: "Dropped", seen }
-    const kind = meaning(watcher.matches, change)
+    let kind = meaningInSteps(watcher, change)
+    if (Work.isPaused(kind)) {
+      kind = yield* Work.wait<Kind | undefined>(kind)
+      if (Place.isBefore(change, ring.oldest)) return until(change, seen)
+      at = ring.find(change)
+    }
     if (kind === undefined) continue
     bytes += (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
     if (seen.length >= limits.seenMax) return until(change, seen)
@@ -119,7 +146,7 @@ export const look = (
   }
   if (current === undefined) return { _tag: "Dropped", seen }
   return { _tag: "Seen", seen, next: end, done: true }
-}
+})
 
 /**
  * What was seen before `change`. The place is a copy: whoever stands there must not hold on to the

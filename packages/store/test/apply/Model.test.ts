@@ -1,18 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { apply, applyBatch, type Effects, type Entry } from "../../src/apply/apply.ts"
-import * as resultBytes from "../../src/apply/resultBytes.ts"
+import { apply, applyBatch, applyInSteps, type Effects, type Entry } from "../../src/apply/apply.ts"
 import * as CommandCodec from "../../src/command/CommandCodec.ts"
 import type { Command } from "../../src/command/Command.ts"
 import * as Snapshot from "../../src/snapshot/Snapshot.ts"
 import { digest } from "../../src/state/Digest.ts"
-import { ofKeys } from "../../src/state/rememberedSum.ts"
 import * as State from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { LogIndex, LogTime } from "../../src/value/LogIndex.ts"
 import { commandOf, steps, type Step } from "../model/commands.ts"
 import * as Describe from "../model/describe.ts"
 import { Model } from "../model/Model.ts"
+import { inSteps } from "../model/steps.ts"
+import { ofKeys, resultBytesOf } from "../model/sums.ts"
 
 /** More with RUNS=10000; then of other seeds each time, or of SEED. */
 const { RUNS, SEED } = process.env
@@ -20,7 +20,7 @@ const runs = Number(RUNS ?? 150)
 
 describe("apply", () => {
   it(
-    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21] a naive model, batches of any size, and a node restored from a snapshot agree",
+    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21][LI10] a naive model, batches of any size, and a node restored from a snapshot agree",
     { timeout: 60 * 60 * 1000 },
     () => {
       const sizes = fc.array(fc.nat({ max: 12 }), { minLength: 1 })
@@ -88,7 +88,7 @@ function agree(model: Model, state: State.State) {
     bytes.reduce((sum, each) => sum + each, 0)
   )
   assert.strictEqual(state.keysSum, ofKeys(state.keys))
-  assert.strictEqual(state.resultBytes, resultBytes.sum(state))
+  assert.strictEqual(state.resultBytes, resultBytesOf(state))
 }
 
 /** Another node, which has the commands from their bytes, and applies some at a time. */
@@ -98,7 +98,8 @@ function inBatches(log: Log, sizes: ReadonlyArray<number>) {
     const from = state.index
     const entries = log.entries.slice(from, from + sizes[turn % sizes.length]! + 1).map(sent)
     const unchanged = turn % 2 === 0 ? stays(state) : () => {}
-    const batch = applyBatch(state, entries)
+    const before = state
+    const batch = inSteps(() => applyInSteps(before, entries), [1, 300, Infinity][turn % 3]).result
     unchanged()
     state = batch.state
     assert.strictEqual(state.index, from + entries.length)
@@ -113,7 +114,7 @@ function restored(log: Log, at: number) {
   const decoder = Snapshot.makeDecoder()
   const header = { cluster: "c", term: 1, members: ["m"] }
   for (const chunk of Snapshot.encode(log.states[at]!, header))
-    assert.isUndefined(decoder.push(chunk))
+    assert.isUndefined(inSteps(() => decoder.pushInSteps(chunk)).result)
   const loaded = decoder.finish()
   assert.strictEqual(loaded._tag, "State")
   if (loaded._tag !== "State") return

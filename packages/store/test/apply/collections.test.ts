@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as collections from "../../src/apply/collections.ts"
 import * as Draft from "../../src/apply/Draft.ts"
 import * as Tree from "../../src/tree/Tree.ts"
+import { finish } from "../../src/Work.ts"
 import { add, batch, create, date, Node } from "../model/node.ts"
 
 const drop = { _tag: "DeleteCollection", collection: "a" } as const
@@ -78,7 +79,7 @@ describe("collections", () => {
     node.time = 5
     const done = (op: { readonly _tag: "CreateIndex" }) => {
       const draft = Draft.make(node.state, node.entry(op), Tree.makeEdit())
-      const { _tag } = collections.createIndex(draft, op as never)
+      const { _tag } = finish(collections.createIndex(draft, op as never))
       return [_tag, draft.changes.length]
     }
     assert.deepStrictEqual(done(createIndex("new")), ["Written", 1])

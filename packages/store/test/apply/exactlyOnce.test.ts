@@ -1,12 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { makesRoom, recall } from "../../src/apply/exactlyOnce.ts"
-import * as resultBytes from "../../src/apply/resultBytes.ts"
 import * as Checked from "../../src/command/Checked.ts"
 import type { Sender } from "../../src/command/Command.ts"
 import { digest } from "../../src/state/Digest.ts"
-import { ofKeys } from "../../src/state/rememberedSum.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { add, create, Node, type Op } from "../model/node.ts"
+import { ofKeys, resultBytesOf } from "../model/sums.ts"
 
 const open = (session = "s", owner = "o"): Op => ({ _tag: "OpenSession", session, owner })
 const expire = (sessionsBefore: number, keysBefore: number): Op => ({
@@ -203,7 +202,7 @@ describe("the size of what is remembered", () => {
     // A refusal counts with its texts.
     assert.deepInclude<any>(node.run(add("1"), session(3)), { _tag: "DuplicateKey" })
     assert.isAbove(node.state.resultBytes, 2 * one)
-    assert.strictEqual(node.state.resultBytes, resultBytes.sum(node.state))
+    assert.strictEqual(node.state.resultBytes, resultBytesOf(node.state))
     node.run(add("2"), session(4, 3))
     assert.strictEqual(node.state.resultBytes, one)
     node.run(expire(0, -1))

@@ -6,6 +6,7 @@ import * as Tree from "../../src/tree/Tree.ts"
 import type { Result } from "../../src/command/Result.ts"
 import { dueMs } from "../../src/apply/expiry.ts"
 import { LogIndex } from "../../src/value/LogIndex.ts"
+import { finish } from "../../src/Work.ts"
 import {
   add,
   batch,
@@ -139,7 +140,7 @@ describe("expiry", () => {
         edits.add(edit)
       }
     })
-    assert.strictEqual(documents.add(watched, op)._tag, "Written")
+    assert.strictEqual(finish(documents.add(watched, op))._tag, "Written")
     assert.strictEqual(watched.changes.length, size + 1)
     assert.strictEqual(watched.state.documents, 1)
     assert.strictEqual(edits.size, 2)

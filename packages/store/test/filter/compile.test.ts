@@ -1,21 +1,26 @@
 import { assert, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { compile } from "../../src/filter/compile.ts"
-import { parse } from "../../src/filter/Filter.ts"
+import { parse, type Filter } from "../../src/filter/Filter.ts"
+import * as Matcher from "../../src/filter/Matcher.ts"
+import type { Stored } from "../../src/state/State.ts"
 import { date } from "../../src/value/Compare.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
+import { inSteps } from "../model/steps.ts"
 import { interpret } from "./interpret.ts"
 import { numRuns, someCase, timeout } from "./random.ts"
 
-it("[ST10] a compiled filter and the interpreter come to the same verdicts", { timeout }, () => {
+it("[ST10][LI10] compiled, in steps and interpreted, a filter has one verdict", { timeout }, () => {
   let trues = 0
   let all = 0
   fc.assert(
     fc.property(someCase, ({ documents, filter }) => {
       const matches = matcher(filter)
+      const stepped = Matcher.make((parse(filter) as Filter).node).inSteps
       for (const document of documents) {
         const verdict = matches(document)
         assert.strictEqual(verdict, interpret(filter, document))
+        assert.strictEqual(inSteps(() => stepped({ document, bytes: 1 } as Stored)).result, verdict)
         if (Object.keys(filter).length > 0) all += 1
         if (Object.keys(filter).length > 0 && verdict) trues += 1
       }

@@ -9,6 +9,8 @@ import type { Collection } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { date, isDate } from "../../src/value/Compare.ts"
 import type { Document, Value } from "../../src/value/Value.ts"
+import * as Work from "../../src/Work.ts"
+import { take } from "../state/documents.ts"
 import * as Model from "./model.ts"
 
 const { collectionOf, contents, finish, naive, readAll, readPage, stateOf } = Model
@@ -141,10 +143,12 @@ const change = (
       return Model.put(collection, step.document) ?? collection
     case "Take":
       touched.add(step.id)
-      return Collections.take(collection, step.id, Tree.makeEdit())
+      return take(collection, step.id, Tree.makeEdit())
     case "Create": {
       const name = `${step.name}-${touched.size}`
-      const made = Collections.withIndex(collection, { name, keys: step.keys, unique: false })
+      const made = Work.finish(
+        Collections.withIndex(collection, { name, keys: step.keys, unique: false })
+      )
       return made._tag === "Put" ? made.collection : collection
     }
     case "Drop": {

@@ -7,6 +7,7 @@ import * as Collections from "../../src/state/Collections.ts"
 import type { Collection } from "../../src/state/State.ts"
 import { LogIndex } from "../../src/value/LogIndex.ts"
 import type { Document } from "../../src/value/Value.ts"
+import * as Work from "../../src/Work.ts"
 import * as Model from "./model.ts"
 
 const { collectionOf, contents, finish, naive, readAll, readPage, stateOf } = Model
@@ -206,7 +207,7 @@ const restored = (
     return each.stored
   })
   const shape = { uid: Model.uid, name: "things", options: {}, indexes }
-  const made = Collections.restore(shape, Model.uid, stored)
+  const made = Work.finish(Collections.restore(shape, Model.uid, stored))
   assert.ok(made._tag === "Put")
   return made.collection
 }

@@ -1,8 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Query } from "../../src/query/Query.ts"
 import * as Sort from "../../src/query/Sort.ts"
+import type { Stored } from "../../src/state/State.ts"
 import { date } from "../../src/value/Compare.ts"
 import type { Document, Value } from "../../src/value/Value.ts"
+import { finish } from "../../src/Work.ts"
 
 type By = NonNullable<Query["sort"]>
 
@@ -15,7 +17,7 @@ const parsed = (by: By) => {
 const sorted = (documents: ReadonlyArray<Document>, ...by: By) => {
   const sort = parsed(by)
   return documents
-    .toSorted((a, b) => Sort.compare(sort, Sort.positionOf(sort, a), Sort.positionOf(sort, b)))
+    .toSorted((a, b) => Sort.compare(sort, positionOf(sort, a), positionOf(sort, b)))
     .map((document) => document["_id"])
     .join(" ")
 }
@@ -82,3 +84,6 @@ const refused = (...by: By) => {
   const sort = Sort.parse(by)
   return sort._tag === "InvalidQuery" ? [sort.path, sort.issue] : []
 }
+
+const positionOf = (sort: Sort.Sort, document: Document) =>
+  finish(Sort.positionOf(sort, { document, bytes: 0 } as Stored))

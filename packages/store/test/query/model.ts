@@ -14,6 +14,9 @@ import * as Tree from "../../src/tree/Tree.ts"
 import { compare, date } from "../../src/value/Compare.ts"
 import { LogIndex, LogTime } from "../../src/value/LogIndex.ts"
 import type { Document, Fields, Value } from "../../src/value/Value.ts"
+import * as Work from "../../src/Work.ts"
+import { inSteps } from "../model/steps.ts"
+import * as Documents from "../state/documents.ts"
 
 /** How often a property is tried. */
 export const runs = (few: number) => Number(process.env["RUNS"] ?? few)
@@ -190,14 +193,7 @@ export const collectionOf = (
 
 /** Undefined if an index refuses it. */
 export const put = (collection: State.Collection, each: Document, rev = 8) => {
-  const stored = Collections.store(collection, each, LogIndex.make(rev))
-  if (stored._tag !== "Stored") return undefined
-  const changed = Collections.put(
-    collection,
-    Tree.get(collection.documents, stored.stored.document._id),
-    stored.stored,
-    Tree.makeEdit()
-  )
+  const changed = Documents.put(collection, each, rev)
   return changed._tag === "Put" ? changed.collection : undefined
 }
 
@@ -256,20 +252,20 @@ const sortValue = (each: Document, name: string, sign: 1 | -1) => {
 export const findAll = (collection: State.Collection, asks: Fields, timeMs = 0) => {
   const parsed = Filter.parse(asks)
   invariant(parsed._tag === "Filter", `the filter is right: ${JSON.stringify(parsed)}`)
-  const found = find(collection, parsed.node, LogTime.make(timeMs))
-  const all: Array<Document> = []
-  while (found.next()) all.push(found.value.document)
-  return all
+  const found = inSteps(() => find(collection, parsed.node, LogTime.make(timeMs), Infinity))
+  return found.result.map(({ document }) => document)
 }
 
-/** Runs a reader to its end, in portions of `budget`. */
+/** Runs a reader to its end, in portions of `budget`. With an odd one it also pauses wherever it can. */
 export const finish = <A extends { readonly _tag: string }>(
   reader: Reader<A> | ReadRefused,
   budget = Infinity
 ): A | ReadRefused => {
   if (reader._tag !== "Reader") return reader
   for (;;) {
-    const result = reader.next(budget)
+    const result = Work.finish(
+      Work.step(() => reader.next(budget), budget % 2 === 1 ? 1 : Infinity)
+    )
     if (result._tag !== "More") return result as A | ReadRefused
   }
 }

@@ -14,7 +14,7 @@ const asked = fc.record({
 })
 
 describe("plan", () => {
-  it("[ST11] an index gives what a scan gives, and what a naive reader gives", () => {
+  it("[ST11][LI10] an index gives what a scan gives, and what a naive reader gives", () => {
     fc.assert(
       fc.property(asked, ({ budget, documents, indexes, limit, queries }) => {
         const collection = collectionOf(documents, indexes)

@@ -10,6 +10,7 @@ import * as Tree from "../../src/tree/Tree.ts"
 import { date } from "../../src/value/Compare.ts"
 import * as Fingerprint from "../../src/value/Fingerprint.ts"
 import type { Document } from "../../src/value/Value.ts"
+import { finish } from "../../src/Work.ts"
 import { runs } from "../value/values.ts"
 import {
   allStored,
@@ -21,7 +22,10 @@ import {
   filled,
   make,
   put,
-  step
+  step,
+  holders,
+  take,
+  withIndex
 } from "./documents.ts"
 
 const steps = fc.array(step, { minLength: 1, maxLength: 30 })
@@ -33,8 +37,8 @@ const after = (steps: ReadonlyArray<Document | string>, shared: boolean): Collec
   return steps.reduce<Collection>(
     (before, step, index) => {
       const mine = shared ? edit : Tree.makeEdit()
-      if (typeof step === "string") return Collections.take(before, step, mine)
-      if (Collections.holders(before, step).length > 0) return before
+      if (typeof step === "string") return take(before, step, mine)
+      if (holders(before, step).length > 0) return before
       const done = put(before, step, 4 + index, mine)
       return done._tag === "Put" ? done.collection : before
     },
@@ -50,8 +54,8 @@ const stored = (collection: Collection, document: Document) => {
 }
 
 const refused = (collection: Collection, document: Document) => {
-  const made = stored(collection, document)
-  return "_tag" in made ? made._tag : "none"
+  const { _tag } = put(collection, document)
+  return _tag === "Put" ? "none" : _tag
 }
 
 const large = (length: number): Document => ({ _id: "1", a: "x".repeat(length) })
@@ -61,7 +65,7 @@ const expiresBytes = ({ indexes }: Collection) =>
 
 /** The same documents, and indexes made only now. `multi` is for good, so it is told. */
 const anew = (collection: Collection): Collection =>
-  collectionOf(Collections.restore(collection, collection.version, allStored(collection)))
+  collectionOf(finish(Collections.restore(collection, collection.version, allStored(collection))))
 
 describe("indexes", () => {
   it("[ST12] [ST20] kept step by step are what they are when built anew", () => {
@@ -74,8 +78,7 @@ describe("indexes", () => {
           collection
         )
         const given = Collections.ownIndexes(collection).reduce(
-          (left, { keys, name, unique }) =>
-            collectionOf(Collections.withIndex(left, { keys, name, unique })),
+          (left, { keys, name, unique }) => collectionOf(withIndex(left, { keys, name, unique })),
           plain
         )
         assert.strictEqual(given.bytes, collection.bytes - expiresBytes(collection))
@@ -132,7 +135,7 @@ describe("indexes", () => {
     const names = make(definitions, expires).indexes.map(({ name }) => name)
     assert.deepStrictEqual(names, ["_expires", "a", "compound", "id", "nested", "only", "place"])
     const collection = collectionOf(
-      Collections.withIndex(make(definitions), { name: "b", keys: ["x"], unique: false })
+      withIndex(make(definitions), { name: "b", keys: ["x"], unique: false })
     )
     assert.deepStrictEqual(collection.indexes.map(({ name }) => name)[1], "b")
     assert.deepStrictEqual(
@@ -147,8 +150,8 @@ describe("indexes", () => {
     const met = filled(one, { _id: "1", a: [] })
     assert.deepStrictEqual(multi(met), [true])
     assert.deepStrictEqual(multi(filled(met, { _id: "1", a: 1 })), [true])
-    assert.deepStrictEqual(multi(Collections.take(met, "1", Tree.makeEdit())), [true])
-    assert.deepStrictEqual(multi(anew(Collections.take(met, "1", Tree.makeEdit()))), [true])
+    assert.deepStrictEqual(multi(take(met, "1", Tree.makeEdit())), [true])
+    assert.deepStrictEqual(multi(anew(take(met, "1", Tree.makeEdit()))), [true])
   })
 })
 
@@ -179,7 +182,7 @@ describe("holders", () => {
     [{ _id: "5", b: 1, c: 2 }, "none"],
     [{ _id: "5", b: [1], c: [1] }, "none"]
   ] as ReadonlyArray<readonly [Document, string]>)("[ST12] of %j is %s", (document, expected) => {
-    const held = Collections.holders(collection, document)
+    const held = holders(collection, document)
     const found = held.map(({ index, stored }) => `${index} ${stored.document["_id"]}`)
     assert.strictEqual(found.join(", ") || "none", expected)
   })
@@ -215,7 +218,7 @@ describe("a collection", () => {
       fc.property(steps, (steps) => {
         const collection = after(steps, true)
         const emptied = allStored(collection).reduce(
-          (left, { document: { _id } }) => Collections.take(left, _id, Tree.makeEdit()),
+          (left, { document: { _id } }) => take(left, _id, Tree.makeEdit()),
           collection
         )
         const { bytes, documents, indexes, sum } = emptied
@@ -233,8 +236,8 @@ describe("a collection", () => {
         const before = after(steps, true)
         const held = contents(before)
         put(before, document, 90)
-        for (const id of ["1", "2", "3"]) Collections.take(before, id, Tree.makeEdit())
-        Collections.withIndex(before, { name: "new", keys: ["b"], unique: true })
+        for (const id of ["1", "2", "3"]) take(before, id, Tree.makeEdit())
+        withIndex(before, { name: "new", keys: ["b"], unique: true })
         assert.deepStrictEqual(contents(before), held)
       }),
       runs(200)
@@ -278,12 +281,11 @@ describe("a collection", () => {
       max: 1
     })
     const full = filled(make([], { bytesMax: bytes - 1 }), document)
-    assert.strictEqual(Collections.withIndex(full, index)._tag, "CollectionFull")
+    assert.strictEqual(withIndex(full, index)._tag, "CollectionFull")
   })
 
   it("takes what is not there as nothing", () => {
     const collection = filled(make(definitions), { _id: "1" })
-    assert.strictEqual(Collections.take(collection, "2", Tree.makeEdit()), collection)
     assert.strictEqual(Collections.withoutIndex(collection, "nope"), collection)
   })
 })
@@ -338,19 +340,19 @@ describe("withIndex", () => {
       { _id: "4" },
       { _id: "5" }
     )
-    assert.deepStrictEqual(Collections.withIndex(collection, index), {
+    assert.deepStrictEqual(withIndex(collection, index), {
       _tag: "DuplicateKey",
       collection: "things",
       index: "a",
       id: "2"
     })
-    const rest = Collections.take(collection, "3", Tree.makeEdit())
-    assert.strictEqual(Collections.withIndex(rest, index)._tag, "Put")
+    const rest = take(collection, "3", Tree.makeEdit())
+    assert.strictEqual(withIndex(rest, index)._tag, "Put")
   })
 
   it("refuses a second index of a name, one too many, and one of what is not a path", () => {
     const collection = make([index])
-    assert.deepStrictEqual(Collections.withIndex(collection, index), {
+    assert.deepStrictEqual(withIndex(collection, index), {
       _tag: "IndexExists",
       collection: "things",
       index: "a"
@@ -361,13 +363,13 @@ describe("withIndex", () => {
       keys: [`a${at}`]
     }))
     const almost = make(names.slice(1), expires)
-    assert.strictEqual(Collections.withIndex(almost, index)._tag, "Put")
-    assert.deepStrictEqual(Collections.withIndex(make(names, expires), index), {
+    assert.strictEqual(withIndex(almost, index)._tag, "Put")
+    assert.deepStrictEqual(withIndex(make(names, expires), index), {
       _tag: "LimitReached",
       what: "indexes of a collection",
       max: Limits.indexesMax
     })
-    const bad = Collections.withIndex(make(), { ...index, keys: ["a..b"] })
+    const bad = withIndex(make(), { ...index, keys: ["a..b"] })
     assert.strictEqual(bad._tag, "InvalidCommand")
   })
 
@@ -379,13 +381,13 @@ describe("withIndex", () => {
       document: { _id: String(at).padStart(7, "0") }
     }))
     const shape = { uid: at(3), name: "things", options: {}, indexes: [] }
-    const collection = collectionOf(Collections.restore(shape, at(4), stored))
-    assert.deepStrictEqual(Collections.withIndex(collection, index), {
+    const collection = collectionOf(finish(Collections.restore(shape, at(4), stored)))
+    assert.deepStrictEqual(withIndex(collection, index), {
       _tag: "LimitReached",
       what: "documents in a collection that is given an index",
       max: Limits.indexBuildMax
     })
-    const fewer = Collections.take(collection, "0000000", Tree.makeEdit())
-    assert.strictEqual(Collections.withIndex(fewer, index)._tag, "Put")
+    const fewer = take(collection, "0000000", Tree.makeEdit())
+    assert.strictEqual(withIndex(fewer, index)._tag, "Put")
   })
 })

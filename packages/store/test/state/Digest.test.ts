@@ -8,7 +8,7 @@ import { LogTime } from "../../src/value/LogIndex.ts"
 import { normalize } from "../../src/value/Normal.ts"
 import type { Document } from "../../src/value/Value.ts"
 import { disguised, runs } from "../value/values.ts"
-import { at, definitions, document, filled, ids, make, put } from "./documents.ts"
+import { at, definitions, document, filled, ids, make, put, take } from "./documents.ts"
 
 const holding = (...collections: ReadonlyArray<State.Collection>): State.State => ({
   ...State.empty,
@@ -40,7 +40,7 @@ describe("digest", () => {
         // Without unique indexes, which would refuse some of the ways.
         const empty = make(definitions.slice(0, 4))
         const cleared = ids.reduce(
-          (left, id) => Collections.take(left, id, Tree.makeEdit()),
+          (left, id) => take(left, id, Tree.makeEdit()),
           putAll(empty, others, () => 5)
         )
         // What has met an array remembers it, so the other way has to know as well.
@@ -85,7 +85,7 @@ describe("digest", () => {
     ["an index's uniqueness", indexed({ unique: true })],
     ["an index that met an array", indexed({ multi: true })],
     ["a document", holding(filled(base, { _id: "1", a: 3 }))],
-    ["a document less", holding(Collections.take(base, "1", Tree.makeEdit()))],
+    ["a document less", holding(take(base, "1", Tree.makeEdit()))],
     ["values that changed places", holding(filled(base, { _id: "1", a: 2 }, { _id: "2", a: 1 }))]
   ]
   it.each(different)("[ST1] tells states apart by: %s", (_, other) => {

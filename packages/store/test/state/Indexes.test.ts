@@ -3,7 +3,8 @@ import * as Collections from "../../src/state/Collections.ts"
 import * as Indexes from "../../src/state/Indexes.ts"
 import type { IndexDefinition } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
-import { at, collectionOf, filled, make } from "./documents.ts"
+import { finish } from "../../src/Work.ts"
+import { at, collectionOf, filled, make, take } from "./documents.ts"
 
 const definition: IndexDefinition = { name: "a", keys: ["a"], unique: false }
 
@@ -14,7 +15,7 @@ describe("build", () => {
     const both = { ...definition, keys: ["a", "b"] }
     const build = (max: Partial<Indexes.BuildMax>) => {
       const all = { ...Indexes.unbounded, ...max }
-      const built = Indexes.build(both, "things", spread.documents, all)
+      const built = finish(Indexes.build(both, "things", spread.documents, all))
       return "_tag" in built ? built : built.bytes
     }
     // The last document cannot be indexed at all, and is not reached.
@@ -23,11 +24,8 @@ describe("build", () => {
     assert.deepInclude<any>(build({ entries: 12 }), none)
     const refused = { _tag: "LimitReached", what: "entries of an index that is built", max: 11 }
     assert.deepStrictEqual<unknown>(build({ entries: 11 }), refused)
-    const bytes = Indexes.build(
-      both,
-      "things",
-      Collections.take(spread, "9", Tree.makeEdit()).documents,
-      Indexes.unbounded
+    const bytes = finish(
+      Indexes.build(both, "things", take(spread, "9", Tree.makeEdit()).documents, Indexes.unbounded)
     )
     if ("_tag" in bytes) return assert.fail(bytes._tag)
     assert.deepInclude<any>(build({ bytes: bytes.bytes }), none)
@@ -48,13 +46,13 @@ describe("build", () => {
       document: { _id: String(at).padStart(4, "0"), a }
     }))
     const shape = { uid: at(3), name: "things", options: {}, indexes: [] }
-    const collection = collectionOf(Collections.restore(shape, at(4), stored))
-    assert.deepStrictEqual(Collections.withIndex(collection, definition), {
+    const collection = collectionOf(finish(Collections.restore(shape, at(4), stored)))
+    assert.deepStrictEqual(finish(Collections.withIndex(collection, definition)), {
       _tag: "LimitReached",
       what: "entries of an index that is built",
       max: 1_000_000
     })
-    const grown = Collections.restore({ ...shape, indexes: [definition] }, at(4), stored)
+    const grown = finish(Collections.restore({ ...shape, indexes: [definition] }, at(4), stored))
     assert.strictEqual(collectionOf(grown).indexes[0]!.entries.size, 1_001_000)
   })
 })

@@ -7,6 +7,7 @@ import * as Tree from "../../src/tree/Tree.ts"
 import { date } from "../../src/value/Compare.ts"
 import { LogIndex } from "../../src/value/LogIndex.ts"
 import type { Document, Value } from "../../src/value/Value.ts"
+import { finish } from "../../src/Work.ts"
 
 const scalar = fc.constantFrom<Value>(null, 0, 1, 2, "", "x", "é\n", true, date(0), date(5))
 const inner = fc.oneof(
@@ -57,8 +58,27 @@ export const put = (
   const stored = Collections.store(collection, document, at(rev))
   if (stored._tag !== "Stored") return stored
   const before = Tree.get(collection.documents, document._id)
-  return Collections.put(collection, before, stored.stored, edit)
+  const growth = finish(Collections.growth(collection, before, stored.stored))
+  return growth._tag === "Growth"
+    ? Collections.put(collection, before, stored.stored, growth, edit)
+    : growth
 }
+
+/** None for a document that the collection does not take. */
+export const holders = (collection: Collection, document: Document) => {
+  const made = Collections.store(collection, document, at(4))
+  const growth =
+    made._tag === "Stored" ? finish(Collections.growth(collection, undefined, made.stored)) : made
+  return growth._tag === "Growth" ? Collections.holders(collection, document, growth) : []
+}
+
+export const take = (collection: Collection, id: string, edit: Tree.Edit) => {
+  const found = Tree.get(collection.documents, id)
+  return found === undefined ? collection : finish(Collections.take(collection, found, edit))
+}
+
+export const withIndex = (collection: Collection, definition: IndexDefinition) =>
+  finish(Collections.withIndex(collection, definition))
 
 /** The collection with all of these in it. */
 export const filled = (collection: Collection, ...documents: ReadonlyArray<Document>): Collection =>

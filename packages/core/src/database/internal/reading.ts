@@ -12,6 +12,7 @@ import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
 import type { State } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { Overloaded } from "../../service/Refusal.ts"
 import { CurrentRequest, type Request } from "../../service/RequestContext.ts"
@@ -19,12 +20,10 @@ import { CursorElsewhere, CursorExpired, type ReadError } from "../DatabaseError
 import type { Found, PageOptions, ReadOptions } from "../Documents.ts"
 import * as Cursors from "./cursors.ts"
 import * as Freshness from "./freshness.ts"
+import * as Pacer from "./pacer.ts"
 import type * as Pins from "./pins.ts"
 import type * as Replica from "./replica.ts"
 import type { SnapshotPage } from "./watchStart.ts"
-
-/** Documents that a reader looks at before it lets others run. */
-const budget = 1000
 
 /** Answers reads from `copy`. `home` names this node in the cursors of its snapshots. */
 export const make = Effect.fnUntraced(function* (
@@ -35,6 +34,7 @@ export const make = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
   const { cluster } = log.info
+  const finish = makeFinish(yield* Pacer.make)
 
   const freshness = yield* Freshness.make(copy)
   const { followed, stateFor } = freshness
@@ -55,7 +55,7 @@ export const make = Effect.fnUntraced(function* (
     if (text !== undefined && cursor === undefined) return yield* refusal({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : pinned(cursor.pin)
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
-    const { page } = yield* finish(Reader.open(state, query, { limit, ...resume }))
+    const { page } = yield* finish(() => Reader.open(state, query, { limit, ...resume }))
     const { found, next } = page
     const log = mode === "snapshot" ? followed() : undefined
     const version = { version: state.index, ...(log !== undefined && { log }) }
@@ -83,10 +83,12 @@ export const make = Effect.fnUntraced(function* (
       options: ReadOptions = {}
     ) {
       const query = { collection, ...(filter !== undefined && { filter }) }
-      return (yield* finish(Tally.count(yield* stateFor(options), query))).count
+      const state = yield* stateFor(options)
+      return (yield* finish(() => Tally.count(state, query))).count
     }),
     explain: Effect.fnUntraced(function* (query: Query, options: ReadOptions = {}) {
-      return (yield* finish(Tally.explain(yield* stateFor(options), query))).explained
+      const state = yield* stateFor(options)
+      return (yield* finish(() => Tally.explain(state, query))).explained
     }),
     sweep: Effect.map(Clock.currentTimeMillis, pins.sweep)
   }
@@ -143,21 +145,28 @@ const gotAll = (
 }
 
 /** Runs a reader to its end, and lets others run in between. */
-const finish = Effect.fnUntraced(function* <A extends Ended>(
+const makeFinish =
+  (pacer: Pacer.Pacer) =>
+  <A extends Ended>(open: () => Reader.Reader<A> | ReadRefused): Effect.Effect<A, ReadError> =>
+    Effect.flatMap(
+      pacer.run<A | ReadRefused>(() => toEnd(open())),
+      (end) => (isEnded<A>(end) ? Effect.succeed(end) : refusal(end as ReadRefused))
+    )
+
+const toEnd = <A extends Ended>(
   reader: Reader.Reader<A> | ReadRefused
-): Effect.fn.Return<A, ReadError> {
-  if (reader._tag !== "Reader") return yield* refusal(reader)
-  for (;;) {
-    const step: Reader.More | A | ReadRefused = reader.next(budget)
-    if (isEnded<A>(step)) return step
-    if (step._tag !== "More") return yield* refusal(step as ReadRefused)
-    yield* Effect.yieldNow
-  }
-})
+): Work.Work<A | ReadRefused> => {
+  if (reader._tag !== "Reader") return reader
+  const portion = reader.next(budget)
+  return portion._tag === "More" ? new Work.Paused(() => toEnd(reader)) : portion
+}
+
+/** Documents that a reader looks at in one step, at most. */
+const budget = Work.stepCost / Work.entryCost
 
 type Ended = Reader.PageRead | Tally.Counted | Tally.Explanation
 
-const isEnded = <A extends Ended>(step: Reader.More | A | ReadRefused): step is A =>
+const isEnded = <A extends Ended>(step: A | ReadRefused): step is A =>
   step._tag === "Page" || step._tag === "Counted" || step._tag === "Explanation"
 
 const toRefusal = Schema.decodeSync(ReadRefusal)

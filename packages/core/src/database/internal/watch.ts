@@ -4,14 +4,15 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { CollectionNotFound, FilterError } from "@distri/store/command/Refusal"
-import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
+import * as Matcher from "@distri/store/filter/Matcher"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Place from "@distri/store/watch/Place"
 import * as Token from "@distri/store/watch/Token"
+import { keysOf } from "@distri/store/watch/Waiting"
 import * as Watched from "@distri/store/watch/Watched"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, timeLeft } from "../../service/RequestContext.ts"
@@ -24,7 +25,7 @@ import {
 } from "../DatabaseError.ts"
 import { ResumeToken, type ChangeEvent, type Documents, type WatchSpec } from "../Documents.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
-import type { Changes } from "./changes.ts"
+import type { Changes, Interest } from "./changes.ts"
 import type { Footing } from "./freshness.ts"
 import { fromStart } from "./watchStart.ts"
 
@@ -33,7 +34,7 @@ export type { WatchPoll as Poll, WatchReply as Polled } from "../WatchPoll.ts"
 export interface Options {
   readonly changes: Changes
   readonly copy: {
-    readonly state: Effect.Effect<State>
+    readonly current: () => State
     readonly running: Effect.Effect<void, Unavailable>
     readonly applied: (index: number) => Effect.Effect<State, Unavailable>
   }
@@ -46,12 +47,10 @@ export interface Options {
   readonly confirmed: Effect.Effect<unknown, Unavailable>
 }
 
-/** Somebody who watches, and where he stands. */
-interface Watch {
-  readonly watcher: Watched.Watcher
+interface Watch extends Interest {
+  readonly watcher: Watched.Watcher & Matcher.Matcher
   readonly log: string
   readonly limits: Watched.LookLimits
-  place: Place.Place
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
@@ -117,7 +116,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 })
 
 /** Finds the place where a watch begins, once this node has got there. */
-const makeOpen = ({ confirmed, copy, footing }: Options) => {
+const makeOpen = ({ changes, confirmed, copy, footing }: Options) => {
   const reached = (index: number) =>
     Effect.timeoutOrElse(copy.applied(index), {
       duration: behindMax,
@@ -159,31 +158,34 @@ const makeOpen = ({ confirmed, copy, footing }: Options) => {
     after: WatchPoll["after"],
     seenMax: number = chunkMax
   ): Effect.fn.Return<Watch, WatchError> {
-    const matches = yield* matcher(filter)
+    const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parse(filter)))
     const here = yield* footing
     const { place, uid } = yield* begin(collection, after, here)
     const limits = { ...Watched.defaultLimits, seenMax }
-    return { watcher: { collection, uid, matches }, log: here.log, limits, place }
+    return { watcher: { collection, uid, ...matcher }, keys, log: here.log, limits, place }
   })
 }
 
 /** What is seen from the place of a watch on; moves it. None only if it is not to wait. */
-const makeNext = ({ changed, ring }: Changes, copy: Options["copy"]) => {
+const makeNext = ({ changed, pacer, ring }: Changes, copy: Options["copy"]) => {
   /**
    * Waits until something of the collection may be new since the state at `index`: for what was
-   * pushed since to be published, or for the next push.
+   * pushed since to be published, or for a push that concerns the watch.
    */
-  const more = (uid: LogIndex, index: LogIndex) =>
+  const more = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
       const pushed = ring.end.index - 1
-      return pushed > index ? copy.applied(pushed) : changed(uid)
+      return pushed > index ? copy.applied(pushed) : changed(watch)
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
     const { limits, watcher } = watch
     for (;;) {
-      const state = yield* copy.state
-      const looked = Watched.look(ring, state, watcher, watch.place, limits)
+      let state!: State
+      const looked = yield* pacer.run(() => {
+        state = copy.current()
+        return Watched.lookInSteps(ring, state, watcher, watch.place, limits)
+      })
       if (looked._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldest(ring.oldest) })
       const last = looked.seen.at(-1)
@@ -192,7 +194,7 @@ const makeNext = ({ changed, ring }: Changes, copy: Options["copy"]) => {
       else return yield* new CollectionDropped({ collection: watcher.collection })
       if (last !== undefined) return looked.seen.map((seen) => toEvent(watch, seen))
       if (looked._tag === "Seen" && !looked.done) yield* Effect.yieldNow
-      else if (wait) yield* more(watcher.uid, state.index)
+      else if (wait) yield* more(watch, state.index)
       else return []
     }
   })
@@ -214,11 +216,13 @@ const waitFor = (waitMs: number) =>
     Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(left) - marginMs))
   )
 
-const matcher = (filter: Fields | undefined) => {
-  if (filter === undefined) return Effect.succeed(() => true)
+const parse = (
+  filter: Fields | undefined
+): Effect.Effect<Pick<Interest, "keys"> & { readonly matcher: Matcher.Matcher }, FilterError> => {
+  if (filter === undefined) return Effect.succeed({ matcher: Matcher.always, keys: [] })
   const parsed = Filter.parse(filter)
   return parsed._tag === "Filter"
-    ? Effect.succeed(compile(parsed.node))
+    ? Effect.succeed({ matcher: Matcher.make(parsed.node), keys: keysOf(parsed.node) })
     : Effect.fail(new FilterError(parsed))
 }
 

@@ -1,0 +1,140 @@
+/**
+ * Asks a filter about stored documents, and counts the work.
+ *
+ * A clause walks a document once at most, so a filter costs up to its clauses times the bytes of the
+ * document. Where that fits into a step, the compiled filter answers. Otherwise the filter is taken apart,
+ * with pauses between its clauses. Inside `$elemMatch` each clause selects from all elements at once, so
+ * that it is one walk there too.
+ */
+import type { Stored } from "../state/State.ts"
+import { isFields } from "../value/Compare.ts"
+import type { Document, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import { compile, ofTests } from "./compile.ts"
+import type { Node, Test } from "./Node.ts"
+import { some, type Segment } from "./Path.ts"
+
+/** @category models */
+export interface Matcher {
+  /** The verdict, in one piece. */
+  readonly matches: (document: Document) => boolean
+  /** How often the filter may walk a document. */
+  readonly walks: number
+  /** The same verdict, clause by clause. */
+  readonly inSteps: (stored: Stored) => Work.Work<boolean>
+}
+
+/** @category constructors */
+export const make = (node: Node): Matcher => {
+  let select: Select | undefined
+  return {
+    matches: compile(node),
+    walks: walksOf(node),
+    inSteps: ({ bytes, document }) =>
+      Work.andThen((select ??= ofNode(node))([document], bytes), isAny)
+  }
+}
+
+/** Of a function whose work is not counted. @category constructors */
+export const of = (matches: Matcher["matches"]): Matcher => ({
+  matches,
+  walks: 0,
+  inSteps: ({ document }) => matches(document)
+})
+
+/** Matches every document. @category constructors */
+export const always: Matcher = of(() => true)
+
+/** Whether the filter is true of a document. @category predicates */
+export const test = (matcher: Matcher, stored: Stored): Work.Work<boolean> => {
+  const cost = matcher.walks * stored.bytes
+  if (cost > Work.stepCost) return matcher.inSteps(stored)
+  Work.spend(Work.entryCost + cost)
+  return matcher.matches(stored.document)
+}
+
+// Lists count too: a filter may have thousands of empty ones, which are no clauses.
+const walksOf = (part: Node | Test): number => {
+  if ("test" in part) return walksOf(part.test)
+  if ("node" in part) return 1 + walksOf(part.node)
+  const parts = "nodes" in part ? part.nodes : "tests" in part ? part.tests : []
+  let walks = 1
+  for (const each of parts) walks += walksOf(each)
+  return walks
+}
+
+type Values = ReadonlyArray<Value>
+
+/** Those of `values` that pass, in their order. One walk over all of them costs at most `bytes`. */
+type Select = (values: Values, bytes: number) => Work.Work<Values>
+
+const ofNode = (node: Node): Select => {
+  if (node._tag === "Field") return ofTest(node.path.segments, node.test)
+  const parts = node.nodes.map(ofNode)
+  if (node._tag === "And") return all(parts)
+  const none = all(parts.map(not))
+  return node._tag === "Nor" ? none : not(none)
+}
+
+const ofTest = (segments: ReadonlyArray<Segment>, asked: Test): Select => {
+  if (asked._tag === "Not") return not(all(asked.tests.map((each) => ofTest(segments, each))))
+  if (asked._tag !== "ElemMatch") return where(ofTests(segments, [asked]))
+  const parts =
+    "node" in asked
+      ? [where(isFields), ofNode(asked.node)]
+      : asked.tests.map((each) => ofTest([], each))
+  return withElement(segments, all(parts))
+}
+
+const where =
+  (passes: (value: Value) => boolean): Select =>
+  (values, bytes) => {
+    Work.spend(bytes)
+    return values.filter(passes)
+  }
+
+const all =
+  (parts: ReadonlyArray<Select>): Select =>
+  (values, bytes) =>
+    Work.reduce(parts, values, (left, select) => (isAny(left) ? select(left, bytes) : left))
+
+const not =
+  (select: Select): Select =>
+  (values, bytes) =>
+    Work.andThen(select(values, bytes), (passed) => {
+      if (!isAny(passed)) return values
+      let at = 0
+      const failed = (value: Value) => {
+        if (value !== passed[at]) return true
+        at += 1
+        return false
+      }
+      return where(failed)(values, values.length)
+    })
+
+/** Selects the values in which `segments` lead to an array with an element that passes. */
+const withElement =
+  (segments: ReadonlyArray<Segment>, select: Select): Select =>
+  (values, bytes) => {
+    const elements: Array<Value> = []
+    const gather = (element: Value) => {
+      elements.push(element)
+      return false
+    }
+    for (const value of values) hasElement(value, segments, gather)
+    return Work.andThen(select(elements, bytes), (selected) => {
+      const passed = new Set(selected)
+      return where((value) => hasElement(value, segments, (element) => passed.has(element)))(
+        values,
+        bytes
+      )
+    })
+  }
+
+const hasElement = (
+  value: Value,
+  segments: ReadonlyArray<Segment>,
+  passes: (element: Value) => boolean
+) => some(value, segments, 0, (reached) => Array.isArray(reached) && reached.some(passes))
+
+const isAny = (values: Values) => values.length > 0

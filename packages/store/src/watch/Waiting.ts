@@ -1,0 +1,95 @@
+/**
+ * The watchers of one collection that wait for a change, indexed by what their filters ask for.
+ *
+ * A filter that requires one of some plain values at a path, as `{ to: "ada" }` does, is found by the values
+ * that a document has there. So a change costs the same with 10 such watchers as with 10,000. All other
+ * watchers are candidates for every change.
+ */
+import type { Node } from "../filter/Node.ts"
+import { values as valuesAt, type Path } from "../filter/Path.ts"
+import type { Stored } from "../state/State.ts"
+import type { Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+
+/** A document can only match if it has one of `values` at `path`. @category models */
+export interface Key {
+  readonly path: Path
+  readonly values: ReadonlyArray<Value>
+}
+
+/** @category constructors */
+export const keysOf = (node: Node): ReadonlyArray<Key> => {
+  if (node._tag === "And") return node.nodes.flatMap(keysOf)
+  if (node._tag !== "Field") return []
+  const { path, test } = node
+  const values = test._tag === "Eq" ? [test.value] : test._tag === "In" ? test.values : []
+  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isPlain)
+  return isKey ? [{ path, values }] : []
+}
+
+/** Each value takes a set in the index. */
+const valuesMax = 16
+
+const isPlain = (value: Value) => typeof value !== "object"
+
+/** @category models */
+export class Waiting<W> {
+  readonly #keys = new Map<W, Key | undefined>()
+  readonly #unkeyed = new Set<W>()
+  readonly #paths = new Map<string, { path: Path; byValue: Map<unknown, Set<W>> }>()
+
+  get size(): number {
+    return this.#keys.size
+  }
+
+  all(): ReadonlyArray<W> {
+    return Array.from(this.#keys.keys())
+  }
+
+  /** Files the watcher under that one of its `keys` which the fewest others share. */
+  add(watcher: W, keys: ReadonlyArray<Key>): void {
+    const [key] = keys.toSorted((a, b) => this.#sharing(a) - this.#sharing(b))
+    this.#keys.set(watcher, key)
+    if (key === undefined) return void this.#unkeyed.add(watcher)
+    const { path, values } = key
+    const byValue = this.#paths.get(path.text)?.byValue ?? new Map<unknown, Set<W>>()
+    this.#paths.set(path.text, { path, byValue })
+    for (const value of values)
+      byValue.set(value, (byValue.get(value) ?? new Set<W>()).add(watcher))
+  }
+
+  /** False if the watcher was not there. */
+  delete(watcher: W): boolean {
+    const key = this.#keys.get(watcher)
+    this.#keys.delete(watcher)
+    if (key === undefined) return this.#unkeyed.delete(watcher)
+    const { byValue } = this.#paths.get(key.path.text)!
+    for (const value of key.values) {
+      const same = byValue.get(value)
+      if (same?.delete(watcher) === true && same.size === 0) byValue.delete(value)
+    }
+    if (byValue.size === 0) this.#paths.delete(key.path.text)
+    return true
+  }
+
+  /** The watchers whose filters may match the document. One with several values may come for each. */
+  candidates({ bytes, document }: Stored): Work.Work<Array<W>> {
+    return Work.reduce(
+      [...this.#paths.values()],
+      [...this.#unkeyed],
+      (found, { byValue, path }) => {
+        Work.spend(bytes)
+        const sets = new Set<Set<W> | undefined>()
+        for (const reached of valuesAt(document, path))
+          for (const value of Array.isArray(reached) ? reached : [reached])
+            sets.add(byValue.get(value))
+        for (const same of sets) for (const watcher of same ?? []) found.push(watcher)
+        return found
+      }
+    )
+  }
+
+  #sharing({ path, values }: Key): number {
+    return this.#paths.get(path.text)?.byValue.get(values[0])?.size ?? 0
+  }
+}
