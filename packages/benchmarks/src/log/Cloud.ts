@@ -41,12 +41,12 @@ export const start = async (
 }
 
 /** Resolves when it is ready. The same place again is the same node, restarted. */
-export const startNode = async (place: Omit<Node, "process">): Promise<Node> => {
+export const startNode = async (place: Omit<Node, "process">, program = file): Promise<Node> => {
   const { address, data, seeds } = place
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
   // Options for this process, a profile for example, are for the nodes too.
-  const node = await Programs.start(process.execPath, [...process.execArgv, file, ...args], {
+  const node = await Programs.start(process.execPath, [...process.execArgv, program, ...args], {
     name: address,
     stdio: ["ignore", "pipe", "inherit", "ipc"]
   })

@@ -1,0 +1,67 @@
+/**
+ * Takes a node to the limits of the database, and prints its longest step for each operation:
+ * `pnpm check-limits [SCENARIO ...]`. Fails if one takes over 200 ms of processor time, garbage collection apart.
+ */
+import * as Effect from "effect/Effect"
+import { once } from "node:events"
+import { setTimeout as sleep } from "node:timers/promises"
+import { fileURLToPath } from "node:url"
+import { freePort } from "../freePorts.ts"
+import * as Cloud from "../log/Cloud.ts"
+import * as Programs from "../programs.ts"
+import type { Longest } from "./node.ts"
+import { scenarios, type Scenario } from "./scenarios.ts"
+
+const stepMaxMs = 200
+const program = fileURLToPath(new URL("node.ts", import.meta.url))
+
+const print = (line: string) => process.stdout.write(`${line}\n`)
+const row = (what: string, ...cells: ReadonlyArray<string>) =>
+  print(what.padEnd(66) + cells.map((cell) => cell.padStart(10)).join(""))
+
+const longestOf = async ({ process: child }: Cloud.Node): Promise<Longest> => {
+  // The collector's reports come a little later.
+  await sleep(100)
+  child.send("longest")
+  return (await once(child, "message"))[0]
+}
+
+/** Returns the longest step. Each scenario ends with a start from the folder. */
+const run = async (scenario: Scenario): Promise<number> => {
+  const address = Cloud.addressOf(await freePort())
+  const place = { address, seeds: [], data: Programs.folder("limits", "disk") }
+  let node = await Cloud.startNode(place, program)
+  const restart = Effect.promise(async () => {
+    await Programs.kill(node.process, "SIGKILL")
+    node = await Cloud.startNode(place, program)
+  })
+  const [client, ...watchers] = await Promise.all(
+    Array.from({ length: 4 }, () => Cloud.connect([address]))
+  )
+  const operations = { ...scenario(client!, watchers), "start again": restart }
+  let worstMs = 0
+  await longestOf(node)
+  for (const [what, operation] of Object.entries(operations)) {
+    const startMs = performance.now()
+    await Effect.runPromise(operation)
+    const tookMs = performance.now() - startMs
+    const { ms, withCollectorMs } = await longestOf(node)
+    row(`  ${what}`, ...[ms, withCollectorMs, tookMs].map((each) => each.toFixed(0)))
+    worstMs = Math.max(worstMs, ms)
+  }
+  return worstMs
+}
+
+const known = Object.keys(scenarios)
+const names = process.argv.length > 2 ? process.argv.slice(2) : known
+if (!names.every((name) => known.includes(name))) {
+  print(`usage: check-limits [${known.join(" | ")}] ...`)
+  process.exit(2)
+}
+let worstMs = 0
+for (const name of names) {
+  row(name, "step, ms", "with GC", "in all")
+  worstMs = Math.max(worstMs, await run(scenarios[name]!).finally(Programs.stopAll))
+}
+print(`longest step: ${worstMs.toFixed(0)} ms of ${stepMaxMs} allowed`)
+process.exit(worstMs > stepMaxMs ? 1 : 0)
