@@ -13,6 +13,7 @@ import type { Longest } from "./node.ts"
 import { scenarios, type Scenario } from "./scenarios.ts"
 
 const stepMaxMs = 200
+const waitMaxMs = 300_000
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
@@ -43,7 +44,9 @@ const run = async (scenario: Scenario): Promise<number> => {
   await longestOf(node)
   for (const [what, operation] of Object.entries(operations)) {
     const startMs = performance.now()
-    await Effect.runPromise(operation)
+    const tooLate = sleep(waitMaxMs, "late", { ref: false })
+    const end = await Promise.race([Effect.runPromise(operation), tooLate])
+    if (end === "late") throw new Error(`"${what}" took over ${waitMaxMs / 1000} s`)
     const tookMs = performance.now() - startMs
     const { ms, withCollectorMs } = await longestOf(node)
     row(`  ${what}`, ...[ms, withCollectorMs, tookMs].map((each) => each.toFixed(0)))

@@ -54,14 +54,15 @@ const verbs = (client: Client["Service"], watchers: Parameters<Scenario>[1] = [c
     count: (filter: Fields) => documents.count(collection, filter, patient),
     read: (query: Omit<Query, "collection">) =>
       documents.read({ collection, ...query }, { ...patient, limit: Limits.pageMax }),
-    /** Opens watches, runs `write`, and waits until each watch has seen a change. */
+    /** Opens watches, 2,000 a second, runs `write`, and waits until each watch has seen a change. */
     watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
       const opened = Latch.makeUnsafe()
       let events = 0
       const one = (n: number) =>
         watchers[n % watchers.length]!.documents.watch({ collection, filter: filter(n) }).pipe(
           Stream.take(2),
-          Stream.runForEach(() => (++events === count ? opened.open : Effect.void))
+          Stream.runForEach(() => (++events === count ? opened.open : Effect.void)),
+          Effect.delay(n / 2)
         )
       const written = Effect.andThen(opened.await, Effect.delay(write, "1 second"))
       return Effect.all([each(count, count, one), written], { concurrency: 2 })
