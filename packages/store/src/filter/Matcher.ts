@@ -14,6 +14,9 @@ import { compile, ofTests } from "./compile.ts"
 import type { Node, Test } from "./Node.ts"
 import { some, type Segment } from "./Path.ts"
 
+// Looked up once: `test` runs for every document of a scan.
+const { entryCost, spend, stepCost } = Work
+
 /** @category models */
 export interface Matcher {
   /** The verdict, in one piece. */
@@ -48,8 +51,8 @@ export const always: Matcher = of(() => true)
 /** Whether the filter is true of a document. @category predicates */
 export const test = (matcher: Matcher, stored: Stored): Work.Work<boolean> => {
   const cost = matcher.walks * stored.bytes
-  if (cost > Work.stepCost) return matcher.inSteps(stored)
-  Work.spend(Work.entryCost + cost)
+  if (cost > stepCost) return matcher.inSteps(stored)
+  spend(entryCost + cost)
   return matcher.matches(stored.document)
 }
 
@@ -89,7 +92,7 @@ const ofTest = (segments: ReadonlyArray<Segment>, asked: Test): Select => {
 const where =
   (passes: (value: Value) => boolean): Select =>
   (values, bytes) => {
-    Work.spend(bytes)
+    spend(bytes)
     return values.filter(passes)
   }
 

@@ -3,15 +3,15 @@
  *
  * Stops after as many as it is allowed to look at, or when a pause is due, so that others can run.
  */
-import * as Matcher from "../filter/Matcher.ts"
+import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import * as Work from "../Work.ts"
+import { isDue, type Paused, type Work } from "../Work.ts"
 import type { Candidates } from "./Candidates.ts"
 
 /** @category models */
 export interface Options {
-  readonly matcher: Matcher.Matcher
+  readonly matcher: Matcher
   /** Of the state: what has expired by then is not there. */
   readonly time: LogTime
   /** Whether a document can come several times. */
@@ -28,12 +28,12 @@ export class Matches {
   ended = false
 
   private readonly candidates: Candidates
-  private readonly matcher: Matcher.Matcher
+  private readonly matcher: Matcher
   private readonly time: LogTime
   private readonly seen: Set<string> | undefined
   private left = 0
   /** The filter has paused in the middle of a document. */
-  private pending: { readonly stored: Stored; readonly verdict: Work.Paused<boolean> } | undefined
+  private pending: { readonly stored: Stored; readonly verdict: Paused<boolean> } | undefined
 
   constructor(candidates: Candidates, { matcher, multi, time }: Options) {
     this.candidates = candidates
@@ -54,20 +54,20 @@ export class Matches {
       this.pending = undefined
       if (this.accepts(pending.stored, pending.verdict.resume())) return true
     }
-    while (this.left > 0 && !Work.isDue()) {
+    while (this.left > 0 && !isDue()) {
       const stored = this.candidates()
       this.ended = stored === undefined
       if (stored === undefined) return false
       this.left -= 1
       this.scanned += 1
       // The filter first: few pass it, and `expiresMs` stands elsewhere in memory.
-      const verdict = Matcher.test(this.matcher, stored)
+      const verdict = test(this.matcher, stored)
       if (verdict !== false && this.accepts(stored, verdict)) return true
     }
     return false
   }
 
-  private accepts(stored: Stored, verdict: Work.Work<boolean>): boolean {
+  private accepts(stored: Stored, verdict: Work<boolean>): boolean {
     if (typeof verdict !== "boolean") this.pending = { stored, verdict }
     if (verdict !== true || stored.expiresMs <= this.time || !this.isNew(stored)) return false
     this.value = stored
