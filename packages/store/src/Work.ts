@@ -44,8 +44,7 @@ export const isDue = (): boolean => allowance.left <= 0
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
 
 /** Whether `work` has its result and no pause is due: a hot loop need not `wait`. @category guards */
-export const isReady = <A>(work: Work<A>): work is A =>
-  allowance.left > 0 && !(work instanceof Paused)
+export const isReady = <A>(work: Work<A>): work is A => !isDue() && !isPaused(work)
 
 /** Runs work until it ends or has spent `cost`. @category running */
 export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {

@@ -63,6 +63,13 @@ it("[LI11] the indexes of a restored collection are built with pauses", () => {
   assert.strictEqual(decoder.finish()._tag, "State")
 })
 
+it("[LI10] a cost that is no number, as of a malformed command, causes no pause", () => {
+  assert.strictEqual(
+    Work.step(() => Work.andThen(Work.spend(NaN), () => 1)),
+    1
+  )
+})
+
 it("[LI10] what is thrown after a pause is caught as well", () => {
   assert.deepStrictEqual(
     inSteps(() => Work.orElse(failing, () => "caught")),
