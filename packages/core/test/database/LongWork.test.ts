@@ -166,3 +166,17 @@ it.effect("[LI14][ST16] a costly watch keeps its place while the node forgets ol
     assert.deepStrictEqual(brief((yield* Fiber.join(polled)).events), ["entered 1", "entered 2"])
   })
 )
+
+it.effect("[LI13] a node in the middle of a long command does not send its caller elsewhere", () =>
+  Effect.gen(function* () {
+    const { executeFromAfar: execute } = (yield* writer()).database
+    yield* execute({ _tag: "CreateCollection", collection: "a" })
+    for (const id of times(20, String)) yield* execute(large(id))
+    const deleting = yield* start(
+      execute({ _tag: "DeleteDocuments", collection: "a", filter: costly }, { idempotencyKey: "k" })
+    )
+    yield* turns(10)
+    yield* TestClock.adjust("3 seconds")
+    assert.strictEqual((yield* Fiber.join(deleting)).modified, 20)
+  })
+)

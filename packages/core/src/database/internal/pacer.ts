@@ -18,6 +18,8 @@ const resultMinMs = 0.05
 export interface Pacer {
   /** One slice of work that has the node's attention by itself: applying the log. */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
+  /** How often `slice` was called. */
+  readonly slices: () => number
   /** All work that is run here shares the slices, in turns. It starts at once if there is time left. */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
   /** As `run`, but the first step is taken in this call: short work keeps its order. */
@@ -30,6 +32,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   /** Each job takes one step, and adds itself again if it has more. */
   const jobs = new Set<() => void>()
+  let slices = 0
   let usedMs = 0
   let isScheduled = false
 
@@ -74,7 +77,9 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     Work.isPaused(work) ? queue(work.resume) : Effect.succeed(work)
 
   return {
+    slices: () => slices,
     slice: (begin) => {
+      slices += 1
       const endMs = nowMs() + sliceMs
       let work = Work.step(begin)
       for (let ms = 0; Work.isPaused(work) && ms < sliceMs && nowMs() < endMs; ms += stepMinMs)
