@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function* (afterBytes: number) {
      */
     applied: (state: State, bytes: number, pauses = 0) => {
       appliedBytes += bytes
-      loggedBytes += Math.max(bytes, pauses * sliceBytes)
+      loggedBytes += Math.max(bytes, (pauses - 1) * sliceBytes)
       diskBytes += Math.max(bytes, pageBytes)
       const isLong = loggedBytes >= patience * Math.max(twice(state, 24, 128), state.bytes / 2)
       // A write that comes alone takes a page, however small it is.
