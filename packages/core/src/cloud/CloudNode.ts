@@ -46,7 +46,7 @@ import { ClusterId, type Unavailable } from "../log/ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import * as DiskStorage from "../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
-import type { StorageRefusal } from "../log/storage/StorageRefusal.ts"
+import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
 import type { Callers } from "../service/Access.ts"
 import { AccessServices, Refusals } from "../service/AccessServices.ts"
 import { DatabaseServices } from "../service/DatabaseServices.ts"
@@ -188,7 +188,7 @@ export class CloudNode extends Context.Service<
     | Address.InvalidAddress
     | ListenFailed
     | DiskFailed
-    | StorageRefusal
+    | StorageOpenError
     | NoDisk
     | NameTaken
     | NamesNotKnown,

@@ -26,13 +26,13 @@ import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Expected from "./Expected.ts"
 
-type Breaks = DiskStorage.Options["breaks"]
+type Mutations = DiskStorage.Options["mutations"]
 
 const voters = ["n1/x", "n2/y", "n3/z"]
 
 /** The first problem of a seed, or undefined. */
-export const run = Effect.fnUntraced(function* (seed: number, breaks: Breaks) {
-  const machine = new Machine(seed, breaks)
+export const run = Effect.fnUntraced(function* (seed: number, mutations: Mutations) {
+  const machine = new Machine(seed, mutations)
   for (let life = 1; life <= 8; life++) {
     const problem = yield* machine.live
     if (problem !== undefined) return `SEED=${seed}, life ${life}: ${problem}`
@@ -41,9 +41,9 @@ export const run = Effect.fnUntraced(function* (seed: number, breaks: Breaks) {
 })
 
 /** The first problem of the seeds from 1 to `count`, or undefined. */
-export const search = Effect.fnUntraced(function* (count: number, breaks: Breaks = {}) {
+export const search = Effect.fnUntraced(function* (count: number, mutations: Mutations = {}) {
   for (let seed = 1; seed <= count; seed++) {
-    const problem = yield* run(seed, breaks)
+    const problem = yield* run(seed, mutations)
     if (problem !== undefined) return problem
   }
   return undefined
@@ -52,14 +52,14 @@ export const search = Effect.fnUntraced(function* (count: number, breaks: Breaks
 class Machine {
   private readonly image = new DiskImage()
   private readonly random: { [stream in "work" | "faults" | "crash" | "secure"]: Random }
-  private readonly breaks: Breaks
+  private readonly mutations: Mutations
   /** What may be found: the last one is what was under way. */
   private candidates: ReadonlyArray<Expected.Expected | undefined> = [undefined]
   private incarnation: string | undefined
   private snapshots = 0
 
-  constructor(seed: number, breaks: Breaks) {
-    this.breaks = breaks
+  constructor(seed: number, mutations: Mutations) {
+    this.mutations = mutations
     const stream = (name: string) => new Random(seed, `disk/${name}`)
     this.random = {
       work: stream("work"),
@@ -111,7 +111,7 @@ class Machine {
         node: "n1",
         cluster: "cloud",
         segmentBytes: 16 * 1024,
-        breaks: this.breaks
+        mutations: this.mutations
       })
       yield* this.check(storage)
       for (let left = this.random.work.whole(1, 12); left > 0; left--) yield* this.work(storage)

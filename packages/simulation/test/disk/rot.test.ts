@@ -1,6 +1,6 @@
 import { Disk } from "@distri/core/log/storage/Disk"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
-import { LogDamaged } from "@distri/core/log/storage/StorageRefusal"
+import { LogDamaged } from "@distri/core/log/storage/StorageOpenError"
 import { assert, it } from "@effect/vitest"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -17,15 +17,15 @@ import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 
-type Breaks = DiskStorage.Options["breaks"]
+type Mutations = DiskStorage.Options["mutations"]
 
-const open = (image: DiskImage, breaks: Breaks = {}) =>
+const open = (image: DiskImage, mutations: Mutations = {}) =>
   DiskStorage.make({
     directory: "/log",
     node: "n1",
     cluster: "cloud",
     segmentBytes: 32 * 1024,
-    breaks
+    mutations
   }).pipe(
     Effect.provideService(Disk, SimDisk.make(image)),
     Effect.provide(SecureRandom.layerWebCrypto)
@@ -57,7 +57,7 @@ const segments = ["/log/0000000000000001.wal", "/log/0000000000000006.wal"] as c
 /** What becomes of the storage when one bit of one file turns over. */
 const flipped = Effect.fnUntraced(function* (
   seed: number,
-  breaks: Breaks,
+  mutations: Mutations,
   alone: boolean,
   { image: before, restored, incarnation }: Effect.Success<ReturnType<typeof written>>
 ) {
@@ -69,7 +69,7 @@ const flipped = Effect.fnUntraced(function* (
   file.flipBit(bit)
   const what = `SEED=${seed}: bit ${bit} of ${path}`
   return yield* Effect.gen(function* () {
-    const storage = yield* open(image, breaks)
+    const storage = yield* open(image, mutations)
     if (storage.begun === undefined) {
       assert.notStrictEqual(storage.incarnation, incarnation, what)
       assert.isFalse(alone, what)
@@ -88,13 +88,13 @@ const flipped = Effect.fnUntraced(function* (
   )
 })
 
-const outcomes = Effect.fnUntraced(function* (seeds: number, breaks: Breaks = {}) {
+const outcomes = Effect.fnUntraced(function* (seeds: number, mutations: Mutations = {}) {
   const counts = { same: 0, anew: 0, refused: 0 }
   const single = yield* written()
   const member = yield* written("n2/y")
   for (let seed = 1; seed <= seeds; seed += 2) {
-    counts[yield* flipped(seed, breaks, false, member)] += 1
-    counts[yield* flipped(seed + 1, breaks, true, single)] += 1
+    counts[yield* flipped(seed, mutations, false, member)] += 1
+    counts[yield* flipped(seed + 1, mutations, true, single)] += 1
   }
   return counts
 })

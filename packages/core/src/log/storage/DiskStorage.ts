@@ -1,62 +1,64 @@
 /**
- * Keeps a node's part of a log in a folder.
+ * Implements `LogStorage` in a data folder on disk.
  *
  * ```
- * identity                    whose it is, and the incarnation
+ * identity                    the cloud, node and incarnation that own the folder
  * <first record>.wal          segments of the write-ahead log
- * snapshot-<reference>.snap   complete ones only; `.part` while being written
- * damaged-<n>/                what was set aside
+ * snapshot-<reference>.snap   complete snapshots; `.part` while being written
+ * damaged-<n>/                the files of a damaged log, kept for inspection
  * ```
  *
- * What a batch says is durable when `write` returns, for a batch that does not ask for a sync with the
- * next that does: it moved the commit index and nothing else, and that may lag.
+ * A batch with `mustSync` is durable when `write` returns. Any other batch only advances the commit
+ * index, which may safely lag, so it becomes durable with the next batch that has `mustSync`.
  *
  * **Gotchas**
  *
- * A folder that is damaged is set aside, and the node comes back empty under a new incarnation, since
- * other nodes have all that it acknowledged. Where no others are known, it refuses to start (WA6).
+ * If the folder is damaged, its files are moved to `damaged-<n>/` and the node starts empty under a new
+ * incarnation, since other nodes have everything that it acknowledged. If no other voter is known, the
+ * node refuses to start instead (WA6).
  */
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
-import { brokenDisk, type Breaks } from "./internal/breaks.ts"
-import { openFolder } from "./internal/openFolder.ts"
+import { mutateDisk, type Mutations } from "./internal/mutations.ts"
+import { openFolder } from "./Recovery.ts"
 import { LogStorage } from "./LogStorage.ts"
-import * as RecordedLog from "./RecordedLog.ts"
+import * as LogWriter from "./LogWriter.ts"
 import * as SnapshotFiles from "./SnapshotFiles.ts"
-import type { StorageRefusal } from "./StorageRefusal.ts"
+import type { StorageOpenError } from "./StorageOpenError.ts"
 
 /**
  * @category configuration
  * @since 0.1.0
  */
 export interface Options {
-  /** Made if it is not there. One for each node. */
+  /** The data folder, created if it is missing. Each node needs its own. */
   readonly directory: string
   /** The name of the node. */
   readonly node: string
   /** The name of the cloud. */
   readonly cluster: string
   /**
-   * Default 64 MiB; the folder takes two more than its entries need. Smaller ones are filled sooner,
-   * each at the price of two syncs.
+   * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries
+   * need. Smaller segments fill up sooner, and each new segment costs two syncs.
    */
   readonly segmentBytes?: number | undefined
-  /** For tests only. */
-  readonly breaks?: Breaks | undefined
+  /** Deliberate bugs, for tests only. */
+  readonly mutations?: Mutations | undefined
 }
 
 /** @category errors */
-export type OpenError = DiskFailed | StorageRefusal
+export type OpenError = DiskFailed | StorageOpenError
 
 /**
- * The storage in a folder, which no other process can open until the scope closes.
+ * Opens the data folder, and locks it against other processes until the scope closes. Fails with:
  *
- * - `DiskFailed`: the folder cannot be used; with `InUse`, another process has it.
- * - `ForeignFolder`, `NewerFormat`: it is not for this node, or not for this release.
- * - `LogDamaged`: it is damaged, and no other node is known to have what it holds.
+ * - `DiskFailed`: the folder cannot be used. The reason `InUse` means that another process has locked it.
+ * - `ForeignFolder`: the folder belongs to another node or cloud.
+ * - `NewerFormat`: a newer release wrote the folder.
+ * - `LogDamaged`: the folder is damaged, and no other node is known to have the log.
  *
  * @category layers
  * @since 0.1.0
@@ -67,21 +69,21 @@ export const layer = (
   Layer.effect(LogStorage, make(options))
 
 /**
- * As `layer`, in the scope of the caller.
+ * Like `layer`, but opens the storage in the caller's scope.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { directory, segmentBytes = 64 * 1024 * 1024, breaks = {} } = options
-  const folder = { disk: brokenDisk(yield* Disk, breaks), directory }
-  const { incarnation, held, ends } = yield* openFolder(folder, options, breaks)
-  const snapshots = SnapshotFiles.make(folder, held?.state)
-  const log = yield* RecordedLog.make(folder, segmentBytes, ends, held?.state, snapshots.name)
+  const { directory, segmentBytes = 64 * 1024 * 1024, mutations = {} } = options
+  const folder = { disk: mutateDisk(yield* Disk, mutations), directory }
+  const { incarnation, recovered, tail } = yield* openFolder(folder, options, mutations)
+  const snapshots = SnapshotFiles.make(folder, recovered?.state)
+  const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
   return LogStorage.of({
     durability: "disk",
     incarnation,
-    begun: held && { log: LogId.make(held.state.log), restored: held.restored },
+    begun: recovered && { log: LogId.make(recovered.state.log), restored: recovered.restored },
     ...log,
     snapshots: { write: snapshots.write, read: snapshots.read }
   })

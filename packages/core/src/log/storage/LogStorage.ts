@@ -1,13 +1,14 @@
 /**
- * Where one node keeps its part of a replicated log: in memory, or on a disk.
+ * The contract for storing one node's copy of the replicated log. `MemoryStorage` and `DiskStorage`
+ * implement it.
  *
- * What it holds is one log memory with an incarnation of its own. Who lost it comes back with an
- * empty one under another incarnation, so that no vote is given twice.
+ * Each storage has a random id, its incarnation. A node that loses its storage restarts empty under a new
+ * incarnation. Raft treats it as a new member, so it cannot vote twice in one term.
  *
  * **Gotchas**
  *
- * - `write`, `compact` and `begin` are called by one fiber, one after the other.
- * - After `StorageFailed` the node stops: what the storage holds is unknown until it is opened anew.
+ * - One fiber calls `begin`, `write` and `compact`, never concurrently.
+ * - After `StorageFailed` the node stops: the contents of the storage are unknown until it is reopened.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -20,7 +21,7 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { Corrupt, LogId, Unavailable } from "../ReplicatedLog.ts"
 
 /**
- * Nothing more can be kept. `what` failed, and why.
+ * The storage has failed and accepts no more writes. `what` describes the failed operation.
  *
  * @category errors
  * @since 0.1.0
@@ -30,12 +31,12 @@ export class StorageFailed extends Schema.TaggedError<StorageFailed>()("StorageF
   cause: Schema.Defect()
 }) {
   override get message() {
-    return `${this.what}; this node stops, since nobody knows what was kept`
+    return `${this.what}; stopping this node, since the stored state is unknown`
   }
 }
 
 /**
- * What the storage held when it was opened.
+ * The log that the storage contained when it was opened.
  *
  * @category models
  * @since 0.1.0
@@ -66,39 +67,41 @@ export class LogStorage extends Context.Service<
   {
     readonly durability: "memory" | "disk"
 
-    /** Names this log memory: drawn when it was made, 16 hexadecimal digits. */
+    /** The random id that the storage got when it was created: 16 hexadecimal digits. */
     readonly incarnation: string
 
-    /** Undefined: it is empty and belongs to no log yet. As of when it was opened. */
+    /** The contents at the time of opening. Undefined if the storage was empty and belonged to no log. */
     readonly begun: Begun | undefined
 
     /**
-     * From now on it belongs to `log` and begins with `restored`. Durable when it returns. Once, or in
-     * memory again where it has kept nothing of the log before.
+     * Assigns the storage to `log`, and durably stores `restored` as the initial state. Call it once.
+     * Memory storage allows another call if it has stored nothing of the previous log.
      */
     readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void, StorageFailed>
 
-    /** Keeps the batches, in order, as one. Durable when it returns. */
+    /** Stores the batches in order, as one group commit. They are durable when this returns. */
     readonly write: (batches: ReadonlyArray<Batch>) => Effect.Effect<void, StorageFailed>
 
     /**
-     * `snapshot`, which is complete, stands for the log up to its index, and entries before
-     * `keepFrom` may go. Of the snapshots the last two stay.
+     * Records that `snapshot`, which must be fully written, covers the log up to its index. Entries
+     * before `keepFrom` may be deleted. The latest two snapshots are retained.
      */
     readonly compact: (
       snapshot: SnapshotMeta,
       keepFrom: LogIndex
     ) => Effect.Effect<void, StorageFailed>
 
-    /** Little room is left: nothing new should be appended until there is more. */
+    /** Whether space is running out. While it is, the caller should append no new entries. */
     readonly isFull: () => boolean
 
     readonly snapshots: {
       /**
-       * Keeps all of `data` under `reference` (letters, digits and `-`). Visible and durable when it
-       * returns, and not at all before. `expected`: what it has to be, or it is `Corrupt`.
-       * `Unavailable` (`StorageFull`): there is no room, and nothing of it is left. One that the log
-       * names already stays as it is, and is the answer.
+       * Stores `data` atomically under `reference` (letters, digits and `-`): the snapshot becomes
+       * visible only when it is complete and durable. If the log already refers to `reference`, returns
+       * the existing snapshot unchanged. Fails with:
+       *
+       * - `Corrupt`: the size or digest differs from `expected`.
+       * - `Unavailable` (`StorageFull`): space ran out. The partial snapshot is removed.
        */
       readonly write: <E>(
         reference: string,
@@ -106,7 +109,7 @@ export class LogStorage extends Context.Service<
         expected?: Pick<StoredSnapshot, "bytes" | "digest">
       ) => Effect.Effect<StoredSnapshot, E | Corrupt | Unavailable | StorageFailed>
 
-      /** From `offset` on. `Unavailable` (`SnapshotGone`): it is not there, or not any more. */
+      /** Streams a snapshot from `offset`. Fails with `Unavailable` (`SnapshotGone`) if it does not exist. */
       readonly read: (
         reference: string,
         offset?: number

@@ -1,14 +1,24 @@
 /**
- * Keeps nothing beyond the process: each start draws another incarnation, and begins empty. What the log
- * core has in memory is all there is, so a write has nothing to do.
+ * Implements `LogStorage` without persistence: each start is empty and has a new incarnation. The Raft
+ * state already holds the entries in memory, so this module stores only snapshots.
  *
  * An acknowledged entry survives as long as fewer than half of the voters are lost at once.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { LogStorage } from "./LogStorage.ts"
-import * as MemorySnapshots from "./internal/memorySnapshots.ts"
+import * as Stream from "effect/Stream"
+import * as Sha256 from "../../sha256.ts"
+import { piecesFrom } from "../internal/piecesFrom.ts"
+import { type Corrupt, Unavailable } from "../ReplicatedLog.ts"
+import { expectSnapshot } from "./internal/expectSnapshot.ts"
+import { LogStorage, type StoredSnapshot } from "./LogStorage.ts"
+import {
+  withPending,
+  evicted,
+  withReferenced,
+  type SnapshotRetention
+} from "./pure/SnapshotRetention.ts"
 import { hex } from "./pure/SnapshotLayout.ts"
 
 /**
@@ -16,7 +26,10 @@ import { hex } from "./pure/SnapshotLayout.ts"
  * @since 0.1.0
  */
 export interface Options {
-  /** The largest snapshot; two are held, and for a while those on their way. Default 1 GiB. */
+  /**
+   * The size limit of one snapshot. Default 1 GiB. Memory holds two snapshots, and temporarily those that
+   * are being written or received.
+   */
   readonly snapshotMaxBytes?: number | undefined
 }
 
@@ -35,20 +48,83 @@ export const layer = (
  */
 export const make = Effect.fnUntraced(function* (options: Options = {}) {
   const random = yield* SecureRandom.SecureRandom
-  const snapshots = MemorySnapshots.make(options.snapshotMaxBytes ?? 1024 * 1024 * 1024)
+  const snapshots = makeSnapshots(options.snapshotMaxBytes ?? 1024 * 1024 * 1024)
   return LogStorage.of({
     durability: "memory",
     incarnation: hex(yield* random.randomBytes(8)),
     begun: undefined,
-    begin: (_log, { snapshot }) => Effect.sync(() => snapshots.name(snapshot.reference)),
+    begin: (_log, { snapshot }) => Effect.sync(() => snapshots.retain(snapshot.reference)),
     write: (batches) =>
       Effect.sync(() => {
         for (const { snapshot } of batches) {
-          if (snapshot !== undefined) snapshots.name(snapshot.reference)
+          if (snapshot !== undefined) snapshots.retain(snapshot.reference)
         }
       }),
-    compact: ({ reference }) => Effect.sync(() => snapshots.name(reference)),
+    compact: ({ reference }) => Effect.sync(() => snapshots.retain(reference)),
     isFull: () => false,
     snapshots: { write: snapshots.write, read: snapshots.read }
   })
 })
+
+interface MemorySnapshot {
+  readonly stored: StoredSnapshot
+  /** The data, in the chunks in which it was written. */
+  readonly pieces: ReadonlyArray<Uint8Array>
+}
+
+/** Stores snapshots of up to `maxBytes` each. */
+const makeSnapshots = (maxBytes: number) => {
+  const snapshots = new Map<string, MemorySnapshot>()
+  let kept: SnapshotRetention = { referenced: [], pending: [] }
+  const updateRetention = (next: SnapshotRetention) => {
+    for (const reference of evicted(kept, next)) snapshots.delete(reference)
+    kept = next
+  }
+
+  return {
+    /** Records that the log now refers to this snapshot. The previous one is retained too. */
+    retain: (reference: string) => {
+      const [newest, ...rest] = kept.referenced
+      if (reference === newest || reference === "") return
+      updateRetention(
+        withReferenced(kept, [reference, ...(newest === undefined ? rest : [newest])])
+      )
+    },
+
+    write: Effect.fnUntraced(function* <E>(
+      reference: string,
+      data: Stream.Stream<Uint8Array, E>,
+      expected?: Pick<StoredSnapshot, "bytes" | "digest">
+    ) {
+      const referenced = kept.referenced.includes(reference) ? snapshots.get(reference) : undefined
+      if (referenced !== undefined) {
+        yield* expectSnapshot(referenced.stored, expected)
+        return referenced.stored
+      }
+      const pieces: Array<Uint8Array> = []
+      const hash = Sha256.make()
+      let bytes = 0
+      yield* Stream.runForEach(data, (piece) => {
+        bytes += piece.length
+        if (bytes > maxBytes) return Effect.fail(new Unavailable({ reason: "StorageFull" }))
+        hash.update(piece)
+        pieces.push(piece.slice())
+        return Effect.void
+      })
+      const stored: StoredSnapshot = { reference, bytes, digest: hex(hash.digest()) }
+      yield* expectSnapshot(stored, expected)
+      // The rest is synchronous, so the snapshot appears atomically (RL11).
+      snapshots.set(reference, { stored, pieces })
+      updateRetention(withPending(kept, reference))
+      return stored
+    }),
+
+    read: (reference: string, offset = 0): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
+      Stream.suspend(() => {
+        const found = snapshots.get(reference)
+        return found === undefined
+          ? Stream.fail(new Unavailable({ reason: "SnapshotGone" }))
+          : Stream.fromIterable(piecesFrom(found.pieces, offset))
+      })
+  }
+}

@@ -1,14 +1,15 @@
 /**
- * Reads what a folder holds of a log, and brings it into a state that is safe to go on from.
+ * Opens a data folder at startup: checks its identity, replays the write-ahead log, and cleans up after a
+ * crash so that appending can resume.
  *
- * What was read may have been in the system's cache only, after a sync that failed in an earlier life.
- * So the segment that was written last is copied into a new file, which is synced, before anything of
- * it is counted on (WA8). That also clears away what a torn record left behind its beginning.
+ * If a sync failed before the restart, the data that recovery reads may exist only in the page cache.
+ * Recovery therefore copies the last segment to a new file and syncs the copy before relying on it (WA8).
+ * The copy also omits the remains of a torn record.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
-import type { Breaks } from "./internal/breaks.ts"
+import type { Mutations } from "./internal/mutations.ts"
 import {
   isPart,
   isSegment,
@@ -19,79 +20,141 @@ import {
   segmentName,
   snapshotName,
   type Folder
-} from "./internal/folder.ts"
-import * as Segment from "./internal/segment.ts"
+} from "./internal/dataFolder.ts"
+import {
+  finishSettingAside,
+  createIdentity,
+  readIdentity,
+  setAside,
+  type Owner
+} from "./internal/folderIdentity.ts"
 import { KnownVoters } from "./pure/KnownVoters.ts"
 import { keptSnapshots, type LogState } from "./pure/LogState.ts"
-import { format } from "./pure/Preamble.ts"
+import { format } from "./pure/FormatMarker.ts"
 import { Replay } from "./pure/Replay.ts"
-import { scanSegment } from "./pure/scanSegment.ts"
-import { decodePage, pageBytes } from "./pure/SegmentPage.ts"
+import { scanSegment } from "./pure/Record.ts"
+import { decodeSegmentHeader, pageBytes } from "./pure/SegmentHeader.ts"
 import * as SnapshotFiles from "./SnapshotFiles.ts"
-import { NewerFormat } from "./StorageRefusal.ts"
-import type { Ends, Sealed } from "./WriteAheadLog.ts"
+import { LogDamaged, NewerFormat } from "./StorageOpenError.ts"
+import { createSegment, type WalTail, type SealedSegment } from "./WriteAheadLog.ts"
 
-/** Something that no crash leaves behind (WA6). */
-export interface Damage {
+/** Corruption that a crash cannot explain (WA6). */
+interface Damage {
   readonly _tag: "Damage"
   readonly file: string
   readonly offset: number
   readonly problem: string
 }
 
-export const damage = (file: string, offset: number, problem: string): Damage => ({
+const damage = (file: string, offset: number, problem: string): Damage => ({
   _tag: "Damage",
   file,
   offset,
   problem
 })
 
-/** A segment as it was read. */
-interface Read extends Sealed {
+/** A segment file, loaded into memory. */
+interface LoadedSegment extends SealedSegment {
   readonly salt: number
   readonly bytes: Uint8Array
-  /** Behind its last record. At the first page: there is none. */
+  /** The offset after the last record. Equals `pageBytes` if the segment has no records. */
   readonly end: number
 }
 
-/** A folder that was read, and not changed. */
-export interface Held {
-  readonly _tag: "Held"
+/** The result of replaying all segments. */
+export interface Recovered {
+  readonly _tag: "Recovered"
   readonly state: LogState
   readonly restored: Restored
+  /** The sequence number and checksum of the last record. */
   readonly number: number
   readonly checksum: number
-  /** Without the one that is written next. */
-  readonly sealed: ReadonlyArray<Sealed>
-  readonly active: Read
+  /** All segments except the active one. */
+  readonly sealed: ReadonlyArray<SealedSegment>
+  readonly active: LoadedSegment
 }
 
-/** Reads all segments. Undefined: this log has not begun. */
-export const read = Effect.fnUntraced(function* (
+/** A data folder that is ready for writing. `recovered` is undefined if the folder has no log yet. */
+export interface OpenedFolder {
+  readonly incarnation: string
+  readonly recovered: Recovered | undefined
+  readonly tail: WalTail
+}
+
+/**
+ * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, sets
+ * its files aside, or fails with `LogDamaged` if no other voter is known (WA6).
+ */
+export const openFolder = Effect.fnUntraced(function* (
+  folder: Folder,
+  owner: Owner,
+  mutations: Mutations
+) {
+  const scope = yield* Effect.scope
+  yield* folder.disk.makeDirectory(folder.directory)
+  yield* folder.disk.lock(folder.directory)
+  let identity = yield* readIdentity(folder, owner)
+  if (identity !== undefined && identity.settingAside > 0) {
+    identity = yield* finishSettingAside(folder, identity)
+  }
+  const names = yield* folder.disk.list(folder.directory)
+  const isUsed = names.some((name) => isSegment(name) || isSnapshot(name))
+  let recovered: Recovered | Damage | undefined
+  if (identity !== undefined) recovered = yield* replaySegments(folder, names, mutations)
+  else if (isUsed) recovered = damage("identity", 0, "it cannot be read")
+  if (recovered?._tag === "Damage") {
+    yield* failIfSoleVoter(folder, owner, names, recovered)
+    yield* Effect.logError(
+      `${pathOf(folder, recovered.file)} is damaged at byte ${recovered.offset} (${recovered.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
+    )
+    identity = yield* setAside(folder, owner, names)
+    recovered = undefined
+  }
+  yield* removeLeftovers(folder, yield* folder.disk.list(folder.directory), recovered)
+  const tail =
+    recovered === undefined ? emptyTail : yield* rewriteActiveSegment(folder, scope, recovered)
+  const { incarnation } = identity ?? (yield* createIdentity(folder, owner))
+  return { incarnation, recovered, tail } satisfies OpenedFolder
+})
+
+const emptyTail: WalTail = { number: 0, checksum: 0, sealed: [], active: undefined }
+
+const failIfSoleVoter = Effect.fnUntraced(function* (
+  folder: Folder,
+  { node }: Owner,
+  names: ReadonlyArray<string>,
+  { file, offset, problem }: Damage
+) {
+  if (yield* isSoleVoter(folder, names, node)) {
+    return yield* new LogDamaged({ file: pathOf(folder, file), offset, problem })
+  }
+})
+
+/** Replays all segments without changing any file. Returns undefined if the folder has no log yet. */
+const replaySegments = Effect.fnUntraced(function* (
   folder: Folder,
   names: ReadonlyArray<string>,
-  breaks: Breaks
+  mutations: Mutations
 ) {
   const replay = new Replay()
-  const sealed: Array<Sealed> = []
+  const sealed: Array<SealedSegment> = []
   const segments = names.filter(isSegment)
-  let active: Read | undefined
+  let active: LoadedSegment | undefined
   for (const name of segments) {
     const isLast = name === segments.at(-1)
-    const segment = yield* readSegment(folder, name, replay, isLast, breaks)
+    const segment = yield* readSegment(folder, name, replay, isLast, mutations)
     if (segment._tag === "Damage") return segment
-    // A segment gets its name before its first record, so the last one may have none.
-    if (segment.read.end === pageBytes && isLast) continue
+    // A segment is renamed into place before its first record is written, so the last one may be empty.
+    if (segment.loaded.end === pageBytes && isLast) continue
     if (active !== undefined) sealed.push({ name: active.name, last: active.last })
-    active = segment.read
+    active = segment.loaded
     if (segment.stop) break
   }
   if (active === undefined || replay.state === undefined) {
-    // The first record is there before the first snapshot, and who has forgotten its votes must not vote.
+    // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A
+    // node that has lost its votes must not vote again under the same incarnation.
     const snapshot = names.find(isSnapshot)
-    return snapshot === undefined
-      ? undefined
-      : damage(snapshot, 0, "the segments beside it are gone")
+    return snapshot === undefined ? undefined : damage(snapshot, 0, "the log segments are missing")
   }
   const restored = replay.restored()
   if (typeof restored === "string") return damage(active.name, active.end, restored)
@@ -101,54 +164,54 @@ export const read = Effect.fnUntraced(function* (
   if (problem !== undefined) return damage(snapshotName(reference), 0, problem)
   const { state, number, checksum } = replay
   return {
-    _tag: "Held",
+    _tag: "Recovered",
     state,
     restored,
     number: number ?? 0,
     checksum,
     sealed,
     active
-  } satisfies Held
+  } satisfies Recovered
 })
 
-/** What no record speaks of: it was being written when a process ended. `held`: undefined for nothing. */
-export const removeLeftovers = Effect.fnUntraced(function* (
+/** Removes temporary files, and the segments and snapshots that the recovered log does not use. */
+const removeLeftovers = Effect.fnUntraced(function* (
   folder: Folder,
   names: ReadonlyArray<string>,
-  held: Held | undefined
+  recovered: Recovered | undefined
 ) {
   const kept =
-    held === undefined
+    recovered === undefined
       ? []
       : [
-          held.active.name,
-          ...held.sealed.map(({ name }) => name),
-          ...keptSnapshots(held.state).map(snapshotName)
+          recovered.active.name,
+          ...recovered.sealed.map(({ name }) => name),
+          ...keptSnapshots(recovered.state).map(snapshotName)
         ]
   for (const name of names) {
-    const isOurs = isPart(name) || isSegment(name) || isSnapshot(name)
-    if (isOurs && !kept.includes(name)) yield* removeFile(folder, name)
+    const isLogFile = isPart(name) || isSegment(name) || isSnapshot(name)
+    if (isLogFile && !kept.includes(name)) yield* removeFile(folder, name)
   }
   yield* folder.disk.syncDirectory(folder.directory)
 })
 
-/** Copies the segment that is written next (WA8). */
-export const restore = Effect.fnUntraced(function* (
+/** Replaces the active segment with a synced copy, and opens the copy for appending (WA8). */
+const rewriteActiveSegment = Effect.fnUntraced(function* (
   folder: Folder,
   scope: Scope.Scope,
-  { active, sealed, number, checksum }: Held
+  { active, sealed, number, checksum }: Recovered
 ) {
   const { name, salt, bytes, end, last } = active
   const records = bytes.subarray(pageBytes, end)
   const plan = { salt, records, bytes: bytes.length }
-  const copy = yield* Segment.create(folder, scope, `${name}.part`, plan)
+  const copy = yield* createSegment(folder, scope, `${name}.part`, plan)
   yield* folder.disk.rename(pathOf(folder, copy.name), pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
-  return { number, checksum, sealed, active: { ...copy, name, end, last } } satisfies Ends
+  return { number, checksum, sealed, active: { ...copy, name, end, last } } satisfies WalTail
 })
 
-/** Whether nobody else has this log, as far as its damaged folder tells. */
-export const isAlone = Effect.fnUntraced(function* (
+/** Whether `node` may be the only voter, judging by the readable records of its damaged folder. */
+const isSoleVoter = Effect.fnUntraced(function* (
   folder: Folder,
   names: ReadonlyArray<string>,
   node: string
@@ -156,10 +219,10 @@ export const isAlone = Effect.fnUntraced(function* (
   const voters = new KnownVoters()
   for (const name of names.filter(isSegment)) {
     const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
-    const page = decodePage(bytes)
-    if (page !== undefined && "salt" in page) voters.look(bytes, page.salt)
+    const header = decodeSegmentHeader(bytes)
+    if (header !== undefined && "salt" in header) voters.scan(bytes, header.salt)
   }
-  return voters.isAlone(node)
+  return voters.isSoleVoter(node)
 })
 
 const readSegment = Effect.fnUntraced(function* (
@@ -167,25 +230,32 @@ const readSegment = Effect.fnUntraced(function* (
   name: string,
   replay: Replay,
   isLast: boolean,
-  breaks: Breaks
+  mutations: Mutations
 ) {
   const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
-  const page = decodePage(bytes)
-  if (page === undefined) return damage(name, 0, "its first page is none of this program")
-  if ("newer" in page) return yield* newer(folder, name, page.newer)
-  if (page.bytes !== bytes.length) return damage(name, bytes.length, "it has another length")
-  const { found, ending } = scanSegment(bytes, page.salt, breaks.tornTailAccepted)
-  replay.highest = 0
+  const header = decodeSegmentHeader(bytes)
+  if (header === undefined) return damage(name, 0, "invalid segment header")
+  if ("newer" in header) return yield* newer(folder, name, header.newer)
+  if (header.bytes !== bytes.length)
+    return damage(name, bytes.length, "the file size differs from the segment header")
+  const { found, ending } = scanSegment(bytes, header.salt, mutations.tornTailAccepted)
+  replay.highestIndex = 0
   for (const record of found) {
     if (record.header.format > format) return yield* newer(folder, name, record.header.format)
-    const isOwn = record.at > pageBytes || segmentName(record.header.number) === name
-    const problem = isOwn ? replay.take(record) : "it belongs to another segment"
+    const matchesFileName = record.at > pageBytes || segmentName(record.header.number) === name
+    const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"
     if (problem !== undefined) return damage(name, record.at, problem)
   }
   const isEnd = ending._tag === "End" || (ending._tag === "Torn" && isLast)
-  if (!isEnd && breaks.damageSkipped !== true) return damage(name, ending.at, "it is no record")
-  const read: Read = { name, salt: page.salt, bytes, end: ending.at, last: replay.highest }
-  return { _tag: "Read", read, stop: !isEnd } as const
+  if (!isEnd && mutations.damageSkipped !== true) return damage(name, ending.at, "invalid record")
+  const loaded: LoadedSegment = {
+    name,
+    salt: header.salt,
+    bytes,
+    end: ending.at,
+    last: replay.highestIndex
+  }
+  return { _tag: "Loaded", loaded, stop: !isEnd } as const
 })
 
 const newer = (folder: Folder, name: string, found: number) =>

@@ -1,33 +1,45 @@
 /**
- * The snapshots of a folder, one file each, complete or not there at all.
+ * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete.
  *
- * A file that no record of the log names is a leftover, and is removed when the folder is opened. Until
- * then the last few that were completed stay, since the record that names one comes after it.
+ * A snapshot is written before the log record that refers to it, so the latest few unreferenced files are
+ * retained too. Recovery removes them at the next start.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Sha256 from "../../sha256.ts"
 import { Corrupt, Unavailable } from "../ReplicatedLog.ts"
 import type { DiskFailed, DiskFile } from "./Disk.ts"
 import { expectSnapshot } from "./internal/expectSnapshot.ts"
-import { pathOf, removeFile, snapshotName, type Folder } from "./internal/folder.ts"
-import * as SnapshotWriter from "./internal/snapshotWriter.ts"
-import { StorageFailed, type StoredSnapshot } from "./LogStorage.ts"
-import { completed, dropped, renamed, type NamedSnapshots } from "./pure/NamedSnapshots.ts"
+import { pathOf, removeFile, snapshotName, type Folder } from "./internal/dataFolder.ts"
+import { type LogStorage, StorageFailed, type StoredSnapshot } from "./LogStorage.ts"
+import {
+  withPending,
+  evicted,
+  withReferenced,
+  type SnapshotRetention
+} from "./pure/SnapshotRetention.ts"
 import { keptSnapshots, type LogState } from "./pure/LogState.ts"
 import * as Layout from "./pure/SnapshotLayout.ts"
 
+type Snapshots = LogStorage["Service"]["snapshots"]
+
+export interface SnapshotFiles extends Snapshots {
+  /** Retains the snapshots that `state` refers to, and deletes those that the log no longer needs. */
+  readonly retain: (state: LogState) => Effect.Effect<void, DiskFailed>
+}
+
 /**
- * `state`: what the log says as it is opened.
+ * `state` is the recovered state of the log, or undefined for an empty folder.
  *
  * @category constructors
  */
-export const make = (folder: Folder, state: LogState | undefined) => {
-  let kept: NamedSnapshots = { named: state ? keptSnapshots(state) : [], unnamed: [] }
+export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles => {
+  let kept: SnapshotRetention = { referenced: state ? keptSnapshots(state) : [], pending: [] }
   let count = 0
 
-  const keep = Effect.fnUntraced(function* (next: NamedSnapshots) {
-    const unwanted = dropped(kept, next)
+  const updateRetention = Effect.fnUntraced(function* (next: SnapshotRetention) {
+    const unwanted = evicted(kept, next)
     kept = next
     if (unwanted.length === 0) return
     for (const reference of unwanted) yield* removeFile(folder, snapshotName(reference))
@@ -43,17 +55,11 @@ export const make = (folder: Folder, state: LogState | undefined) => {
       if (!isReference(reference)) {
         return yield* new Corrupt({ what: "the name of a snapshot", where: reference })
       }
-      if (kept.named.includes(reference)) return yield* existing(folder, reference, expected)
+      if (kept.referenced.includes(reference)) return yield* existing(folder, reference, expected)
       count += 1
       const name = snapshotName(reference)
-      const written = yield* SnapshotWriter.write(
-        folder,
-        name,
-        `${name}.${count}.part`,
-        data,
-        expected
-      )
-      yield* Effect.mapError(keep(completed(kept, reference)), failed)
+      const written = yield* writeFile(folder, name, `${name}.${count}.part`, data, expected)
+      yield* Effect.mapError(updateRetention(withPending(kept, reference)), removeFailed)
       return { reference, ...written } satisfies StoredSnapshot
     }),
 
@@ -63,20 +69,23 @@ export const make = (folder: Folder, state: LogState | undefined) => {
           if (!isReference(reference)) return yield* gone
           const file = yield* folder.disk.open(pathOf(folder, snapshotName(reference)), "read")
           const footer = yield* readFooter(file)
-          if (footer === undefined) return yield* corrupt(reference, "its end")
-          return pieces(file, reference, footer.bytes, offset)
+          if (footer === undefined) return yield* corrupt(reference, "its footer")
+          return readPieces(file, reference, footer.bytes, offset)
         }).pipe(Effect.catchTag("DiskFailed", (error) => unreadable(reference, error)))
       ),
 
-    /** From now on the log says `now`. What it named before, and does not name now, goes. */
-    name: (now: LogState) => Effect.suspend(() => keep(renamed(kept, keptSnapshots(now))))
+    retain: (now: LogState) =>
+      Effect.suspend(() => updateRetention(withReferenced(kept, keptSnapshots(now))))
   }
 }
 
-/** References come from other nodes, too, and become names of files. */
+/** References become file names and may come from other nodes, so their characters are restricted. */
 const isReference = (reference: string): boolean => /^[A-Za-z0-9-]+$/.test(reference)
 
-/** One that the log names is not written again: after a crash it would be another than the log says. */
+/**
+ * Returns a snapshot that the log already refers to. Its file is never rewritten: after a crash, the new
+ * contents might not match the log's record.
+ */
 const existing = Effect.fnUntraced(function* (
   folder: Folder,
   reference: string,
@@ -84,29 +93,31 @@ const existing = Effect.fnUntraced(function* (
 ) {
   const footer = yield* Effect.scoped(
     Effect.flatMap(folder.disk.open(pathOf(folder, snapshotName(reference)), "read"), readFooter)
-  ).pipe(Effect.mapError((cause) => new StorageFailed({ what: "a snapshot is not there", cause })))
-  if (footer === undefined) return yield* corrupt(reference, "its end")
+  ).pipe(
+    Effect.mapError((cause) => new StorageFailed({ what: "a snapshot could not be read", cause }))
+  )
+  if (footer === undefined) return yield* corrupt(reference, "its footer")
   yield* expectSnapshot(footer, expected)
   return { reference, ...footer } satisfies StoredSnapshot
 })
 
-/** What is wrong with a snapshot that the log names, or undefined. Reads all of it. */
+/** Reads a whole snapshot to verify it. Returns a description of the damage, or undefined if it is intact. */
 export const findProblem = (folder: Folder, expected: StoredSnapshot) => {
   const path = pathOf(folder, snapshotName(expected.reference))
   return Effect.gen(function* () {
     const file = yield* folder.disk.open(path, "read")
     const footer = yield* readFooter(file)
     if (footer?.bytes !== expected.bytes || footer.digest !== expected.digest) {
-      return "it is not the snapshot that the log names"
+      return "the snapshot does not match the size and digest in the log"
     }
-    yield* Stream.runDrain(pieces(file, expected.reference, expected.bytes, 0))
+    yield* Stream.runDrain(readPieces(file, expected.reference, expected.bytes, 0))
     return undefined
   }).pipe(
     Effect.scoped,
     Effect.catchTag(["Corrupt", "Unavailable"], (error) => Effect.succeed(error.message)),
     Effect.catchIf(
       (error) => error._tag === "DiskFailed" && error.reason === "NotFound",
-      () => Effect.succeed("it is gone")
+      () => Effect.succeed("the file is missing")
     )
   )
 }
@@ -117,7 +128,7 @@ const readFooter = Effect.fnUntraced(function* (file: DiskFile) {
   return Layout.decodeFooter(yield* file.readAt(at, Layout.footerBytes), size)
 })
 
-const pieces = (file: DiskFile, reference: string, bytes: number, offset: number) =>
+const readPieces = (file: DiskFile, reference: string, bytes: number, offset: number) =>
   Stream.paginate(
     offset,
     Effect.fnUntraced(function* (from: number) {
@@ -126,7 +137,7 @@ const pieces = (file: DiskFile, reference: string, bytes: number, offset: number
       const piece = yield* Effect.catchTag(file.readAt(at, length), "DiskFailed", (error) =>
         unreadable(reference, error)
       )
-      if (!Layout.isPieceWhole(piece, number, length)) {
+      if (!Layout.isPieceIntact(piece, number, length)) {
         return yield* corrupt(reference, `piece ${number}`)
       }
       const begin = number * Layout.pieceBytes
@@ -145,5 +156,87 @@ const unreadable = (
 ): Effect.Effect<never, Corrupt | Unavailable> =>
   error.reason === "NotFound" ? gone : corrupt(reference, error.message)
 
-const failed = (cause: DiskFailed) =>
+const removeFailed = (cause: DiskFailed) =>
   new StorageFailed({ what: "a snapshot could not be removed", cause })
+
+/** The writer syncs after this many pieces, because one long sync would delay the syncs of the log. */
+const unsyncedPiecesMax = 32
+
+/** Writes the temporary file `part`, syncs it, and renames it to `name`. On failure, removes `part`. */
+const writeFile = <E>(
+  folder: Folder,
+  name: string,
+  part: string,
+  data: Stream.Stream<Uint8Array, E>,
+  expected: Pick<StoredSnapshot, "bytes" | "digest"> | undefined
+): Effect.Effect<Layout.Footer, E | Corrupt | Unavailable | StorageFailed> =>
+  Effect.gen(function* () {
+    const file = yield* Effect.mapError(
+      folder.disk.open(pathOf(folder, part), "create"),
+      writeFailed
+    )
+    const footer = yield* writePieces(file, data)
+    yield* expectSnapshot(footer, expected)
+    yield* Effect.uninterruptible(
+      Effect.mapError(syncAndRename(folder, file, name, part), writeFailed)
+    )
+    return footer
+  }).pipe(
+    Effect.scoped,
+    Effect.onError(() => Effect.ignore(removeFile(folder, part)))
+  )
+
+const syncAndRename = Effect.fnUntraced(function* (
+  folder: Folder,
+  file: DiskFile,
+  name: string,
+  part: string
+) {
+  yield* file.sync
+  yield* folder.disk.rename(pathOf(folder, part), pathOf(folder, name))
+  yield* folder.disk.syncDirectory(folder.directory)
+})
+
+const writePieces = Effect.fnUntraced(function* <E>(
+  file: DiskFile,
+  data: Stream.Stream<Uint8Array, E>
+) {
+  const hash = Sha256.make()
+  const piece = new Uint8Array(4 + Layout.pieceBytes)
+  let filled = 4
+  let number = 0
+  let at = 0
+
+  const flush = Effect.fnUntraced(function* () {
+    const whole = piece.subarray(0, filled)
+    Layout.sealPiece(whole, number)
+    yield* file.writeAt(at, whole)
+    at += filled
+    number += 1
+    filled = 4
+    if (number % unsyncedPiecesMax === 0) yield* file.sync
+  }, Effect.mapError(writeFailed))
+
+  yield* Stream.runForEach(
+    data,
+    Effect.fnUntraced(function* (bytes: Uint8Array) {
+      hash.update(bytes)
+      for (let from = 0; from < bytes.length;) {
+        const length = Math.min(bytes.length - from, piece.length - filled)
+        piece.set(bytes.subarray(from, from + length), filled)
+        filled += length
+        from += length
+        if (filled === piece.length) yield* flush()
+      }
+    })
+  )
+  if (filled > 4) yield* flush()
+  const footer = { bytes: at - 4 * number, digest: Layout.hex(hash.digest()) }
+  yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), writeFailed)
+  return footer
+})
+
+const writeFailed = (cause: DiskFailed): Unavailable | StorageFailed =>
+  cause.reason === "NoSpace"
+    ? new Unavailable({ reason: "StorageFull" })
+    : new StorageFailed({ what: "a snapshot could not be written", cause })

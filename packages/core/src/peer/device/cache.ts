@@ -7,7 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
-import { pathOf, readFile, removeFile } from "../../log/storage/internal/folder.ts"
+import { pathOf, readFile, removeFile } from "../../log/storage/internal/dataFolder.ts"
 import type { Terms } from "../Grant.ts"
 import { hashOf, keyOf, textOf, utf8 } from "../internal/bytes.ts"
 import { PeerLimits } from "../PeerLimits.ts"

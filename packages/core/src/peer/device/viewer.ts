@@ -19,7 +19,7 @@ import {
   readFile,
   removeFile,
   replaceFile
-} from "../../log/storage/internal/folder.ts"
+} from "../../log/storage/internal/dataFolder.ts"
 import type { Success } from "../../service/Service.ts"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"

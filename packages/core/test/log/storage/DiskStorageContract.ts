@@ -1,14 +1,18 @@
-/** What a storage in a folder keeps over restarts, and what it refuses, on any disk. */
+/** The contract of `DiskStorage` on any `Disk`: what survives a restart, and which folders it rejects. */
 import { assert, describe, it } from "@effect/vitest"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
 import { encodeIdentity } from "../../../src/log/storage/pure/Identity.ts"
-import { writePreamble, magics } from "../../../src/log/storage/pure/Preamble.ts"
+import { writeMarker, magics } from "../../../src/log/storage/pure/FormatMarker.ts"
 import { Disk } from "../../../src/log/storage/Disk.ts"
 import * as DiskStorage from "../../../src/log/storage/DiskStorage.ts"
-import { ForeignFolder, LogDamaged, NewerFormat } from "../../../src/log/storage/StorageRefusal.ts"
+import {
+  ForeignFolder,
+  LogDamaged,
+  NewerFormat
+} from "../../../src/log/storage/StorageOpenError.ts"
 import { appending, batch, entry, foundedBy, hardState, metaOf, type Storage } from "./batches.ts"
 import { content, logId, readAll, storageContract, takeSnapshot } from "./LogStorageContract.ts"
 
@@ -16,7 +20,7 @@ export type Open = (
   options?: Partial<DiskStorage.Options>
 ) => Effect.Effect<Storage, DiskStorage.OpenError, Scope.Scope>
 
-/** An empty disk, and a folder on it. It is gone when the scope closes. */
+/** An empty disk with a folder on it, removed when the scope closes. */
 export interface Machine {
   readonly disk: Disk["Service"]
   readonly directory: string
@@ -39,7 +43,7 @@ export const diskStorageContract = (
 ) => {
   storageContract(name, () => Effect.flatMap(makeMachine, (machine) => opener(machine)()))
 
-  /** A test with a folder. Each `open` is another life of the process; its scope is to be closed. */
+  /** A test with a data folder. Each `open` simulates a process start; the test must close its scope. */
   const test = (
     sentence: string,
     body: (open: Open, machine: Machine) => Effect.Effect<void, unknown, Scope.Scope>
@@ -49,7 +53,7 @@ export const diskStorageContract = (
     )
 
   describe(name, () => {
-    test("[WA1] comes back with all that was written, under the same incarnation", (open) =>
+    test("[WA1] recovers all written data under the same incarnation", (open) =>
       Effect.gen(function* () {
         const incarnation = yield* life(open, ({ begin, write, incarnation }) =>
           Effect.gen(function* () {
@@ -72,7 +76,7 @@ export const diskStorageContract = (
         }
       }))
 
-    test("[WA12] goes through segments, and removes those that a snapshot covers", (open, machine) =>
+    test("[WA12] rotates segments, and removes those that a snapshot covers", (open, machine) =>
       Effect.gen(function* () {
         const segments = segmentsOf(machine)
         const me = yield* life(open, (storage) =>
@@ -107,7 +111,7 @@ export const diskStorageContract = (
         assert.strictEqual(last.begun?.restored.snapshot.reference, "s41")
       }))
 
-    test("[WA1] a batch that is larger than a segment comes back whole", (open) =>
+    test("[WA1] recovers a batch that is larger than a segment", (open) =>
       Effect.gen(function* () {
         const large = appending(2, ...Array.from({ length: 5 }, () => "y".repeat(500_000)))
         yield* life(open, ({ begin, write, incarnation }) =>
@@ -124,7 +128,7 @@ export const diskStorageContract = (
         ])
       }))
 
-    test("[WA12] a received snapshot takes the place of the log, over a restart", (open) =>
+    test("[WA12] a received snapshot replaces the log, also after a restart", (open) =>
       Effect.gen(function* () {
         const voters = ["n1/a", "n2/b"]
         yield* life(open, (storage) =>
@@ -136,7 +140,7 @@ export const diskStorageContract = (
             yield* storage.write([
               batch({ hardState: hardState(1, 9), snapshot, entries: [entry(10, "c")] })
             ])
-            yield* storage.snapshots.write("nobody-names-it", content(10))
+            yield* storage.snapshots.write("unreferenced", content(10))
           })
         )
         yield* life(open, (storage) =>
@@ -145,14 +149,14 @@ export const diskStorageContract = (
             assert.deepStrictEqual(storage.begun?.restored.entries, [entry(10, "c")])
             assert.strictEqual((yield* readAll(storage, "r9")).length, 600_000)
             assert.strictEqual(
-              (yield* Effect.flip(readAll(storage, "nobody-names-it")))._tag,
+              (yield* Effect.flip(readAll(storage, "unreferenced")))._tag,
               "Unavailable"
             )
           })
         )
       }))
 
-    test("[WA10] a folder of another cloud or node is refused, and not changed", (open, machine) =>
+    test("[WA10] rejects a folder of another cloud or node, and leaves it unchanged", (open, machine) =>
       Effect.gen(function* () {
         yield* life(open, ({ begin }) => begin(logId, foundedBy("n1/a")))
         const before = yield* machine.disk.list(`${machine.directory}/log`)
@@ -165,7 +169,7 @@ export const diskStorageContract = (
         assert.deepStrictEqual(yield* machine.disk.list(`${machine.directory}/log`), before)
       }))
 
-    test("[WA10] a name that another node chose leads nowhere else", (open) =>
+    test("[WA10] a snapshot reference from another node cannot escape the folder", (open) =>
       life(open, (storage) =>
         Effect.gen(function* () {
           for (const name of ["../log/identity", "a/b", "", "a.part", "a\0b"]) {
@@ -176,7 +180,7 @@ export const diskStorageContract = (
         })
       ))
 
-    test("[WA10] a folder is had by one at a time", (open) =>
+    test("[WA10] only one storage at a time can open a folder", (open) =>
       Effect.gen(function* () {
         yield* life(open, () =>
           Effect.gen(function* () {
@@ -208,7 +212,7 @@ export const diskStorageContract = (
         assert.instanceOf(yield* Effect.flip(life(open, Effect.succeed)), NewerFormat)
       }))
 
-    test("[WA6] a damaged folder of a member is set aside, and it comes back as another", (open, machine) =>
+    test("[WA6] sets a member's damaged log aside, and starts under a new incarnation", (open, machine) =>
       Effect.gen(function* () {
         const before = yield* life(open, ({ begin, write, incarnation }) =>
           Effect.gen(function* () {
@@ -225,7 +229,7 @@ export const diskStorageContract = (
         assert.notStrictEqual(incarnation, before)
         const kept = yield* machine.disk.list(`${machine.directory}/log/damaged-1`)
         assert.includeMembers([...kept], ["identity", segment!])
-        // What comes next begins anew, and may be damaged again.
+        // The new log starts empty, and can be damaged again.
         yield* life(open, (storage) =>
           Effect.gen(function* () {
             assert.strictEqual(storage.incarnation, incarnation)
@@ -242,7 +246,7 @@ export const diskStorageContract = (
         )
       }))
 
-    test("[WA6] a folder whose segments are gone is not taken for a new one", (open, machine) =>
+    test("[WA6] does not treat a folder with missing segments as new", (open, machine) =>
       Effect.gen(function* () {
         yield* life(open, (storage) =>
           Effect.gen(function* () {
@@ -254,14 +258,14 @@ export const diskStorageContract = (
           yield* machine.disk.remove(`${machine.directory}/log/${name}`)
         const refused = yield* Effect.flip(life(open, Effect.succeed))
         assert.instanceOf(refused, LogDamaged)
-        assert.include((refused as LogDamaged).message, "the segments beside it are gone")
+        assert.include((refused as LogDamaged).message, "the log segments are missing")
         assert.include(
           [...(yield* machine.disk.list(`${machine.directory}/log`))],
           "snapshot-s1.snap"
         )
       }))
 
-    test("[WA6] a log that nobody else has is not left: it says where it is damaged", (open, machine) =>
+    test("[WA6] fails with the location of the damage if no other node has the log", (open, machine) =>
       Effect.gen(function* () {
         yield* life(open, ({ begin, write, incarnation }) =>
           Effect.gen(function* () {
@@ -286,7 +290,7 @@ export const diskStorageContract = (
         assert.strictEqual(begun?.restored.entries.length, 2)
       }))
 
-    test("[WA8] nothing is counted on that lies in the file as it was found", (open, machine) =>
+    test("[WA8] recovery relies on a copy of the last segment, not on the original file", (open, machine) =>
       Effect.gen(function* () {
         yield* life(open, ({ begin, write }) =>
           Effect.andThen(begin(logId, foundedBy("n1/a", "n2/b")), write([appending(2, "a")]))
@@ -297,7 +301,7 @@ export const diskStorageContract = (
             const path = `${machine.directory}/log/${segment}`
             const old = yield* machine.disk.open(path, "write")
             yield* life(open, ({ write }) => write([appending(3, "b")]))
-            // The old file is another one by now: what is written to it is in nobody's way.
+            // The segment has been replaced, so writes to the old file have no effect.
             yield* old.writeAt(0, new Uint8Array(32 * 1024).fill(255))
           })
         )
@@ -307,15 +311,15 @@ export const diskStorageContract = (
   })
 }
 
-/** One life of the process, which ends well. */
+/** One run of the process, with a clean shutdown. */
 export const life = <A, E>(
   open: Open,
   body: (storage: Storage) => Effect.Effect<A, E>
 ): Effect.Effect<A, E | DiskStorage.OpenError> => Effect.scoped(Effect.flatMap(open(), body))
 
-/** The same bytes as a later release would mark them. */
+/** The same bytes, marked with a newer format version. */
 const newer = (kind: keyof typeof magics, bytes: Uint8Array) => {
-  writePreamble(bytes, magics[kind], 2)
+  writeMarker(bytes, magics[kind], 2)
   return bytes
 }
 
@@ -338,7 +342,7 @@ export const writeAt = (machine: Machine, name: string, offset: number, bytes: U
     )
   )
 
-/** Turns over the lowest bit of a byte. */
+/** Flips the lowest bit of a byte. */
 export const flip = (machine: Machine, name: string, at: number) =>
   Effect.flatMap(readAt(machine, name, at, 1), ([byte]) =>
     writeAt(machine, name, at, Uint8Array.of(byte! ^ 1))

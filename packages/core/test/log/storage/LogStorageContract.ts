@@ -1,4 +1,4 @@
-/** What holds for every storage of a log, wherever it keeps it. */
+/** The contract tests that every `LogStorage` must pass. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -18,10 +18,10 @@ import {
 
 export const logId = LogId.make("the-log")
 
-/** Opens an empty one. */
+/** Opens an empty storage. */
 export type Open = () => Effect.Effect<Storage, unknown, Scope.Scope>
 
-/** `length` bytes, in pieces that do not end where those of a file do. */
+/** `length` bytes, in chunks that are not aligned with the pieces of a snapshot file. */
 export const content = (length: number, seed = 1): Stream.Stream<Uint8Array> => {
   const all = contentBytes(length, seed)
   const pieces: Array<Uint8Array> = []
@@ -37,7 +37,7 @@ export const readAll = (storage: Storage, reference: string, offset?: number) =>
     Effect.map((pieces) => new Uint8Array(Buffer.concat(pieces)))
   )
 
-/** An own snapshot of `length` bytes stands for the log up to `index`. */
+/** Writes a snapshot of `length` bytes, and compacts the log up to `index`. */
 export const takeSnapshot = Effect.fnUntraced(function* (
   storage: Storage,
   reference: string,
@@ -50,7 +50,7 @@ export const takeSnapshot = Effect.fnUntraced(function* (
 
 export const storageContract = (name: string, open: Open) =>
   describe(name, () => {
-    it.effect("[WA1] an empty one takes a log, and what follows", () =>
+    it.effect("[WA1] an empty storage accepts a new log and further writes", () =>
       Effect.gen(function* () {
         const storage = yield* open()
         assert.match(storage.incarnation, /^[0-9a-f]{16}$/)
@@ -83,7 +83,7 @@ export const storageContract = (name: string, open: Open) =>
       )
     }
 
-    it.effect("[RL11] a snapshot that is not what was expected is never visible", () =>
+    it.effect("[RL11] a snapshot with an unexpected size or digest is never visible", () =>
       Effect.gen(function* () {
         const storage = yield* open()
         const { digest } = yield* storage.snapshots.write("right", content(5000))
@@ -110,7 +110,7 @@ export const storageContract = (name: string, open: Open) =>
       })
     )
 
-    it.effect("[WA12] the last two snapshots of the log stay", () =>
+    it.effect("[WA12] retains the latest two snapshots of the log", () =>
       Effect.gen(function* () {
         const storage = yield* open()
         const voters = [`n1/${storage.incarnation}`, "n2/x"]
@@ -130,7 +130,7 @@ export const storageContract = (name: string, open: Open) =>
       })
     )
 
-    it.effect("[WA12] a snapshot that the log names is never replaced", () =>
+    it.effect("[WA12] never replaces a snapshot that the log refers to", () =>
       Effect.gen(function* () {
         const storage = yield* open()
         yield* storage.begin(logId, foundedBy("n1/a", "n2/b"))
@@ -143,7 +143,7 @@ export const storageContract = (name: string, open: Open) =>
       })
     )
 
-    it.effect("[RL11] keeps a source's bytes as they were, whatever is done to the buffer", () =>
+    it.effect("[RL11] copies snapshot data, so the source may reuse its buffer", () =>
       Effect.gen(function* () {
         const storage = yield* open()
         const buffer = bytes("first")

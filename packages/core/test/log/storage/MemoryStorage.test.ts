@@ -11,7 +11,7 @@ const open = (options?: MemoryStorage.Options) =>
 
 storageContract("MemoryStorage", () => open())
 
-it.effect("[RL12] each start is another log memory, and empty", () =>
+it.effect("[RL12] each start is empty and has a new incarnation", () =>
   Effect.gen(function* () {
     const before = yield* open()
     yield* before.snapshots.write("s", content(10))
@@ -23,7 +23,7 @@ it.effect("[RL12] each start is another log memory, and empty", () =>
   })
 )
 
-it.effect("[RL13] a snapshot over the limit is refused as soon as it is, and nothing is kept", () =>
+it.effect("[RL13] rejects a snapshot as soon as it exceeds the limit, and stores none of it", () =>
   Effect.gen(function* () {
     const storage = yield* open({ snapshotMaxBytes: 1000 })
     yield* storage.snapshots.write("just", content(1000))

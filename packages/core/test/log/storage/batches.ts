@@ -1,4 +1,4 @@
-/** What a log core would give to a storage, made by hand. */
+/** Hand-made Raft output, as input for storage tests. */
 import type { Entry } from "@distri/raft/Entry"
 import type { HardState } from "@distri/raft/HardState"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -36,14 +36,14 @@ export const batch = (parts: Partial<Batch> & Pick<Batch, "hardState">): Batch =
   ...parts
 })
 
-/** Entries that stand behind the founding snapshot, or behind each other, all committed. */
+/** A batch of consecutive entries, all committed. */
 export const appending = (first: number, ...data: ReadonlyArray<string>): Batch =>
   batch({
     hardState: hardState(1, first + data.length - 1),
     entries: data.map((text, at) => entry(first + at, text))
   })
 
-/** A log of these nodes, this one of them. */
+/** The initial state of a log with these voters, including this node. */
 export const foundedBy = (incarnation: IncarnationId, ...others: ReadonlyArray<string>): Restored =>
   founding(withVoters([incarnation, ...others]))
 

@@ -1,10 +1,11 @@
+/** Checks a snapshot against the size and digest that its sender announced. Used by both storages. */
 import * as Effect from "effect/Effect"
 import { Corrupt } from "../../ReplicatedLog.ts"
 import type { StoredSnapshot } from "../LogStorage.ts"
 
 type Content = Pick<StoredSnapshot, "bytes" | "digest">
 
-/** Fails where the bytes that came are not those that were asked for. */
+/** Fails with `Corrupt` if `expected` is given and `found` differs from it. */
 export const expectSnapshot = (
   found: Content,
   expected: Content | undefined

@@ -1,16 +1,16 @@
-/** The file `identity` of a folder: whose part of which log it holds. */
+/** Encodes and decodes the `identity` file, which records the cloud and node that own a data folder. */
 import { Reader } from "@distri/raft/wire/Reader"
 import { Writer } from "@distri/raft/wire/Writer"
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format, magics, preambleBytes, readPreamble, writePreamble } from "./Preamble.ts"
+import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
 
 export interface Identity {
   readonly cluster: string
   readonly node: string
   readonly incarnation: string
   /**
-   * Not 0: what else lies here belongs to the incarnation before, and is on its way to the folder
-   * `damaged-<n>` of this number.
+   * Normally 0. While a damaged log is being set aside, this is the `n` of the subfolder `damaged-<n>`,
+   * and the other files in the folder still belong to the previous incarnation.
    */
   readonly settingAside: number
 }
@@ -22,23 +22,26 @@ export const encodeIdentity = (identity: Identity): Uint8Array => {
   writer.text(identity.incarnation)
   writer.number(identity.settingAside)
   const body = writer.finish()
-  const bytes = new Uint8Array(preambleBytes + 4 + body.length)
-  writePreamble(bytes, magics.identity)
-  new DataView(bytes.buffer).setUint32(preambleBytes, Crc32c.of(body), true)
-  bytes.set(body, preambleBytes + 4)
+  const bytes = new Uint8Array(markerBytes + 4 + body.length)
+  writeMarker(bytes, magics.identity)
+  new DataView(bytes.buffer).setUint32(markerBytes, Crc32c.of(body), true)
+  bytes.set(body, markerBytes + 4)
   return bytes
 }
 
-/** Undefined: it is damaged. */
+/**
+ * Returns `{ newer }` with the format version if a newer release wrote the file, or undefined if it is
+ * damaged.
+ */
 export const decodeIdentity = (
   bytes: Uint8Array
 ): Identity | { readonly newer: number } | undefined => {
-  const form = readPreamble(bytes, magics.identity)
-  if (form === undefined || bytes.length < preambleBytes + 4) return undefined
-  if (form > format) return { newer: form }
-  const body = bytes.subarray(preambleBytes + 4)
+  const version = readMarker(bytes, magics.identity)
+  if (version === undefined || bytes.length < markerBytes + 4) return undefined
+  if (version > format) return { newer: version }
+  const body = bytes.subarray(markerBytes + 4)
   const view = new DataView(bytes.buffer, bytes.byteOffset)
-  if (view.getUint32(preambleBytes, true) !== Crc32c.of(body)) return undefined
+  if (view.getUint32(markerBytes, true) !== Crc32c.of(body)) return undefined
   const reader = new Reader(body)
   const identity = reader.finish({
     cluster: reader.text(),

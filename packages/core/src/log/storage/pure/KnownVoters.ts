@@ -1,6 +1,6 @@
 /**
- * Finds out who voted in a log that is damaged, from what can still be read of it. It decides whether
- * others have what this node lost.
+ * Reconstructs the set of voters from the readable records of a damaged log. Recovery uses the result to
+ * decide whether other nodes have the data that this node has lost.
  */
 import { applyChange } from "@distri/raft/membership/change"
 import { decodeChange } from "@distri/raft/membership/ConfChangeCodec"
@@ -9,27 +9,27 @@ import type { Entry } from "@distri/raft/Entry"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import { findRecord, headerBytes, readHeader, type Header } from "./Record.ts"
 import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
-import { pageBytes } from "./SegmentPage.ts"
+import { pageBytes } from "./SegmentHeader.ts"
 
 export class KnownVoters {
   private snapshot: SnapshotMeta | undefined
   private readonly changes = new Map<number, Entry>()
 
-  /** Looks through all whole records of a segment, those behind damage, too. */
-  look(bytes: Uint8Array, salt: number): void {
+  /** Reads all intact records of a segment, including those after the damage. */
+  scan(bytes: Uint8Array, salt: number): void {
     let at = findRecord(bytes, pageBytes, salt)
     while (at !== undefined) {
       const header = readHeader(bytes, at, salt)!
-      this.record(header, bytes.subarray(at + headerBytes, at + headerBytes + header.length))
+      this.readRecord(header, bytes.subarray(at + headerBytes, at + headerBytes + header.length))
       at = findRecord(bytes, at + pageBytes, salt)
     }
   }
 
   /**
-   * Whether nobody else votes. True also where nothing is known: to keep a log that others have costs
-   * a hand, to leave one that nobody has costs the data.
+   * Whether `node` is the only voter. Also true if the voters are unknown, which is the safe answer:
+   * refusing to start only needs an operator, while discarding the only copy loses data.
    */
-  isAlone(node: string): boolean {
+  isSoleVoter(node: string): boolean {
     const configuration = this.latest()
     if (configuration === undefined) return true
     const { voters, votersOutgoing } = configuration
@@ -50,16 +50,16 @@ export class KnownVoters {
     return configuration
   }
 
-  private record({ kind }: Header, body: Uint8Array): void {
-    if (kind === "compact") return this.take(decodeCompaction(body)?.snapshot, [])
+  private readRecord({ kind }: Header, body: Uint8Array): void {
+    if (kind === "compact") return this.collect(decodeCompaction(body)?.snapshot, [])
     if (kind === "head") {
       const head = decodeHead(body)
-      return this.take(head?.state.snapshot, head?.entries ?? [])
+      return this.collect(head?.state.snapshot, head?.entries ?? [])
     }
-    for (const { snapshot, entries } of decodeBatches(body) ?? []) this.take(snapshot, entries)
+    for (const { snapshot, entries } of decodeBatches(body) ?? []) this.collect(snapshot, entries)
   }
 
-  private take(snapshot: SnapshotMeta | undefined, entries: ReadonlyArray<Entry>): void {
+  private collect(snapshot: SnapshotMeta | undefined, entries: ReadonlyArray<Entry>): void {
     if (snapshot !== undefined && snapshot.index >= (this.snapshot?.index ?? 0)) {
       this.snapshot = snapshot
     }

@@ -1,8 +1,8 @@
 /**
- * What a node's part of a log says, but for the entries: as far as the records were read, or written.
+ * The state of a stored log apart from its entries, and how each kind of record changes that state.
  *
- * Each step answers with the next state, or with the problem as a text: on the way in that is damage
- * (WA11), on the way out it would be a bug.
+ * Each transition returns the next state, or a string that describes an inconsistency. During recovery an
+ * inconsistency means damage (WA11). During writing it means a bug.
  */
 import type { HardState } from "@distri/raft/HardState"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -13,13 +13,16 @@ export interface LogState {
   readonly log: string
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
-  /** The reference of the snapshot before that one. Empty: there was none. */
+  /** The reference of the previous snapshot, or "" if there was none. */
   readonly replaced: string
-  /** The index of the last entry, or of the snapshot if nothing is behind it. */
+  /** The index of the last entry, or of the snapshot if no entry follows it. */
   readonly last: LogIndex
 }
 
-/** An own snapshot. The hard state goes along, since its commit index may have moved on its own. */
+/**
+ * Records a snapshot that this node took. Includes the hard state, because the commit index may have
+ * advanced since the last record.
+ */
 export interface Compaction {
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
@@ -31,11 +34,11 @@ export const afterBatch = (state: LogState, batch: Stored): LogState | string =>
   let { last } = state
   if (snapshot !== undefined) last = snapshot.index
   else if (truncateFrom !== undefined) {
-    if (truncateFrom > last + 1) return `nothing to forget from ${truncateFrom} on`
+    if (truncateFrom > last + 1) return `truncation at ${truncateFrom} is past the last entry`
     last = truncateFrom - 1
   }
   for (const { index } of entries) {
-    if (index !== last + 1) return `entry ${index} stands behind ${last}`
+    if (index !== last + 1) return `entry ${index} cannot follow entry ${last}`
     last = index
   }
   return withHardState({ ...replace(state, snapshot), last }, batch.hardState)
@@ -45,13 +48,14 @@ export const afterCompaction = (
   state: LogState,
   { hardState, snapshot, keepFrom }: Compaction
 ): LogState | string => {
-  if (snapshot.index < state.snapshot.index) return `snapshot ${snapshot.index} is an old one`
-  if (snapshot.index > state.last) return `snapshot ${snapshot.index} is behind the end`
-  if (keepFrom > snapshot.index + 1) return `entries behind the snapshot may not go`
+  if (snapshot.index < state.snapshot.index)
+    return `snapshot ${snapshot.index} is older than the current one`
+  if (snapshot.index > state.last) return `snapshot ${snapshot.index} is past the last entry`
+  if (keepFrom > snapshot.index + 1) return `entries after the snapshot cannot be compacted`
   return withHardState(replace(state, snapshot), hardState)
 }
 
-/** References of the snapshots that are kept: the last two. */
+/** The references of the snapshots to retain: the latest two. */
 export const keptSnapshots = ({ snapshot, replaced }: LogState): ReadonlyArray<string> =>
   [snapshot.reference, replaced].filter((reference) => reference !== "")
 
@@ -63,7 +67,9 @@ const replace = (state: LogState, snapshot: SnapshotMeta | undefined): LogState 
 }
 
 export const withHardState = (state: LogState, hardState: HardState): LogState | string => {
-  if (hardState.term < state.hardState.term) return `term ${hardState.term} is an old one`
-  if (hardState.commit > state.last) return `${hardState.commit} is committed behind the end`
+  if (hardState.term < state.hardState.term)
+    return `term ${hardState.term} is older than the current one`
+  if (hardState.commit > state.last)
+    return `commit index ${hardState.commit} is past the last entry`
   return { ...state, hardState }
 }

@@ -1,36 +1,37 @@
 /**
- * A record of the write-ahead log: a header of 32 bytes, a body, and zeros up to the next page.
+ * Writes and reads the records of the write-ahead log. A record is a 32-byte header, a body, and zero
+ * padding up to the next page. The header's fields, by offset:
  *
  * ```
  *  0 magic   4 format, kind   8 number   16 length of the body   20 checksum of the record before
  * 24 checksum of the header up to here   28 checksum of the header up to here, and the body
  * ```
  *
- * The header has a checksum of its own, so that the length of a torn record is known: only where a
- * sector inside of that length is still zero may it be dropped (WA5).
+ * The header has its own checksum, so the length of a torn (partly written) record can be trusted.
+ * Recovery may drop a bad record only if a sector within that length is still all zeros (WA5).
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format } from "./Preamble.ts"
-import { pageBytes, sectorBytes, wholePages } from "./SegmentPage.ts"
+import { format } from "./FormatMarker.ts"
+import { pageBytes, sectorBytes, alignToPage } from "./SegmentHeader.ts"
 
 export const headerBytes = 32
 
 const kinds = ["head", "batches", "compact"] as const
 
 /**
- * - `head`: begins each segment, and says all that earlier ones said, but for their entries.
- * - `batches`: what the consensus core wants to keep, merged.
- * - `compact`: an own snapshot stands for the log up to its index.
+ * - `head`: the first record of each segment. Holds the `LogState`, so older segments can be deleted.
+ * - `batches`: one or more of Raft's write batches.
+ * - `compact`: a snapshot taken by this node now covers the log up to the snapshot's index.
  */
 export type Kind = (typeof kinds)[number]
 
 export interface Header {
   readonly format: number
   readonly kind: Kind
-  /** 1, 2, 3, ... without gaps, over all segments and lives of the process. */
+  /** The sequence number: 1, 2, 3, ... without gaps, across segments and restarts. */
   readonly number: number
   readonly length: number
-  /** Ties a record to the one before. */
+  /** The checksum of the previous record, which chains the records together. */
   readonly previous: number
   readonly checksum: number
 }
@@ -38,8 +39,8 @@ export interface Header {
 const magic = 0x64726563
 
 /**
- * Writes the header for a body of `length` bytes that stands behind it already, and zeros behind that.
- * Returns the checksum of the record.
+ * Completes a record whose body is already in `buffer` at `headerBytes`: writes the header and the
+ * padding. Returns the checksum of the record.
  */
 export const seal = (
   buffer: Uint8Array,
@@ -58,11 +59,11 @@ export const seal = (
   const end = headerBytes + length
   const checksum = checksumOf(buffer, 0, end, salt)
   view.setUint32(28, checksum, true)
-  buffer.fill(0, end, wholePages(end))
+  buffer.fill(0, end, alignToPage(end))
   return checksum
 }
 
-/** Undefined where no header stands. Its body may be damaged all the same. */
+/** Returns undefined if there is no valid header at `at`. Does not verify the body. */
 export const readHeader = (bytes: Uint8Array, at: number, salt: number): Header | undefined => {
   if (at + headerBytes > bytes.length) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset + at)
@@ -81,7 +82,7 @@ export const readHeader = (bytes: Uint8Array, at: number, salt: number): Header 
   }
 }
 
-export const isWhole = (bytes: Uint8Array, at: number, salt: number, header: Header): boolean =>
+export const isIntact = (bytes: Uint8Array, at: number, salt: number, header: Header): boolean =>
   header.checksum === checksumOf(bytes, at, at + headerBytes + header.length, salt)
 
 /** Whether a sector that belongs to the record was never written. */
@@ -95,18 +96,77 @@ export const hasZeroSector = (bytes: Uint8Array, at: number, header: Header): bo
 
 export const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0)
 
-/** Where the record behind the one at `at` begins. */
-export const behind = (at: number, header: Header): number =>
-  at + wholePages(headerBytes + header.length)
+/** The offset of the record that follows the one at `at`. */
+export const nextRecordAt = (at: number, header: Header): number =>
+  at + alignToPage(headerBytes + header.length)
 
-/** The next place from `at` on where a whole record stands. */
+/** Returns the offset of the first intact record at or after `at`, if any. */
 export const findRecord = (bytes: Uint8Array, at: number, salt: number): number | undefined => {
   for (let page = at; page < bytes.length; page += pageBytes) {
     const header = readHeader(bytes, page, salt)
-    if (header !== undefined && isWhole(bytes, page, salt, header)) return page
+    if (header !== undefined && isIntact(bytes, page, salt, header)) return page
   }
   return undefined
 }
 
 const checksumOf = (bytes: Uint8Array, at: number, end: number, salt: number): number =>
   Crc32c.of(bytes.subarray(at + headerBytes, end), Crc32c.of(bytes.subarray(at, at + 28), salt))
+
+export interface ScannedRecord {
+  readonly at: number
+  readonly header: Header
+  /** A view, not a copy. */
+  readonly body: Uint8Array
+}
+
+/**
+ * Why the scan of a segment stopped, and at which offset.
+ *
+ * - `End`: it reached zeros (WA4) or the end of the file.
+ * - `Torn`: the last record was only partly written, so it was never acknowledged (WA5).
+ * - `Damaged`: it found corruption that a crash cannot explain (WA6).
+ */
+export interface Ending {
+  readonly _tag: "End" | "Torn" | "Damaged"
+  readonly at: number
+}
+
+/**
+ * Returns the records of a segment in order, up to the first offset without an intact record.
+ *
+ * Only the last record can be torn, since each record is written after the previous one is synced (WA2).
+ * If an intact record follows a bad one, the bad one was once acknowledged, so it counts as damage.
+ */
+export const scanSegment = (
+  bytes: Uint8Array,
+  salt: number,
+  acceptTorn = false
+): { readonly found: ReadonlyArray<ScannedRecord>; readonly ending: Ending } => {
+  const found: Array<ScannedRecord> = []
+  let at = pageBytes
+  while (at + headerBytes <= bytes.length) {
+    const header = readHeader(bytes, at, salt)
+    if (header === undefined || !isIntact(bytes, at, salt, header)) {
+      const ending = endingAt(bytes, at, salt, header)
+      if (!(acceptTorn && ending._tag === "Torn" && header !== undefined)) return { found, ending }
+    }
+    const body = bytes.subarray(at + headerBytes, at + headerBytes + header!.length)
+    found.push({ at, header: header!, body })
+    at = nextRecordAt(at, header!)
+  }
+  return { found, ending: { _tag: "End", at } }
+}
+
+const endingAt = (
+  bytes: Uint8Array,
+  at: number,
+  salt: number,
+  header: Header | undefined
+): Ending => {
+  if (findRecord(bytes, at + pageBytes, salt) !== undefined) return { _tag: "Damaged", at }
+  if (header !== undefined) {
+    return { _tag: hasZeroSector(bytes, at, header) ? "Torn" : "Damaged", at }
+  }
+  // Sector writes are atomic, so a crash cannot leave a partial header.
+  return { _tag: isZero(bytes.subarray(at, at + headerBytes)) ? "End" : "Damaged", at }
+}

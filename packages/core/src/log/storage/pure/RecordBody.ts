@@ -1,11 +1,12 @@
-/** What the records of each kind hold, as bytes. */
+/** Encodes and decodes the bodies of the three kinds of write-ahead log record (see `Record.ts`). */
 import type { Entry } from "@distri/raft/Entry"
+import type { Batch } from "@distri/raft/Output"
 import { decodeBatch, encodeBatch, type Stored } from "@distri/raft/wire/RecordCodec"
 import { Reader } from "@distri/raft/wire/Reader"
 import { Writer } from "@distri/raft/wire/Writer"
 import type { Compaction, LogState } from "./LogState.ts"
 
-/** `entries`: what the log begins with; none in the head of a later segment. */
+/** `entries` are the initial entries of the log. Only the head of the very first segment has any. */
 export const encodeHead = (state: LogState, entries: ReadonlyArray<Entry> = []): Uint8Array => {
   const { hardState, snapshot } = state
   const writer = new Writer(512)
@@ -16,7 +17,7 @@ export const encodeHead = (state: LogState, entries: ReadonlyArray<Entry> = []):
   return writer.finish()
 }
 
-/** `state` is as before the entries; undefined where the bytes are none of this program's. */
+/** Returns undefined if the body is malformed. `state` is the state before `entries` are appended. */
 export const decodeHead = (
   bytes: Uint8Array
 ): { readonly state: LogState; readonly entries: ReadonlyArray<Entry> } | undefined => {
@@ -44,11 +45,11 @@ export const decodeCompaction = (bytes: Uint8Array): Compaction | undefined => {
   return snapshot === undefined ? undefined : { hardState, snapshot, keepFrom: parts.keepFrom }
 }
 
-/** Each with its length before it; see `decodeBatches`. */
+/** The size of a `batches` body, in which each batch has a 4-byte length prefix. */
 export const batchesBytes = (batches: ReadonlyArray<Uint8Array>): number =>
   batches.reduce((sum, { length }) => sum + 4 + length, 0)
 
-/** Writes encoded batches from `at` on. */
+/** Writes the encoded batches, each with its length prefix, starting at `at`. */
 export const writeBatches = (
   buffer: Uint8Array,
   at: number,
@@ -75,4 +76,39 @@ export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<Stored> | undefi
     at = end
   }
   return at === bytes.length ? batches : undefined
+}
+
+/** The batches that share one record. */
+interface Merged {
+  readonly batches: Array<Batch>
+  readonly encoded: Array<Uint8Array>
+  bytes: number
+}
+
+const recordMaxBytes = 1024 * 1024
+
+/**
+ * Packs the batches, in order, into as few record bodies of at most 1 MiB as possible. A batch is never
+ * split (WA1), so a larger batch gets a record of its own.
+ */
+export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
+  const all: Array<Merged> = []
+  for (const batch of batches) {
+    const encoded = encodeBatch(batch)
+    const merged = all.at(-1)
+    if (merged === undefined || merged.bytes + encoded.length > recordMaxBytes) {
+      all.push({ batches: [batch], encoded: [encoded], bytes: encoded.length })
+    } else {
+      merged.batches.push(batch)
+      merged.encoded.push(encoded)
+      merged.bytes += encoded.length
+    }
+  }
+  return all.map(({ batches: together, encoded }) => ({
+    batches: together,
+    kind: "batches" as const,
+    length: batchesBytes(encoded),
+    write: (buffer: Uint8Array, at: number) => writeBatches(buffer, at, encoded),
+    last: Math.max(0, ...together.map(({ entries }) => entries.at(-1)?.index ?? 0))
+  }))
 }

@@ -1,9 +1,9 @@
 /**
- * Takes the records of all segments in order, and says what the node knew when it ended. It refuses
- * whatever does not follow from what was read before (WA11).
+ * Rebuilds a node's Raft state by applying the records of all segments in order. Rejects any record that
+ * is inconsistent with the records before it (WA11).
  *
- * It begins with the head of the first segment, and entries that were in earlier ones are gone; that
- * none of them is missing shows in the end, since a snapshot has to reach up to the first one.
+ * Replay starts at the head record of the oldest remaining segment, since compaction has deleted earlier
+ * segments. At the end, `restored` checks that the snapshot covers all the deleted entries.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -11,32 +11,32 @@ import type { Restored } from "@distri/raft/Restored"
 import type { Stored } from "@distri/raft/wire/RecordCodec"
 import { afterBatch, afterCompaction, type LogState } from "./LogState.ts"
 import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
-import type { Found } from "./scanSegment.ts"
+import type { ScannedRecord } from "./Record.ts"
 
 export class Replay {
-  /** The number and checksum that the next record builds on; undefined before the first one. */
+  /** The sequence number and checksum of the last applied record. `number` is undefined before the first. */
   number: number | undefined
   checksum = 0
-  /** Undefined: there was no record yet. */
+  /** Undefined until the first record is applied. */
   state: LogState | undefined
-  /** The highest index of an entry since this was set to 0. */
-  highest: LogIndex = 0
+  /** The highest entry index seen. The caller resets it to 0 before each segment. */
+  highestIndex: LogIndex = 0
   /** The index before the first of `entries`. */
-  private before: LogIndex = 0
+  private baseIndex: LogIndex = 0
   private entries: Array<Entry> = []
 
-  /** What is wrong with the record, or undefined. After a problem this is not to be used any more. */
-  take({ header, body }: Found): string | undefined {
+  /** Applies a record. If it is invalid, returns the problem, and this `Replay` must be discarded. */
+  apply({ header, body }: ScannedRecord): string | undefined {
     if (this.number !== undefined) {
       if (header.number !== this.number + 1) return `record ${header.number} is out of order`
-      if (header.previous !== this.checksum) return "it belongs behind another record"
+      if (header.previous !== this.checksum) return "the checksum chain is broken"
     }
     this.number = header.number
     this.checksum = header.checksum
     if (header.kind === "head") return this.head(body)
     if (header.kind === "compact") return this.compact(body)
     const batches = decodeBatches(body)
-    if (batches === undefined) return "it cannot be read"
+    if (batches === undefined) return "malformed record body"
     for (const batch of batches) {
       const problem = this.batch(batch)
       if (problem !== undefined) return problem
@@ -44,22 +44,22 @@ export class Replay {
     return undefined
   }
 
-  /** What the log core begins with, or what is missing. */
+  /** Returns the state that Raft restarts from, or a description of what is missing. */
   restored(): Restored | string {
-    const { state, before, entries } = this
+    const { state, baseIndex, entries } = this
     if (state === undefined) return "there is no record"
     const { hardState, snapshot } = state
-    if (before > snapshot.index) return `the entries up to ${before} are missing`
+    if (baseIndex > snapshot.index) return `the entries up to ${baseIndex} are missing`
     const commit = Math.max(hardState.commit, snapshot.index)
     return { hardState: { ...hardState, commit }, snapshot, entries }
   }
 
   private head(body: Uint8Array): string | undefined {
     const head = decodeHead(body)
-    if (head === undefined) return "it cannot be read"
+    if (head === undefined) return "malformed record body"
     const { state, entries } = head
     if (this.state === undefined) {
-      this.before = state.last
+      this.baseIndex = state.last
       return this.advance(
         afterBatch(state, {
           hardState: state.hardState,
@@ -71,29 +71,31 @@ export class Replay {
       )
     }
     const isSame = state.log === this.state.log && state.last === this.state.last
-    return isSame ? this.advance(state, entries) : "it contradicts the records before it"
+    return isSame
+      ? this.advance(state, entries)
+      : "the head record contradicts the records before it"
   }
 
   private compact(body: Uint8Array): string | undefined {
     const compaction = decodeCompaction(body)
-    if (compaction === undefined || this.state === undefined) return "it cannot be read"
-    const gone = compaction.keepFrom - 1 - this.before
+    if (compaction === undefined || this.state === undefined) return "malformed record body"
+    const compactedCount = compaction.keepFrom - 1 - this.baseIndex
     const problem = this.advance(afterCompaction(this.state, compaction), [])
-    if (problem === undefined && gone > 0) {
-      this.before += this.entries.splice(0, gone).length
+    if (problem === undefined && compactedCount > 0) {
+      this.baseIndex += this.entries.splice(0, compactedCount).length
     }
     return problem
   }
 
   private batch(batch: Stored): string | undefined {
-    if (this.state === undefined) return "it has no head"
+    if (this.state === undefined) return "the head record is missing"
     const next = afterBatch(this.state, batch)
     if (batch.snapshot !== undefined) {
       this.entries = []
-      this.before = batch.snapshot.index
+      this.baseIndex = batch.snapshot.index
     } else if (batch.truncateFrom !== undefined) {
-      this.before = Math.min(this.before, batch.truncateFrom - 1)
-      this.entries.length = Math.max(0, batch.truncateFrom - 1 - this.before)
+      this.baseIndex = Math.min(this.baseIndex, batch.truncateFrom - 1)
+      this.entries.length = Math.max(0, batch.truncateFrom - 1 - this.baseIndex)
     }
     return this.advance(next, batch.entries)
   }
@@ -107,14 +109,14 @@ export class Replay {
         return `entry ${entry.index} is of term ${entry.term}, out of order`
       }
       this.entries.push(entry)
-      this.highest = Math.max(this.highest, entry.index)
+      this.highestIndex = Math.max(this.highestIndex, entry.index)
     }
     return undefined
   }
 
-  /** The term of the entry before the first one, as far as it is known. */
+  /** The term of the entry that precedes `entries`, or 0 if it is unknown. */
   private termBefore(): number {
     const snapshot = this.state?.snapshot
-    return snapshot?.index === this.before ? snapshot.term : 0
+    return snapshot?.index === this.baseIndex ? snapshot.term : 0
   }
 }

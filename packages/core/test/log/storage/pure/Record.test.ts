@@ -1,18 +1,18 @@
 import { assert, it } from "@effect/vitest"
 import {
-  behind,
+  nextRecordAt,
   findRecord,
   headerBytes,
   readHeader,
+  scanSegment,
   seal,
   type Kind
 } from "../../../../src/log/storage/pure/Record.ts"
-import { scanSegment } from "../../../../src/log/storage/pure/scanSegment.ts"
-import { pageBytes } from "../../../../src/log/storage/pure/SegmentPage.ts"
+import { pageBytes } from "../../../../src/log/storage/pure/SegmentHeader.ts"
 
 const salt = 0x5eed5eed
 
-/** A segment with records of these bodies, and three pages of zeros behind them. */
+/** A segment with records of these bodies, followed by three pages of zeros. */
 const segmentOf = (...bodies: ReadonlyArray<Uint8Array>) => {
   let bytes = new Uint8Array(pageBytes)
   let previous = 0
@@ -35,7 +35,7 @@ const outcome = (bytes: Uint8Array) => {
   return `${found.length} ${ending._tag} ${ending.at / pageBytes}`
 }
 
-it("[WA3] records stand on pages of their own, each tied to the one before", () => {
+it("[WA3] each record starts on a new page, and is chained to the previous one", () => {
   const bytes = segmentOf(body(10), body(5000), body(1))
   const { found, ending } = scanSegment(bytes, salt)
   assert.deepStrictEqual(
@@ -50,24 +50,24 @@ it("[WA3] records stand on pages of their own, each tied to the one before", () 
   assert.strictEqual(found[2]!.header.previous, found[1]!.header.checksum)
 })
 
-it("[WA3] another salt makes no record of the same bytes", () => {
+it("[WA3] a record is invalid under another salt", () => {
   assert.deepStrictEqual(scanSegment(segmentOf(body(10)), salt + 1), {
     found: [],
     ending: { _tag: "Damaged", at: pageBytes }
   })
 })
 
-it("[WA4] zeros where a header should be end the log, with no record behind them only", () => {
+it("[WA4] a zeroed header ends the log only if no record follows", () => {
   const bytes = segmentOf(body(10), body(10), body(10))
   assert.strictEqual(outcome(bytes), "3 End 4")
-  // What a torn record left behind its first sector is nothing.
+  // The remains of a torn record after its first sector are ignored.
   bytes.fill(7, 4 * pageBytes + 512, 4 * pageBytes + 2000)
   assert.strictEqual(outcome(bytes), "3 End 4")
   bytes.fill(0, 2 * pageBytes, 3 * pageBytes)
   assert.strictEqual(outcome(bytes), "1 Damaged 2")
 })
 
-it("[WA5] the last record is torn where a sector of it is still zero", () => {
+it("[WA5] the last record is torn if one of its sectors is still zero", () => {
   for (const sector of [1, 5, 9]) {
     const bytes = segmentOf(body(10), body(5000))
     bytes.fill(0, 2 * pageBytes + sector * 512, 2 * pageBytes + (sector + 1) * 512)
@@ -75,13 +75,13 @@ it("[WA5] the last record is torn where a sector of it is still zero", () => {
   }
 })
 
-it("[WA6] a record with whole records behind it is damaged, with a zero sector, too", () => {
+it("[WA6] a bad record before intact ones is damage, even with a zero sector", () => {
   const bytes = segmentOf(body(10), body(5000), body(10))
   bytes.fill(0, 2 * pageBytes + 512, 2 * pageBytes + 1024)
   assert.strictEqual(outcome(bytes), "1 Damaged 2")
 })
 
-it("[WA6] a flipped byte anywhere is damage, or stands where nobody reads", () => {
+it("[WA6] a flipped byte is reported as damage, unless it is in unused space", () => {
   const bytes = segmentOf(body(10), body(1000), body(600))
   const lengths = scanSegment(bytes, salt).found.map(({ header }) => headerBytes + header.length)
   for (let at = pageBytes; at < bytes.length; at++) {
@@ -90,13 +90,13 @@ it("[WA6] a flipped byte anywhere is damage, or stands where nobody reads", () =
     bytes[at]! ^= 1
     const page = Math.floor(at / pageBytes)
     const inPage = at % pageBytes
-    // Behind the last record, only what stands in the place of a header would be taken for one.
+    // After the last record, only the bytes at the position of the next header are read.
     const isRead = inPage < (lengths[page - 1] ?? (page === 4 ? headerBytes : 0))
     assert.strictEqual(found, isRead ? `${page - 1} Damaged ${page}` : "3 End 4", `byte ${at}`)
   }
 })
 
-it("[WA5] a torn record is found out whatever of its sectors a crash leaves", () => {
+it("[WA5] detects a torn record whichever of its sectors survive a crash", () => {
   const whole = segmentOf(body(10), body(2000))
   const sectors = Math.ceil((headerBytes + 2000) / 512)
   for (let mask = 0; mask < 2 ** sectors - 1; mask++) {
@@ -109,16 +109,16 @@ it("[WA5] a torn record is found out whatever of its sectors a crash leaves", ()
   }
 })
 
-it("[WA3] a header says what follows, and where the next one is", () => {
+it("[WA3] a header describes its body and locates the next record", () => {
   const bytes = segmentOf(body(5000))
   const header = readHeader(bytes, pageBytes, salt)!
   assert.include(header, { format: 1, kind: "head", number: 1, length: 5000, previous: 0 })
-  assert.strictEqual(behind(pageBytes, header), 3 * pageBytes)
+  assert.strictEqual(nextRecordAt(pageBytes, header), 3 * pageBytes)
   assert.strictEqual(findRecord(bytes, 0, salt), pageBytes)
   assert.isUndefined(findRecord(bytes, 2 * pageBytes, salt))
 })
 
-it("[WA1] numbers of records go on past 32 bits", () => {
+it("[WA1] record numbers continue past 32 bits", () => {
   const record = new Uint8Array(pageBytes)
   const number = 2 ** 40 + 3
   seal(record, salt, { kind: "compact", number, length: 0, previous: 9 })

@@ -4,7 +4,7 @@ import { founding } from "@distri/raft/Restored"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { encodeBatch } from "@distri/raft/wire/RecordCodec"
 import { keptSnapshots } from "../../../../src/log/storage/pure/LogState.ts"
-import type { Kind } from "../../../../src/log/storage/pure/Record.ts"
+import type { Kind, ScannedRecord } from "../../../../src/log/storage/pure/Record.ts"
 import {
   batchesBytes,
   encodeCompaction,
@@ -12,15 +12,16 @@ import {
   writeBatches
 } from "../../../../src/log/storage/pure/RecordBody.ts"
 import { Replay } from "../../../../src/log/storage/pure/Replay.ts"
-import type { Found } from "../../../../src/log/storage/pure/scanSegment.ts"
 import { appending, batch, entry, hardState } from "../batches.ts"
 
 const { hardState: first, snapshot } = founding(withVoters(["n1/x", "n2/y"]))
 const head = { log: "the-log", hardState: first, snapshot, replaced: "", last: 1 }
 const at = (index: number) => ({ ...snapshot, index, reference: `s${index}` })
 
-/** Records with the numbers and checksums that they have in this order. */
-const records = (...bodies: ReadonlyArray<readonly [Kind, Uint8Array]>): ReadonlyArray<Found> =>
+/** Records with sequence numbers and checksums chained in this order. */
+const records = (
+  ...bodies: ReadonlyArray<readonly [Kind, Uint8Array]>
+): ReadonlyArray<ScannedRecord> =>
   bodies.map(([kind, body], position) => ({
     at: 4096 * (1 + position),
     body,
@@ -55,17 +56,17 @@ const compaction = (
   encodeCompaction({ hardState: hardState(1, commit), snapshot: at(index), keepFrom })
 ]
 
-/** What the records say, or what is wrong with the first that does not fit. */
-const replayed = (found: ReadonlyArray<Found>) => {
+/** The replayed state, or the problem with the first invalid record. */
+const replayed = (found: ReadonlyArray<ScannedRecord>) => {
   const replay = new Replay()
   for (const record of found) {
-    const problem = replay.take(record)
+    const problem = replay.apply(record)
     if (problem !== undefined) return `${record.header.number}: ${problem}`
   }
   return replay.restored()
 }
 
-it("[WA1] all that was written comes back, truncation and commit index with it", () => {
+it("[WA1] restores all writes, including truncations and the commit index", () => {
   const found = records(
     headRecord(),
     batches(appending(2, "a", "b"), appending(4, "c")),
@@ -80,14 +81,14 @@ it("[WA1] all that was written comes back, truncation and commit index with it",
   })
 })
 
-it("[WA12] an own snapshot lets go of entries before what is kept", () => {
+it("[WA12] a compaction drops the entries before `keepFrom`", () => {
   const found = records(headRecord(), batches(appending(2, "a", "b", "c")), compaction(4, 3))
   const restored = replayed(found)
   assert.deepNestedInclude(restored, { "snapshot.reference": "s4", "hardState.commit": 4 })
   assert.deepNestedInclude(restored, { entries: [entry(3, "b"), entry(4, "c")] })
 })
 
-it("[WA12] a log whose first segments are gone begins with a head", () => {
+it("[WA12] replay starts at a head record if earlier segments were deleted", () => {
   const later = [
     headRecord({ last: 20, snapshot: at(10), hardState: hardState(1, 15) }),
     batches(appending(21, "x", "y"))
@@ -97,26 +98,26 @@ it("[WA12] a log whose first segments are gone begins with a head", () => {
   assert.deepNestedInclude(restored, { entries: [entry(21, "x"), entry(22, "y")] })
 })
 
-it("[WA12] a head knows both snapshots that are kept, and which log it is", () => {
+it("[WA12] a head record holds the log id and both retained snapshots", () => {
   const replay = new Replay()
   const [found] = records(headRecord({ snapshot: at(7), last: 7, replaced: "s3" }))
-  assert.isUndefined(replay.take(found!))
+  assert.isUndefined(replay.apply(found!))
   assert.deepStrictEqual(keptSnapshots(replay.state!), ["s7", "s3"])
   assert.strictEqual(replay.state!.log, "the-log")
 })
 
-it("[WA11] a record that is out of order is none of this log", () => {
+it("[WA11] rejects a record that is out of order", () => {
   const found = records(headRecord(), batches(appending(2, "a")), batches(appending(3, "b")))
   assert.strictEqual(replayed([found[0]!, found[2]!]), "3: record 3 is out of order")
   const other = { ...found[1]!, header: { ...found[1]!.header, previous: 7 } }
-  assert.strictEqual(replayed([found[0]!, other]), "2: it belongs behind another record")
-  assert.strictEqual(replayed(records(batches(appending(2, "a")))), "1: it has no head")
+  assert.strictEqual(replayed([found[0]!, other]), "2: the checksum chain is broken")
+  assert.strictEqual(replayed(records(batches(appending(2, "a")))), "1: the head record is missing")
 })
 
 for (const [name, parts, problem] of [
-  ["a gap between entries", { entries: [entry(4, "b")] }, "entry 4 stands behind 2"],
-  ["an entry twice", { entries: [entry(2, "b")] }, "entry 2 stands behind 2"],
-  ["a term that falls", { hardState: hardState(0, 1) }, "term 0 is an old one"],
+  ["a gap between entries", { entries: [entry(4, "b")] }, "entry 4 cannot follow entry 2"],
+  ["an entry twice", { entries: [entry(2, "b")] }, "entry 2 cannot follow entry 2"],
+  ["a decreasing term", { hardState: hardState(0, 1) }, "term 0 is older than the current one"],
   [
     "an entry of a later term",
     { entries: [entry(3, "b", 9)] },
@@ -128,43 +129,50 @@ for (const [name, parts, problem] of [
     "entry 3 is of term 0, out of order"
   ],
   [
-    "a commit index behind the end",
+    "a commit index past the last entry",
     { hardState: hardState(1, 3) },
-    "3 is committed behind the end"
+    "commit index 3 is past the last entry"
   ],
-  ["a truncation behind the end", { truncateFrom: 9 }, "nothing to forget from 9 on"]
+  [
+    "a truncation past the last entry",
+    { truncateFrom: 9 },
+    "truncation at 9 is past the last entry"
+  ]
 ] satisfies ReadonlyArray<readonly [string, Partial<Batch>, string]>) {
-  it(`[WA11] ${name} does not follow`, () => {
+  it(`[WA11] rejects ${name}`, () => {
     const bad = batch({ hardState: hardState(1, 1), ...parts })
     const found = records(headRecord(), batches(appending(2, "a")), batches(bad))
     assert.strictEqual(replayed(found), `3: ${problem}`)
   })
 }
 
-it("[WA11] a snapshot that is old or behind the end does not follow, nor a loss behind it", () => {
+it("[WA11] rejects a stale snapshot, one past the last entry, and compaction beyond the snapshot", () => {
   const begun = [headRecord(), batches(appending(2, "a", "b"))] as const
   assert.strictEqual(
     replayed(records(...begun, compaction(9, 1))),
-    "3: snapshot 9 is behind the end"
+    "3: snapshot 9 is past the last entry"
   )
   assert.strictEqual(
     replayed(records(...begun, compaction(3, 1), compaction(2, 1))),
-    "4: snapshot 2 is an old one"
+    "4: snapshot 2 is older than the current one"
   )
   assert.strictEqual(
     replayed(records(...begun, compaction(2, 4))),
-    "3: entries behind the snapshot may not go"
+    "3: entries after the snapshot cannot be compacted"
   )
 })
 
-it("[WA11] bytes that no program of ours wrote are not read", () => {
-  assert.strictEqual(replayed(records(["head", Uint8Array.of(1, 2, 3)])), "1: it cannot be read")
+it("[WA11] rejects malformed record bodies", () => {
+  assert.strictEqual(
+    replayed(records(["head", Uint8Array.of(1, 2, 3)])),
+    "1: malformed record body"
+  )
   for (const kind of ["batches", "compact"] as const) {
     const found = records(headRecord(), [kind, Uint8Array.of(1, 2, 3)])
-    assert.strictEqual(replayed(found), "2: it cannot be read")
+    assert.strictEqual(replayed(found), "2: malformed record body")
   }
   assert.strictEqual(
     replayed(records(headRecord(), headRecord({ last: 5 }))),
-    "2: it contradicts the records before it"
+    "2: the head record contradicts the records before it"
   )
 })

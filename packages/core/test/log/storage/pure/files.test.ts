@@ -4,23 +4,31 @@ import { withVoters } from "@distri/raft/membership/Configuration"
 import { founding } from "@distri/raft/Restored"
 import { KnownVoters } from "../../../../src/log/storage/pure/KnownVoters.ts"
 import { decodeIdentity, encodeIdentity } from "../../../../src/log/storage/pure/Identity.ts"
-import { completed, dropped, renamed } from "../../../../src/log/storage/pure/NamedSnapshots.ts"
-import { magics, readPreamble, writePreamble } from "../../../../src/log/storage/pure/Preamble.ts"
+import {
+  withPending,
+  evicted,
+  withReferenced
+} from "../../../../src/log/storage/pure/SnapshotRetention.ts"
+import { magics, readMarker, writeMarker } from "../../../../src/log/storage/pure/FormatMarker.ts"
 import { headerBytes, seal } from "../../../../src/log/storage/pure/Record.ts"
 import { encodeHead } from "../../../../src/log/storage/pure/RecordBody.ts"
-import { decodePage, encodePage, pageBytes } from "../../../../src/log/storage/pure/SegmentPage.ts"
+import {
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+  pageBytes
+} from "../../../../src/log/storage/pure/SegmentHeader.ts"
 import * as Layout from "../../../../src/log/storage/pure/SnapshotLayout.ts"
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex")
 const identity = { cluster: "cloud", node: "n1", incarnation: "00ff", settingAside: 0 }
 
-it("[WA10] format 1 of the files stays what it is", () => {
+it("[WA10] the bytes of file format 1 do not change", () => {
   assert.strictEqual(
     hex(encodeIdentity(identity)),
     "6469737401000000b0d76c3a337c612e05636c6f7564026e31043030666600"
   )
   assert.strictEqual(
-    hex(encodePage({ salt: 7, bytes: 65536 }).subarray(0, 24)),
+    hex(encodeSegmentHeader({ salt: 7, bytes: 65536 }).subarray(0, 24)),
     "77616c7301000000f67e46a507000000000001002e289bc2"
   )
   const record = new Uint8Array(pageBytes)
@@ -36,10 +44,10 @@ it("[WA10] format 1 of the files stays what it is", () => {
   )
 })
 
-it("[WA10] files say what they are, in every form, and a flipped bit makes nothing of them", () => {
+it("[WA10] files identify their kind in every format version, and a flipped bit invalidates them", () => {
   const files = [
     [encodeIdentity(identity), decodeIdentity, identity],
-    [encodePage({ salt: 7, bytes: 65536 }), decodePage, { salt: 7, bytes: 65536 }]
+    [encodeSegmentHeader({ salt: 7, bytes: 65536 }), decodeSegmentHeader, { salt: 7, bytes: 65536 }]
   ] as const
   for (const [bytes, decode, value] of files) {
     assert.deepStrictEqual<unknown>(decode(bytes), value)
@@ -51,20 +59,20 @@ it("[WA10] files say what they are, in every form, and a flipped bit makes nothi
     assert.isUndefined(decode(bytes.subarray(0, 11)))
   }
   const newer = new Uint8Array(pageBytes)
-  writePreamble(newer, magics.segment, 3)
-  assert.deepStrictEqual<unknown>(decodePage(newer), { newer: 3 })
-  assert.isUndefined(readPreamble(newer, magics.identity))
+  writeMarker(newer, magics.segment, 3)
+  assert.deepStrictEqual<unknown>(decodeSegmentHeader(newer), { newer: 3 })
+  assert.isUndefined(readMarker(newer, magics.identity))
 })
 
-it("[RL11] a piece of a snapshot is whole, in its own place only", () => {
+it("[RL11] a piece of a snapshot is valid only at its own position", () => {
   const piece = Uint8Array.of(0, 0, 0, 0, 1, 2, 3)
   Layout.sealPiece(piece, 4)
-  assert.isTrue(Layout.isPieceWhole(piece, 4, 7))
-  assert.isFalse(Layout.isPieceWhole(piece, 5, 7))
-  assert.isFalse(Layout.isPieceWhole(piece.subarray(0, 6), 4, 7))
+  assert.isTrue(Layout.isPieceIntact(piece, 4, 7))
+  assert.isFalse(Layout.isPieceIntact(piece, 5, 7))
+  assert.isFalse(Layout.isPieceIntact(piece.subarray(0, 6), 4, 7))
   for (let bit = 0; bit < 56; bit++) {
     piece[bit >>> 3]! ^= 1 << (bit & 7)
-    assert.isFalse(Layout.isPieceWhole(piece, 4, 7))
+    assert.isFalse(Layout.isPieceIntact(piece, 4, 7))
     piece[bit >>> 3]! ^= 1 << (bit & 7)
   }
   const footer = { bytes: 2 ** 33 + 1, digest: "0123456789abcdef".repeat(4) }
@@ -73,27 +81,27 @@ it("[RL11] a piece of a snapshot is whole, in its own place only", () => {
   assert.isUndefined(Layout.decodeFooter(encoded, Layout.fileBytes(footer.bytes) - 1))
 })
 
-it("[WA12] the last two named snapshots stay, and the last few that are not named yet", () => {
-  let kept = renamed({ named: ["s1"], unnamed: [] }, ["s2", "s1"])
-  for (const reference of ["a", "b", "c", "d", "s1"]) kept = completed(kept, reference)
-  assert.deepStrictEqual(kept, { named: ["s2", "s1"], unnamed: ["a", "b", "c", "d"] })
-  const after = renamed(completed(kept, "e"), ["c", "s2"])
-  assert.deepStrictEqual(after, { named: ["c", "s2"], unnamed: ["b", "d", "e"] })
-  assert.sameMembers([...dropped(kept, after)], ["s1", "a"])
+it("[WA12] retains the latest two referenced snapshots and the latest few pending ones", () => {
+  let kept = withReferenced({ referenced: ["s1"], pending: [] }, ["s2", "s1"])
+  for (const reference of ["a", "b", "c", "d", "s1"]) kept = withPending(kept, reference)
+  assert.deepStrictEqual(kept, { referenced: ["s2", "s1"], pending: ["a", "b", "c", "d"] })
+  const after = withReferenced(withPending(kept, "e"), ["c", "s2"])
+  assert.deepStrictEqual(after, { referenced: ["c", "s2"], pending: ["b", "d", "e"] })
+  assert.sameMembers([...evicted(kept, after)], ["s1", "a"])
 })
 
-it("[WA6] who voted is known from what can be read, and nobody is taken for alone by mistake", () => {
-  assert.isTrue(voters().isAlone("n1"), "nothing is known")
-  assert.isTrue(voters(["n1/x"]).isAlone("n1"))
-  assert.isFalse(voters(["n1/x", "n2/y"]).isAlone("n1"))
-  assert.isFalse(voters(["n2/y"]).isAlone("n1"))
-  assert.isFalse(voters(["n10/x"]).isAlone("n1"))
-  assert.isFalse(voters([]).isAlone("n1"), "it waits for a leader")
-  assert.isFalse(voters(["n1/x"], { kind: "AddVoter", node: "n2/y" }).isAlone("n1"))
-  assert.isTrue(voters(["n1/x", "n2/y"], { kind: "Remove", node: "n2/y" }).isAlone("n1"))
+it("[WA6] finds the voters in the readable records, and does not mistake a member for the sole voter", () => {
+  assert.isTrue(voters().isSoleVoter("n1"), "nothing is known")
+  assert.isTrue(voters(["n1/x"]).isSoleVoter("n1"))
+  assert.isFalse(voters(["n1/x", "n2/y"]).isSoleVoter("n1"))
+  assert.isFalse(voters(["n2/y"]).isSoleVoter("n1"))
+  assert.isFalse(voters(["n10/x"]).isSoleVoter("n1"))
+  assert.isFalse(voters([]).isSoleVoter("n1"), "it waits for a leader")
+  assert.isFalse(voters(["n1/x"], { kind: "AddVoter", node: "n2/y" }).isSoleVoter("n1"))
+  assert.isTrue(voters(["n1/x", "n2/y"], { kind: "Remove", node: "n2/y" }).isSoleVoter("n1"))
 })
 
-/** What a segment tells that begins with these, and in which membership changed once. */
+/** The result of scanning a segment that starts with these voters and has one membership change. */
 const voters = (
   ids?: ReadonlyArray<string>,
   change?: { readonly kind: "AddVoter" | "Remove"; readonly node: string }
@@ -108,6 +116,6 @@ const voters = (
   segment.set(body, pageBytes + headerBytes)
   const { length } = body
   seal(segment.subarray(pageBytes), 7, { kind: "head", number: 1, length, previous: 0 })
-  known.look(segment, 7)
+  known.scan(segment, 7)
   return known
 }

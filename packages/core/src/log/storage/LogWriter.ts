@@ -1,8 +1,12 @@
 /**
- * Turns what the log core keeps into records. It remembers what they say together, since each segment
- * begins with that.
+ * Implements `begin`, `write` and `compact` of `DiskStorage`: encodes Raft's batches as records, and
+ * appends them to the `WriteAheadLog`.
+ *
+ * The writer also tracks the current `LogState`, because every new segment starts with a copy of it.
  */
+import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
@@ -10,45 +14,49 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import { invariant } from "../../invariant.ts"
 import type { LogId } from "../ReplicatedLog.ts"
 import type { DiskFailed } from "./Disk.ts"
-import type { Folder } from "./internal/folder.ts"
-import { StorageFailed } from "./LogStorage.ts"
-import { mergeBatches } from "./pure/mergeBatches.ts"
+import type { Folder } from "./internal/dataFolder.ts"
+import { type LogStorage, StorageFailed } from "./LogStorage.ts"
 import { afterBatch, afterCompaction, withHardState, type LogState } from "./pure/LogState.ts"
-import { encodeCompaction, encodeHead } from "./pure/RecordBody.ts"
+import { encodeCompaction, encodeHead, mergeBatches } from "./pure/RecordBody.ts"
 import * as WriteAheadLog from "./WriteAheadLog.ts"
 
+export type LogWriter = Pick<LogStorage["Service"], "begin" | "write" | "compact" | "isFull">
+
 /**
- * `onSnapshot` is told what the log says once another snapshot stands in it.
+ * `initial` is undefined for an empty folder. `onSnapshot` is called with the new state after a record
+ * that refers to a new snapshot has become durable.
  *
  * @category constructors
  */
 export const make = Effect.fnUntraced(function* (
   folder: Folder,
   segmentBytes: number,
-  ends: WriteAheadLog.Ends,
+  tail: WriteAheadLog.WalTail,
   initial: LogState | undefined,
   onSnapshot: (state: LogState) => Effect.Effect<void, DiskFailed>
-) {
+): Effect.fn.Return<LogWriter, never, Scope | SecureRandom> {
   let state = initial
-  const known = (): LogState => {
+  const currentState = (): LogState => {
     invariant(state !== undefined, "WA1: a log begins before it is written")
     return state
   }
-  const log = yield* WriteAheadLog.make(folder, segmentBytes, ends, () => encodeHead(known()))
+  const log = yield* WriteAheadLog.make(folder, segmentBytes, tail, () =>
+    encodeHead(currentState())
+  )
 
-  /** `next` is true once `body` is durable. */
+  /** Appends `body`, and makes `next` the current state once the record is durable. */
   const append = (body: WriteAheadLog.Body, next: LogState) =>
     Effect.map(log.append(body), () => {
       state = next
     })
-  const release = (keepFrom: LogIndex) =>
+  const removeObsoleteFiles = (keepFrom: LogIndex) =>
     Effect.andThen(
-      Effect.suspend(() => onSnapshot(known())),
-      log.drop(keepFrom)
+      Effect.suspend(() => onSnapshot(currentState())),
+      log.compact(keepFrom)
     )
 
   let failed: StorageFailed | undefined
-  /** After the first failure nothing is tried any more (WA7). What has begun is not interrupted. */
+  /** Runs `body` uninterruptibly. After one failure, all later calls fail without any I/O (WA7). */
   const guarded = (what: string, body: () => Effect.Effect<void, DiskFailed>) =>
     Effect.suspend((): Effect.Effect<void, StorageFailed> =>
       failed === undefined
@@ -59,45 +67,50 @@ export const make = Effect.fnUntraced(function* (
   return {
     isFull: log.isFull,
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
-      guarded("the log could not begin", () => {
+      guarded("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log begins once")
         const last = (entries[0]?.index ?? snapshot.index + 1) - 1
         const head: LogState = { log: id, hardState, snapshot, replaced: "", last }
         const first = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
-        state = follows(afterBatch(head, first))
+        state = expectConsistent(afterBatch(head, first))
         return log.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.last))
       }),
 
     write: (batches: ReadonlyArray<Batch>) =>
       guarded("the log could not be written", () => {
         if (!batches.some(({ mustSync }) => mustSync)) {
-          for (const { hardState } of batches) state = follows(withHardState(known(), hardState))
+          for (const { hardState } of batches)
+            state = expectConsistent(withHardState(currentState(), hardState))
           return Effect.void
         }
         const written = Effect.forEach(
           mergeBatches(batches),
-          (merged) => append(merged, merged.batches.reduce(advance, known())),
+          (merged) => append(merged, merged.batches.reduce(advance, currentState())),
           { discard: true }
         )
         return batches.some(({ snapshot }) => snapshot !== undefined)
-          ? Effect.andThen(written, () => release(known().snapshot.index + 1))
+          ? Effect.andThen(written, () => removeObsoleteFiles(currentState().snapshot.index + 1))
           : written
       }),
 
     compact: (snapshot: SnapshotMeta, keepFrom: LogIndex) =>
       guarded("the log could not be compacted", () => {
-        const compaction = { hardState: known().hardState, snapshot, keepFrom }
-        const next = follows(afterCompaction(known(), compaction))
+        const compaction = { hardState: currentState().hardState, snapshot, keepFrom }
+        const next = expectConsistent(afterCompaction(currentState(), compaction))
         const body = WriteAheadLog.bodyOf("compact", encodeCompaction(compaction))
-        return Effect.andThen(append(body, next), release(keepFrom))
+        return Effect.andThen(append(body, next), removeObsoleteFiles(keepFrom))
       })
   }
 })
 
-const advance = (state: LogState, batch: Batch): LogState => follows(afterBatch(state, batch))
+const advance = (state: LogState, batch: Batch): LogState =>
+  expectConsistent(afterBatch(state, batch))
 
-/** What the log core gives follows from what it gave before, or it has a bug. */
-const follows = (next: LogState | string): LogState => {
-  invariant(typeof next !== "string", `WA11: records follow from each other: ${next as string}`)
+/** Unwraps a state transition. Raft's output is always consistent, so an error string here is a bug. */
+const expectConsistent = (next: LogState | string): LogState => {
+  invariant(
+    typeof next !== "string",
+    `WA11: each record is consistent with the previous ones: ${next as string}`
+  )
   return next
 }

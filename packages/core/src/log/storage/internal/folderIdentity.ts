@@ -1,14 +1,16 @@
 /**
- * Whose folder it is. A folder that is damaged gets a new owner in one step, the new file `identity`,
- * and only then are the files of the old one moved away: a crash in between never leaves an empty log
- * under an incarnation that voted.
+ * Reads and writes the `identity` file, which ties a data folder to a cloud, a node and an incarnation.
+ * Also sets a damaged log aside, by moving its files to the subfolder `damaged-<n>`.
+ *
+ * Setting aside first writes a new incarnation, atomically, and only then moves the files. A crash in
+ * between therefore never leaves an empty log under an incarnation that has voted.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { decodeIdentity, encodeIdentity, type Identity } from "../pure/Identity.ts"
-import { format } from "../pure/Preamble.ts"
+import { format } from "../pure/FormatMarker.ts"
 import { hex } from "../pure/SnapshotLayout.ts"
-import { ForeignFolder, NewerFormat } from "../StorageRefusal.ts"
+import { ForeignFolder, NewerFormat } from "../StorageOpenError.ts"
 import {
   damagedNumber,
   isPart,
@@ -18,14 +20,14 @@ import {
   readFile,
   replaceFile,
   type Folder
-} from "./folder.ts"
+} from "./dataFolder.ts"
 
-/** Whose it should be: a node of a cloud. */
+/** The cloud and node that the folder is expected to belong to. */
 export type Owner = Pick<Identity, "cluster" | "node">
 
 const fileName = "identity"
 
-/** Undefined: there is none, or it is damaged. */
+/** Returns undefined if the file is missing or damaged. Fails if it has another owner or a newer format. */
 export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: Owner) {
   const bytes = yield* readFile(folder, fileName)
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes)
@@ -46,8 +48,12 @@ export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: 
   return identity
 })
 
-/** Draws an incarnation, and writes it down. */
-export const own = Effect.fnUntraced(function* (folder: Folder, owner: Owner, settingAside = 0) {
+/** Writes an identity with a new random incarnation. */
+export const createIdentity = Effect.fnUntraced(function* (
+  folder: Folder,
+  owner: Owner,
+  settingAside = 0
+) {
   const random = yield* SecureRandom.SecureRandom
   const incarnation = hex(yield* random.randomBytes(8))
   const identity: Identity = { ...owner, incarnation, settingAside }
@@ -55,7 +61,7 @@ export const own = Effect.fnUntraced(function* (folder: Folder, owner: Owner, se
   return identity
 })
 
-/** Moves all files into a folder `damaged-<n>`. What comes back owns an empty folder. */
+/** Moves the log's files to a new subfolder `damaged-<n>`. Returns the new identity of the empty folder. */
 export const setAside = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
@@ -65,10 +71,10 @@ export const setAside = Effect.fnUntraced(function* (
   const old = yield* readFile(folder, fileName)
   yield* folder.disk.makeDirectory(damagedFolder(folder, number).directory)
   if (old !== undefined) yield* replaceFile(damagedFolder(folder, number), fileName, old)
-  return yield* finishSettingAside(folder, yield* own(folder, owner, number))
+  return yield* finishSettingAside(folder, yield* createIdentity(folder, owner, number))
 })
 
-/** Goes on with it where a process ended before it was done. */
+/** Moves the files and clears `settingAside`. Also runs at startup, if a crash interrupted `setAside`. */
 export const finishSettingAside = Effect.fnUntraced(function* (folder: Folder, identity: Identity) {
   const aside = damagedFolder(folder, identity.settingAside)
   for (const name of yield* folder.disk.list(folder.directory)) {

@@ -1,8 +1,8 @@
-/** The names in the folder of a log, and small files that are there as a whole or not at all. */
+/** The file names in a data folder, and functions to read, atomically replace and remove a whole file. */
 import * as Effect from "effect/Effect"
 import type { Disk, DiskFailed } from "../Disk.ts"
 
-/** A folder that one process holds. */
+/** A folder that this process has locked. */
 export interface Folder {
   readonly disk: Disk["Service"]
   readonly directory: string
@@ -10,21 +10,21 @@ export interface Folder {
 
 export const pathOf = ({ directory }: Folder, name: string): string => `${directory}/${name}`
 
-/** `number`: of the first record. */
+/** A segment is named after the sequence number of its first record. */
 export const segmentName = (number: number): string => `${String(number).padStart(16, "0")}.wal`
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
 export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)
 export const isSnapshot = (name: string): boolean => /^snapshot-.*\.snap$/.test(name)
 
-/** What was being written when a process ended. Nothing in it was ever counted on. */
+/** Whether `name` is a temporary file. Such a file holds no acknowledged data, so recovery may delete it. */
 export const isPart = (name: string): boolean => name.endsWith(".part")
 
-/** The number of a folder that damaged files were set aside in; 0 for all other names. */
+/** Returns `n` for a folder named `damaged-<n>`, and 0 for any other name. */
 export const damagedNumber = (name: string): number =>
   Number(/^damaged-(\d+)$/.exec(name)?.[1] ?? 0)
 
-/** Undefined: there is no such file. */
+/** Returns the contents of the file, or undefined if it does not exist. */
 export const readFile = (folder: Folder, name: string) =>
   Effect.gen(function* () {
     const file = yield* folder.disk.open(pathOf(folder, name), "read")
@@ -37,7 +37,7 @@ export const readFile = (folder: Folder, name: string) =>
     )
   )
 
-/** Takes the place of the file of that name, and is durable when this returns (WA9). */
+/** Creates or replaces the file atomically and durably (WA9). */
 export const replaceFile = Effect.fnUntraced(function* (
   folder: Folder,
   name: string,
@@ -56,7 +56,7 @@ export const replaceFile = Effect.fnUntraced(function* (
   yield* folder.disk.syncDirectory(folder.directory)
 })
 
-/** It may be gone already. Durable after `syncDirectory` only. */
+/** Removes the file if it exists. The removal is durable only after `syncDirectory`. */
 export const removeFile = (folder: Folder, name: string): Effect.Effect<void, DiskFailed> =>
   Effect.catchIf(
     folder.disk.remove(pathOf(folder, name)),

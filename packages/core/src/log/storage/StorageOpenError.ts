@@ -1,8 +1,8 @@
-/** Why a folder is not opened. Nothing in it was changed. */
+/** The reasons why `DiskStorage` refuses to open a data folder. The folder is left unchanged. */
 import * as Schema from "effect/Schema"
 
 /**
- * A log that only this node has cannot be read from `offset` of `file` on.
+ * `file` is damaged at `offset`, and no other node is known to have a copy of the log.
  *
  * @category errors
  * @since 0.1.0
@@ -13,13 +13,13 @@ export class LogDamaged extends Schema.TaggedError<LogDamaged>()("LogDamaged", {
   problem: Schema.String
 }) {
   override get message() {
-    return `${this.file} is damaged at byte ${this.offset} (${this.problem}), and no other node is known to hold this log; if other nodes vote in this cloud, move the folder away, and this node joins anew; if it alone votes, put back a copy of the folder (what was written since is lost), or move it away to begin with an empty log`
+    return `${this.file} is damaged at byte ${this.offset} (${this.problem}), and no other node is known to hold this log; if other nodes vote in this cloud, move the folder away, and this node rejoins as a new member; if it is the only voter, restore a backup of the folder (what was written since is lost), or move it away to begin with an empty log`
   }
 }
 
 /**
- * The folder belongs to another cloud, or to another node of it: `expected` was asked for, `found` is
- * written there.
+ * The folder belongs to another cloud or another node. `expected` is the configured name, and `found` is
+ * the name stored in the folder.
  *
  * @category errors
  * @since 0.1.0
@@ -34,13 +34,13 @@ export class ForeignFolder extends Schema.TaggedError<ForeignFolder>()("ForeignF
     const cure =
       this.of === "cloud"
         ? "correct the name"
-        : `if it is that node, which has another address now, start it with name: "${this.found}" (DISTRI_NAME where the environment says it)`
+        : `if this is the same node at a new address, start it with name: "${this.found}" (DISTRI_NAME if it is configured by environment variables)`
     return `${this.directory} belongs to the ${this.of} "${this.found}", not to "${this.expected}"; choose another folder, or ${cure}`
   }
 }
 
 /**
- * A newer release wrote the file, in a form that this one does not know.
+ * A newer release wrote the file, in a format that this release cannot read.
  *
  * @category errors
  * @since 0.1.0
@@ -56,4 +56,4 @@ export class NewerFormat extends Schema.TaggedError<NewerFormat>()("NewerFormat"
 }
 
 /** @category errors */
-export type StorageRefusal = LogDamaged | ForeignFolder | NewerFormat
+export type StorageOpenError = LogDamaged | ForeignFolder | NewerFormat

@@ -1,0 +1,32 @@
+/**
+ * Deliberate bugs for mutation testing. Each violates a rule of SPEC.md. A test enables one and expects
+ * the checks to catch it. All are off by default, and only tests may enable them.
+ *
+ * - `tornTailAccepted`: recovery accepts a partly written record (WA5).
+ * - `damageSkipped`: recovery treats damage as the end of the log (WA6).
+ * - `noDirectorySync`: directories are never synced (WA9).
+ * - `failedSyncRetried`: a failed sync is retried once (WA7).
+ */
+import * as Effect from "effect/Effect"
+import type { Disk } from "../Disk.ts"
+
+export interface Mutations {
+  readonly tornTailAccepted?: boolean
+  readonly damageSkipped?: boolean
+  readonly noDirectorySync?: boolean
+  readonly failedSyncRetried?: boolean
+}
+
+/** Wraps `disk` with the mutations that affect disk operations. */
+export const mutateDisk = (disk: Disk["Service"], mutations: Mutations): Disk["Service"] => ({
+  ...disk,
+  ...(mutations.noDirectorySync === true && { syncDirectory: () => Effect.void }),
+  ...(mutations.failedSyncRetried === true && {
+    open: (path, mode) =>
+      Effect.map(disk.open(path, mode), (file) => {
+        // Omit `writeDurably`: retrying it would write the data again and hide the bug.
+        const { writeDurably: _, ...steps } = file
+        return { ...steps, sync: Effect.catchTag(file.sync, "DiskFailed", () => file.sync) }
+      })
+  })
+})

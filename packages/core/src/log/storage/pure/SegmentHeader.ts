@@ -1,0 +1,52 @@
+/**
+ * Encodes and decodes the header of a write-ahead log segment, which fills the file's first page.
+ *
+ * The header holds the file's length and a random salt for the checksums of its records. The salt is
+ * unpredictable, so neither stale disk contents nor user data can pass as a valid record.
+ */
+import * as Crc32c from "@distri/store/value/Crc32c"
+import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
+
+/** The unit that a disk writes atomically. */
+export const sectorBytes = 512
+
+/** Records start on page boundaries, so a torn write cannot damage an earlier record (WA3). */
+export const pageBytes = 4096
+
+/** Rounds `bytes` up to a multiple of the page size. */
+export const alignToPage = (bytes: number): number => Math.ceil(bytes / pageBytes) * pageBytes
+
+export interface SegmentHeader {
+  readonly salt: number
+  /** The length of the file. Without it, a file truncated between two records would look complete. */
+  readonly bytes: number
+}
+
+const saltAt = markerBytes
+const bytesAt = saltAt + 4
+const checksumAt = bytesAt + 4
+
+export const encodeSegmentHeader = ({ salt, bytes }: SegmentHeader): Uint8Array => {
+  const page = new Uint8Array(pageBytes)
+  writeMarker(page, magics.segment)
+  const view = new DataView(page.buffer)
+  view.setUint32(saltAt, salt, true)
+  view.setUint32(bytesAt, bytes, true)
+  view.setUint32(checksumAt, Crc32c.of(page.subarray(0, checksumAt)), true)
+  return page
+}
+
+/**
+ * Returns `{ newer }` with the format version if a newer release wrote the header, or undefined if it is
+ * damaged.
+ */
+export const decodeSegmentHeader = (
+  page: Uint8Array
+): SegmentHeader | { readonly newer: number } | undefined => {
+  const version = readMarker(page, magics.segment)
+  if (version === undefined || page.length < pageBytes) return undefined
+  if (version > format) return { newer: version }
+  const view = new DataView(page.buffer, page.byteOffset)
+  if (view.getUint32(checksumAt, true) !== Crc32c.of(page.subarray(0, checksumAt))) return undefined
+  return { salt: view.getUint32(saltAt, true), bytes: view.getUint32(bytesAt, true) }
+}
