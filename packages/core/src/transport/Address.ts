@@ -1,11 +1,11 @@
 /**
- * Says where a node listens: `host:port`.
+ * Parses and normalizes the address on which a node listens: `host:port`.
  *
- * The host is a name, an IPv4 address, or an IPv6 address in brackets. An `Address` is always in its
- * normal form (`LOCALHOST:7400` becomes `localhost:7400`), so equal places are mostly equal strings.
+ * The host is a name, an IPv4 address, or an IPv6 address in brackets. An `Address` is always normalized
+ * (`LOCALHOST:7400` becomes `localhost:7400`), so addresses can usually be compared as strings.
  *
- * **Gotchas**: two names of one machine are two addresses; nothing is looked up here. Port 0 asks for
- * any free port and only makes sense for listening.
+ * **Gotchas**: host names are not resolved, so two names of one machine are different addresses. Port 0
+ * means any free port, and only makes sense for listening.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -15,7 +15,7 @@ import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 
 /**
- * The text is not an address. `issue` says what is wrong with it.
+ * `text` is not a valid address. `issue` describes the problem.
  *
  * @category errors
  * @since 0.1.0
@@ -52,7 +52,8 @@ export const Address = Schema.String.check(Schema.makeFilter(inNormalForm)).pipe
 export type Address = typeof Address.Type
 
 /**
- * True when the text is an address in its normal form. What nodes report is any text.
+ * Whether the string is a normalized address. Use it for addresses that other nodes report, which arrive
+ * as unchecked strings.
  *
  * @category guards
  * @since 0.1.0
@@ -60,7 +61,7 @@ export type Address = typeof Address.Type
 export const is: (text: string) => text is Address = Schema.is(Address)
 
 /**
- * Reads one address and brings it to its normal form.
+ * Parses and normalizes one address.
  *
  * @category constructors
  * @since 0.1.0
@@ -75,26 +76,26 @@ export const parse = (text: string): Result.Result<Address, InvalidAddress> => {
     : Result.fail(new InvalidAddress({ text: String(text), issue }))
 }
 
-/** What people write that is more than an address, or less. Without types it may be no text at all. */
+/** Describes common mistakes in an address. JavaScript callers may pass a value that is not a string. */
 const issueOf = (text: unknown): string | undefined => {
   if (text === undefined) return "it is missing"
   if (/^\s*:?\d+\s*$/.test(String(text))) return "the port alone is not enough"
-  if (typeof text !== "string") return "it has to be a text"
+  if (typeof text !== "string") return "it must be a string"
   if (text.trim() === "") return "it is empty"
   const [scheme] = /^\s*[a-z][a-z\d+.-]*:\/\//i.exec(text) ?? []
   if (scheme !== undefined) return `leave out ${scheme.trim()}`
-  if (/[,;]|\S\s+\S/.test(text)) return "there are several, and one is wanted here"
+  if (/[,;]|\S\s+\S/.test(text)) return "there are several addresses, but only one is allowed here"
   if (/["'`]/.test(text)) return "leave out the quotes"
   if (text.includes("/")) return "leave out what follows the port"
   return /[:\]]/.test(text) ? undefined : "the port is missing"
 }
 
-/** An address that a program names. Without types it may be any text, which is a bug of the program. */
+/** Validates an address from a JavaScript caller, which may pass any string. An invalid one is a defect. */
 export const checked = (address: Address): Effect.Effect<Address> =>
   Effect.orDie(Effect.fromResult(parse(address)))
 
-/** Reads the addresses of all texts, separated by commas, semicolons or white space. */
-const several = (
+/** Parses the addresses in all `texts`, separated by commas, semicolons or white space. */
+const parseAll = (
   texts: ReadonlyArray<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
   const found = texts.flatMap((text) =>
@@ -106,23 +107,25 @@ const several = (
 }
 
 /**
- * Reads addresses separated by commas, semicolons or white space. Refuses an address that comes twice.
+ * Parses addresses separated by commas, semicolons or white space. Rejects duplicates.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const list = (text: string): Result.Result<ReadonlyArray<Address>, InvalidAddress> =>
-  Result.flatMap(several([text]), (addresses) => {
-    const twice = addresses.find((address, i) => addresses.indexOf(address) < i)
-    return twice === undefined
+  Result.flatMap(parseAll([text]), (addresses) => {
+    const duplicate = addresses.find((address, i) => addresses.indexOf(address) < i)
+    return duplicate === undefined
       ? Result.succeed(addresses)
-      : Result.fail(new InvalidAddress({ text, issue: `${twice} comes twice` }))
+      : Result.fail(new InvalidAddress({ text, issue: `${duplicate} comes twice` }))
   })
 
 /**
- * Reads the addresses that an option names, each once. An element may hold several, as an environment
- * variable does. No element means no address, but an element without one is refused: a node that was told
- * of no other begins a cloud of its own.
+ * Parses a `seeds` option, and removes duplicates. Each string may hold several addresses, as an
+ * environment variable does.
+ *
+ * An empty list is valid. Input with only blank strings is rejected as a likely mistake, because a node
+ * without seeds would start a new cloud.
  *
  * @category constructors
  * @since 0.1.0
@@ -134,11 +137,11 @@ export const seeds = (
     typeof given !== "string" && Predicate.isIterable(given) ? Array.from(given) : [given as string]
   return texts.length === 0
     ? Result.succeed([])
-    : Result.map(several(texts), (addresses) => Array.from(new Set(addresses)))
+    : Result.map(parseAll(texts), (addresses) => Array.from(new Set(addresses)))
 }
 
 /**
- * The host without brackets, and the port: what a socket wants.
+ * Splits an address into host (without brackets) and port, as socket APIs expect them.
  *
  * @category getters
  * @since 0.1.0

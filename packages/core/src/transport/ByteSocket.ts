@@ -1,8 +1,8 @@
 /**
- * What a connection needs of a socket, as plain calls: bytes in, bytes out, and why it ended.
+ * The callback-based socket interface on which `FramedSocket` builds a connection.
  *
- * Plain calls cost no fiber for a read or a write. A platform implements this interface where speed
- * counts; `fromSocket` makes it of any Effect `Socket`.
+ * Callbacks avoid waking a fiber for each read and write. A platform implements this interface directly
+ * if speed matters. `fromSocket` adapts any Effect `Socket`.
  */
 import type * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -13,61 +13,61 @@ import * as Socket from "effect/socket/Socket"
 import type { Proof } from "./Proof.ts"
 
 /**
- * One open socket. It is let go with the scope that it was opened in.
+ * An open socket. It is released when the scope in which it was opened closes.
  *
  * @category models
  * @since 0.1.0
  */
 export interface ByteSocket {
-  /** What is proved of the other end. Absent: as `Local`. */
+  /** The authenticated identity of the other end. Defaults to `Local`. */
   readonly proof?: Proof
-  /** Says where events go. Called once, before anything else. Nothing is read before `resume`. */
+  /** Registers the callbacks. Call it once, before any other method. Reading starts with `resume`. */
   readonly start: (events: Events) => void
   readonly resume: () => void
-  /** Stops reading. Bytes that were read already may still come. */
+  /** Stops reading. Bytes that were already read may still be delivered. */
   readonly pause: () => void
-  /** Writes all pieces, in order. `false`: the next write has to wait for `onDrain`. */
+  /** Writes all pieces, in order. If it returns `false`, the next write must wait for `onDrain`. */
   readonly write: (pieces: Arr.NonEmptyReadonlyArray<Uint8Array>) => boolean
-  /** Ends this direction, after what was written. */
+  /** Half-closes the socket once all pending bytes are written. */
   readonly end: () => void
-  /** Lets go at once. Bytes that were not written are lost. */
+  /** Aborts the connection immediately. Unwritten bytes are lost. */
   readonly cut: () => void
-  /** Runs `flush` at the end of the turn. */
+  /** Schedules `flush` for the end of the current event loop tick. */
   readonly later: (flush: () => void) => void
 }
 
 /**
- * What happens to a socket. After `onEnd` or `onBroken` nothing else counts.
+ * The callbacks of a socket. Events after `onEnd` or `onBroken` are ignored.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Events {
   /**
-   * The bytes belong to the connection: the socket does not write to them again, unless this returns `true`.
-   * Then they are spent, as the parts of a large body are once they are copied to their place.
+   * Delivers received bytes. The socket may reuse the chunk's memory only if this returns `true`, as it
+   * does for parts of a large body that have been copied to their destination.
    */
   readonly onBytes: (chunk: Uint8Array) => unknown
   readonly onDrain: () => void
-  /** The other side ended its direction, and all its bytes have been handed out. */
+  /** The other side has half-closed the connection, and all its bytes have been delivered. */
   readonly onEnd: () => void
   readonly onBroken: (detail: string) => void
 }
 
-const turn = Promise.resolve()
-const afterTurn: ByteSocket["later"] = (flush) => void turn.then(flush)
+const resolved = Promise.resolve()
+const inMicrotask: ByteSocket["later"] = (flush) => void resolved.then(flush)
 
 /**
- * Opens an Effect socket. One fiber reads, for as long as the scope is open.
+ * Adapts an Effect `Socket`. One fiber reads from it until the scope closes.
  *
- * `later` has a default for real time; simulated time brings its own.
+ * `later` defaults to a microtask. The simulator passes its own scheduler.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const fromSocket = Effect.fnUntraced(function* (
   socket: Socket.Socket,
-  later: ByteSocket["later"] = afterTurn
+  later: ByteSocket["later"] = inMicrotask
 ): Effect.fn.Return<ByteSocket, Socket.SocketError, Scope.Scope> {
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const pull = yield* Socket.readerBytes(socket)
@@ -86,12 +86,12 @@ export const fromSocket = Effect.fnUntraced(function* (
       for (const chunk of yield* pull) events.onBytes(chunk)
     }
   }).pipe(
-    Effect.catch((error) => Effect.sync(() => failed(events, error))),
+    Effect.catch((error) => Effect.sync(() => reportError(events, error))),
     Effect.forkScoped({ startImmediately: true })
   )
 
-  const wrote = (exit: Exit.Exit<void, Socket.SocketError>) => {
-    if (Exit.isFailure(exit)) failed(events, Cause.squash(exit.cause) as Socket.SocketError)
+  const onWriteDone = (exit: Exit.Exit<void, Socket.SocketError>) => {
+    if (Exit.isFailure(exit)) reportError(events, Cause.squash(exit.cause) as Socket.SocketError)
   }
   return {
     start: (given) => {
@@ -111,12 +111,12 @@ export const fromSocket = Effect.fnUntraced(function* (
       const exit = written.pollUnsafe()
       if (exit === undefined) {
         written.addObserver((exit) => {
-          wrote(exit)
+          onWriteDone(exit)
           events.onDrain()
         })
         return false
       }
-      wrote(exit)
+      onWriteDone(exit)
       return true
     },
     end: () => void run(Scope.close(writeScope, Exit.void)),
@@ -125,9 +125,9 @@ export const fromSocket = Effect.fnUntraced(function* (
   }
 })
 
-const failed = (events: Events, { reason }: Socket.SocketError): void => {
+const reportError = (events: Events, { reason }: Socket.SocketError): void => {
   if (reason._tag !== "SocketCloseError") {
-    // The outer words are always the same.
+    // Prefer the message of the cause: the wrapper's message is generic.
     events.onBroken(reason.cause instanceof Error ? reason.cause.message : reason.message)
   } else if (reason.code === 1000) events.onEnd()
   else events.onBroken("it was cut")

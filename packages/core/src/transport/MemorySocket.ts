@@ -1,9 +1,9 @@
 /**
  * Two sockets joined in memory: what one writes the other reads.
  *
- * Behaves like TCP where it matters: bytes come in other pieces than they were written in, a writer
- * waits for a reader that is slow, each direction ends by itself, and a cut is noticed by both sides.
- * Every write is copied, so the two sides never share memory.
+ * The pair behaves like TCP where it matters: writes are split into chunks, a slow reader applies
+ * backpressure, each direction closes separately, and both sides notice a reset. Every write is copied,
+ * so the two sides never share memory.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -20,7 +20,7 @@ const waitingMaxBytes = 64 * 1024
 export interface MemorySocketPair {
   readonly left: Socket.Socket
   readonly right: Socket.Socket
-  /** Breaks the connection like a pulled cable: what is on the way is gone, both sides fail. */
+  /** Resets the connection: bytes in flight are lost, and both sides fail. */
   readonly cut: Effect.Effect<void>
 }
 
@@ -54,7 +54,7 @@ const makeDirection = (): Direction => {
   const writable = Latch.makeUnsafe(true)
   let pieces: Array<Uint8Array> = []
   let waitingBytes = 0
-  let over: Socket.SocketError | undefined
+  let endReason: Socket.SocketError | undefined
 
   const read: Direction["read"] = Effect.suspend(() => {
     if (Arr.isArrayNonEmpty(pieces)) {
@@ -64,15 +64,15 @@ const makeDirection = (): Direction => {
       writable.openUnsafe()
       return Effect.succeed(taken)
     }
-    if (over !== undefined) return Effect.fail(over)
+    if (endReason !== undefined) return Effect.fail(endReason)
     readable.closeUnsafe()
     return readable.whenOpen(read)
   })
 
-  const written = Effect.suspend(() => (over === broken ? Effect.fail(refused) : Effect.void))
+  const written = Effect.suspend(() => (endReason === broken ? Effect.fail(refused) : Effect.void))
 
   const finish = (error: Socket.SocketError) => {
-    over = error
+    endReason = error
     readable.openUnsafe()
     writable.openUnsafe()
   }
@@ -81,7 +81,7 @@ const makeDirection = (): Direction => {
     read,
     write: (chunks) =>
       Effect.suspend(() => {
-        if (over !== undefined) return Effect.fail(refused)
+        if (endReason !== undefined) return Effect.fail(refused)
         for (const piece of chunks.flatMap(toPieces)) {
           pieces.push(piece)
           waitingBytes += piece.length
@@ -91,7 +91,7 @@ const makeDirection = (): Direction => {
         return writable.whenOpen(written)
       }),
     end: () => {
-      if (over === undefined) finish(ended)
+      if (endReason === undefined) finish(ended)
     },
     cut: () => {
       pieces = []
@@ -117,7 +117,7 @@ const makeSocket = (
     reader: Effect.acquireRelease(Effect.succeed(reader), () =>
       Effect.sync(() => {
         outgoing.end()
-        // Whoever stops reading refuses what the other side still writes.
+        // Once the reader is closed, further writes by the other side fail.
         incoming.cut()
       })
     ),

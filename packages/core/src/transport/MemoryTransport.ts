@@ -1,8 +1,8 @@
 /**
  * A transport inside one process, for tests and for a cloud in one program.
  *
- * The same framing, limits and loops as over TCP run on a socket in memory. Every `MemoryNetwork` is a
- * world of its own: its addresses are reachable only through it.
+ * It uses the same framing and limits as TCP, on in-memory sockets. Each `MemoryNetwork` is isolated: its
+ * addresses are reachable only through its own transports.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -32,7 +32,7 @@ interface Endpoint {
 type Endpoints = Map<Address.Address, Endpoint>
 
 /**
- * What a test can do to the network that a program cannot.
+ * Test controls for the in-memory network.
  *
  * @category services
  * @since 0.1.0
@@ -40,10 +40,10 @@ type Endpoints = Map<Address.Address, Endpoint>
 export class MemoryNetwork extends Context.Service<
   MemoryNetwork,
   {
-    /** Breaks every open connection of the listener at `address`, without a word to either side. */
+    /** Resets every open connection of the listener at `address`. */
     readonly cut: (address: Address.Address) => Effect.Effect<void>
 
-    /** Connects a bare socket, to say what no connection would say. `cut` breaks this one only. */
+    /** Connects a raw socket, for sending malformed data. The returned `cut` resets only this socket. */
     readonly connect: (
       address: Address.Address
     ) => Effect.Effect<
@@ -51,7 +51,7 @@ export class MemoryNetwork extends Context.Service<
       DialFailed
     >
 
-    /** The transport of a process of which this is proved to all that it dials. */
+    /** Returns a transport whose outgoing connections are authenticated as `proof`. */
     readonly as: (proof: Proof) => Transport["Service"]
   }
 >()("@distri/core/transport/MemoryTransport/MemoryNetwork") {}
@@ -158,8 +158,8 @@ const onClosed = (socket: Socket.Socket, then: () => void): Socket.Socket =>
 export const layer: Layer.Layer<Transport | MemoryNetwork> = Layer.effectContext(make)
 
 /**
- * The transport of one process in that network, of which `proof` is proved to all that it dials. Without it
- * nothing is proved of anybody, as in a cloud without a key.
+ * A transport in the `MemoryNetwork` whose outgoing connections are authenticated as `proof`. With
+ * `layer` alone no connection is authenticated, as in a cloud without a key.
  *
  * @category layers
  * @since 0.1.0

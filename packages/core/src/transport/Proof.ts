@@ -1,16 +1,16 @@
 /**
- * What a transport has proved of the other end of a connection.
+ * The result of authenticating the other end of a connection.
  *
- * Only the transport knows keys and certificates; everything above it decides by this.
+ * Only the transport handles keys and certificates. The layers above it authorize by the `Proof`.
  */
 import type { PeerId } from "../peer/PeerId.ts"
 
 /**
- * - `Local`: nothing is proved, and no other machine can connect. What the other end says of itself is
- *   believed.
- * - `Nothing`: it has no certificate of this cloud, and is no node.
- * - `Node`: it has the cloud key. Which node it is, its hello says.
- * - `Client`: it has a client key with this name.
+ * - `Local`: there is no authentication, and only this machine can connect. The identity that the other
+ *   end claims is trusted.
+ * - `Nothing`: the other end has no certificate of this cloud, so it is anonymous and cannot be a node.
+ * - `Node`: the other end has the cloud key. Its handshake states which node it is.
+ * - `Client`: the other end has the client key with this name.
  *
  * @category models
  * @since 0.1.0
@@ -22,7 +22,7 @@ export type Proof =
   | { readonly _tag: "Client"; readonly id: PeerId; readonly name: string }
 
 /**
- * Of a transport that has no keys.
+ * The proof of every connection on a transport without keys.
  *
  * @category constants
  * @since 0.1.0
@@ -30,7 +30,7 @@ export type Proof =
 export const local: Proof = { _tag: "Local" }
 
 /**
- * Whether a client key can be made for this name. `cloud` is the holder of the cloud key.
+ * Whether `name` is valid for a client key. `cloud` is reserved for the holder of the cloud key.
  *
  * @category predicates
  */

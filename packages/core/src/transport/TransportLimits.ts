@@ -1,16 +1,18 @@
 /**
  * The limits of a transport. A layer reads them once, when it is built.
  *
- * Together they bound the memory of a node: at most `ConnectionsMax` connections, each with at most
- * `OutgoingMaxBytes` on the way out and eight times the part of one frame that has arrived.
+ * Together they bound the memory of a node: there are at most `ConnectionsMax` connections. Each buffers
+ * at most `OutgoingMaxBytes` for sending, and at most eight times the received part of one incomplete
+ * frame.
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 
 /**
- * The longest frame, head and body together, in bytes. Default: 1 MiB for a body and 64 KiB for its
- * head. The other side is cut off when it announces a longer one. Both sides should agree.
+ * The maximum size of a frame, head and body together, in bytes. Default: 1 MiB for the body plus 64 KiB
+ * for the head. If the other side announces a longer frame, the connection is aborted, so both sides
+ * should use the same value.
  *
  * @category configuration
  * @since 0.1.0
@@ -21,9 +23,9 @@ export const FrameMaxBytes = Context.Reference<number>(
 )
 
 /**
- * How many bytes of one connection may wait to be written before `send` suspends. Default 1 MiB.
- * A frame longer than this waits until it is alone. More means fewer stops on a slow network and
- * more memory held for a peer that does not read.
+ * How many bytes one connection may queue for writing before `send` suspends. Default 1 MiB. A longer
+ * frame waits until the queue is empty. A higher limit means fewer stalls on a slow network, and more
+ * memory held for a peer that does not read.
  *
  * @category configuration
  * @since 0.1.0
@@ -34,8 +36,9 @@ export const OutgoingMaxBytes = Context.Reference<number>(
 )
 
 /**
- * Open connections per listener. Default 4,096. One more takes the place of one that has not said who it is
- * yet, or is closed at once.
+ * The maximum number of open connections per listener. Default 4,096. At the limit, a new connection
+ * evicts one that has neither authenticated nor sent a frame. If there is none, the new connection is
+ * closed.
  *
  * @category configuration
  * @since 0.1.0
@@ -57,8 +60,8 @@ export const DialTimeout = Context.Reference<Duration.Duration>(
 )
 
 /**
- * How long closing a connection may take: writing what was sent, and waiting for the other side to
- * end. Default 2 s. After it the connection is cut, and what was not written is lost.
+ * How long a graceful close may take to write the queued frames and wait for the other side. Default 2 s.
+ * After that the connection is aborted, and unwritten frames are lost.
  *
  * @category configuration
  * @since 0.1.0

@@ -29,7 +29,7 @@ it.effect("[TR7] a handler's failure is logged for debugging, its defect as an e
   })
 )
 
-it.effect("[TR8] a socket that comes while the listener closes is closed, not served", () =>
+it.effect("[TR8] a socket accepted while the listener closes is closed, not served", () =>
   Effect.gen(function* () {
     const limits = yield* TransportLimits.current
     const scope = yield* Scope.make()

@@ -31,7 +31,7 @@ it.each([
   "127.0.0.1:7400:1",
   "http://localhost:7400",
   "a b:7400"
-])("[TR12] '%s' is refused with what is wrong and a right example", (text) => {
+])("[TR12] rejects '%s' with the problem and a valid example", (text) => {
   const error = Result.getOrThrow(Result.flip(Address.parse(text)))
   assert.strictEqual(error._tag, "InvalidAddress")
   assert.match(
@@ -41,7 +41,7 @@ it.each([
   assert.isTrue(Result.isFailure(Schema.decodeUnknownResult(Address.Address)(text)))
 })
 
-it("[TR12] an address travels in its normal form only", () => {
+it("[TR12] the schema accepts only normalized addresses", () => {
   const decode = Schema.decodeUnknownResult(Address.Address)
   assert.isTrue(Result.isSuccess(decode("localhost:1")))
   assert.include(String(Result.getOrThrow(Result.flip(decode("LOCALHOST:1")))), "localhost:1")
@@ -90,8 +90,8 @@ it.each<readonly [given: unknown, issue: string]>([
   ["localhost", "the port is missing"],
   ["", "it is empty"],
   [undefined, "it is missing"],
-  [["localhost:1"], "it has to be a text"]
-])("[TR12] %j is no address: %s", (given, issue) => {
+  [["localhost:1"], "it must be a string"]
+])("[TR12] %j is not an address: %s", (given, issue) => {
   assert.include(Result.getOrThrow(Result.flip(Address.parse(given as string))).message, issue)
 })
 
@@ -118,7 +118,7 @@ it.each<readonly [given: unknown, issue: string]>([
   assert.include(Result.getOrThrow(Result.flip(refused)).message, issue)
 })
 
-it("gives a socket its host without brackets, and takes another port", () => {
+it("`parts` strips the brackets from a host, and `withPort` replaces the port", () => {
   const address = Address.Address.make("[::1]:7400")
   assert.deepStrictEqual(Address.parts(address), { host: "::1", port: 7400 })
   assert.strictEqual(Address.withPort(address, 1), "[::1]:1")

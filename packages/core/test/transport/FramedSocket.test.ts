@@ -12,7 +12,7 @@ import * as MemorySocket from "../../src/transport/MemorySocket.ts"
 import * as TransportLimits from "../../src/transport/TransportLimits.ts"
 import { pattern, receiveCount, start, turns } from "./contract/harness.ts"
 
-it.effect("[TR13] the frames of one turn leave in at most two writes", () =>
+it.effect("[TR13] the frames of one tick are sent in at most two writes", () =>
   Effect.gen(function* () {
     const { connection, writes, other } = yield* open
     for (let nth = 0; nth < 3; nth++) {
@@ -20,7 +20,7 @@ it.effect("[TR13] the frames of one turn leave in at most two writes", () =>
       yield* receiveCount(other, 64)
       yield* turns(1)
     }
-    // The first half of a long turn leaves early, once the length of turns is known.
+    // Once the batch size is known, the first half of a large batch is written early.
     assert.deepStrictEqual(writes, [1, 1, 1, 1, 1])
     for (let frame = 0; frame < 8; frame++) yield* connection.send(pattern(100))
     yield* receiveCount(other, 8)
@@ -28,7 +28,7 @@ it.effect("[TR13] the frames of one turn leave in at most two writes", () =>
   })
 )
 
-it.effect("[TR4] nothing is read from the socket until somebody receives", () =>
+it.effect("[TR4] reads nothing from the socket until `receive` is called", () =>
   Effect.gen(function* () {
     const { connection, other, pulls } = yield* open
     yield* other.send(pattern(10))
@@ -40,7 +40,7 @@ it.effect("[TR4] nothing is read from the socket until somebody receives", () =>
   })
 )
 
-it.effect("[TR4] frames that come after their receiver was interrupted wait for the next one", () =>
+it.effect("[TR4] buffers frames for the next receiver if the previous one was interrupted", () =>
   Effect.gen(function* () {
     const { connection, other, pulls } = yield* open
     yield* Fiber.interrupt(yield* start(connection.receive))
@@ -50,7 +50,7 @@ it.effect("[TR4] frames that come after their receiver was interrupted wait for 
   })
 )
 
-it.effect("[TR6] after this side's close no frame is handed out any more", () =>
+it.effect("[TR6] delivers no frames after this side has closed", () =>
   Effect.gen(function* () {
     const { connection, other, pulls } = yield* open
     yield* Fiber.interrupt(yield* start(connection.receive))
@@ -62,7 +62,7 @@ it.effect("[TR6] after this side's close no frame is handed out any more", () =>
   })
 )
 
-it.effect("[TR8] a connection that is over has let go of its socket, before its scope ends", () =>
+it.effect("[TR8] an ended connection releases its socket before its scope closes", () =>
   Effect.gen(function* () {
     const { connection, other, opened } = yield* open
     assert.strictEqual(opened(), 2)
@@ -74,7 +74,7 @@ it.effect("[TR8] a connection that is over has let go of its socket, before its 
 )
 
 it.effect(
-  "[TR3] sending a frame of a size that no side takes is a bug, and harms no connection",
+  "[TR3] sending a frame of an invalid size is a defect, and leaves the connection usable",
   () =>
     Effect.gen(function* () {
       const { connection, other } = yield* open
@@ -97,7 +97,7 @@ it.effect("[TR4] a second fiber that receives at the same time is a bug", () =>
   })
 )
 
-it.effect("[TR8] a socket that does not open leaves nothing open", () =>
+it.effect("[TR8] a socket that fails to open leaks no resources", () =>
   Effect.gen(function* () {
     let opened = 0
     const failure = new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1006 }) })
@@ -118,7 +118,7 @@ it.effect("[TR8] a socket that does not open leaves nothing open", () =>
 )
 
 it.effect(
-  "[TR8] an interrupted dial, send, receive or close leaves the connection to its scope",
+  "[TR8] after an interrupted dial, send, receive or close, the scope still closes the connection",
   () =>
     Effect.gen(function* () {
       const scope = yield* Scope.make()
@@ -132,7 +132,7 @@ it.effect(
     })
 )
 
-/** A connection whose socket counts, and its other end. Both end together. */
+/** A connection whose socket counts its calls, and its other end. Both close together. */
 const open = Effect.gen(function* () {
   const limits = yield* TransportLimits.current
   const pair = yield* MemorySocket.makePair

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { Address } from "../../src/transport/Address.ts"
 import { DialFailed, ListenFailed, Transport } from "../../src/transport/Transport.ts"
 
-/** Refuses everything itself, in its own words. */
+/** An implementation that rejects every call with a recognizable error. */
 const implementation: Transport["Service"] = {
   dial: (address) => Effect.fail(new DialFailed({ address, reason: "dialled" })),
   listen: (address) =>
@@ -20,7 +20,7 @@ const outcomes = (transport: Transport["Service"], text: string) =>
 
 const everywhere = ["0.0.0.0:7400", "[::]:7400", "10.0.0.6:7400", "example.org:7400"]
 
-it.effect("[SE8] a transport that proves nothing gets only addresses of this machine", () =>
+it.effect("[SE8] an unauthenticated transport is restricted to addresses of this machine", () =>
   Effect.gen(function* () {
     const transport = Transport.make(implementation)
     for (const text of everywhere) {
@@ -33,7 +33,7 @@ it.effect("[SE8] a transport that proves nothing gets only addresses of this mac
   })
 )
 
-it.effect("[SE8] a transport whose connections prove the other end gets every address", () =>
+it.effect("[SE8] an authenticated transport may use any address", () =>
   Effect.gen(function* () {
     const transport = Transport.make({ ...implementation, isProven: true })
     for (const text of everywhere)

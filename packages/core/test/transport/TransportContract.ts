@@ -1,9 +1,9 @@
 /**
- * What every transport promises, as one suite: memory, TCP and the simulated network run it, and the
- * next one will.
+ * The contract tests that every transport must pass. The memory, TCP and simulated transports all run
+ * this suite.
  *
- * A transport under test brings its layer, and a way to connect without being a well-behaved
- * connection: `RawNetwork`.
+ * A transport under test provides its layer and a `RawNetwork`, which opens raw sockets that can
+ * violate the framing.
  */
 import { describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -39,6 +39,7 @@ export const contract = (test: Test): void => {
     describe(`handlers and scopes, by ${way}`, () => handlers(by))
   }
   describe("consume", () => consuming(test))
-  describe("consume, where the connection has none", () => consuming(withoutConsume(test)))
+  describe("consume, on a connection that does not implement it", () =>
+    consuming(withoutConsume(test)))
   describe("addresses", () => addresses(test))
 }

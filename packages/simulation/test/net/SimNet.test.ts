@@ -108,7 +108,7 @@ describe("SimNet", () => {
     kernel.runUntil(5_000)
     assert.strictEqual(outcome(fiber), "waits")
     kernel.runUntil(6_000)
-    assert.strictEqual(outcome(fiber), "the connection to 127.0.0.2:7400 is over: it was cut")
+    assert.strictEqual(outcome(fiber), "the connection to 127.0.0.2:7400 has ended: it was cut")
     there.mend(6_000)
     kernel.runUntil(600_000)
     assert.deepStrictEqual(served, [])
@@ -128,7 +128,7 @@ describe("SimNet", () => {
     kernel.runUntil(1_035)
     assert.strictEqual(outcome(fiber), "waits")
     kernel.runUntil(1_045)
-    assert.match(outcome(fiber), /is over: it was cut/)
+    assert.match(outcome(fiber), /has ended: it was cut/)
   })
 
   it("resets in the midst of what is under way: of it arrives a first part, of any length", () => {
@@ -152,7 +152,7 @@ describe("SimNet", () => {
       for (const connection of net.between("left", "right")) connection.reset()
       kernel.runUntil(1_000)
       assert.deepStrictEqual(arrived, words.slice(0, arrived.length))
-      assert.match(outcome(fiber), /is over/)
+      assert.match(outcome(fiber), /has ended/)
       lengths.add(arrived.length)
     }
     assert.isAbove(lengths.size, 5)
@@ -172,7 +172,7 @@ describe("SimNet", () => {
     net.end({ host: hosts.right, process })
     kernel.runUntil(100)
     assert.deepStrictEqual(words, ["last"])
-    assert.match(outcome(fiber), /is over: the other side ended it/)
+    assert.match(outcome(fiber), /has ended: the other side ended it/)
   })
 
   it("leaves the connections of a lost machine open, until it is back and says that it knows nothing", () => {
@@ -189,7 +189,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), "waits")
     hosts.right.isDark = false
     kernel.runUntil(61_000)
-    assert.match(outcome(fiber), /is over: it was cut/)
+    assert.match(outcome(fiber), /has ended: it was cut/)
   })
 
   it("lets nothing through while one direction is narrow, but slowly", () => {

@@ -6,7 +6,7 @@ import { type Test, anyPort } from "./harness.ts"
 
 export const addresses = (test: Test) => {
   test(
-    "[TR10] port 0 is a free port, and the listener says which",
+    "[TR10] port 0 binds a free port, which the listener reports",
     Effect.gen(function* () {
       const transport = yield* Transport
       const [first, second] = yield* Effect.all([
@@ -19,7 +19,7 @@ export const addresses = (test: Test) => {
   )
 
   test(
-    "[TR10] dialing where nobody listens fails with the address and a reason",
+    "[TR10] dialing an address without a listener fails with the address and a reason",
     Effect.gen(function* () {
       const transport = yield* Transport
       const { address } = yield* Effect.scoped(transport.listen(anyPort))
@@ -30,7 +30,7 @@ export const addresses = (test: Test) => {
   )
 
   test(
-    "[TR10] listening on a port in use fails and says what to do",
+    "[TR10] listening on a port in use fails with a remedy",
     Effect.gen(function* () {
       const transport = yield* Transport
       const { address } = yield* transport.listen(anyPort)
@@ -41,11 +41,11 @@ export const addresses = (test: Test) => {
   )
 
   test(
-    "[TR11] listening where other machines could connect is refused unless they prove what they are",
+    "[TR11] only an authenticated transport may listen where other machines can connect",
     Effect.gen(function* () {
       const transport = yield* Transport
       if (transport.isProven === true) {
-        // An address for documentation: no machine has it, and that is all that is wrong with it.
+        // An address reserved for documentation: listening fails only because no machine has it.
         const address = Address.Address.make("192.0.2.1:7400")
         const error = yield* Effect.flip(transport.listen(address))
         return assert.strictEqual(error.reason, "NotSupported")

@@ -20,7 +20,7 @@ import {
 
 export const consuming = (test: Test) => {
   test(
-    "[TR1] consume hands out all frames, whole, in order and once",
+    "[TR1] consume delivers all frames, whole, in order and once",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const sent = Array.from({ length: 300 }, (_, index) => pattern(1 + ((index * 997) % 70_000)))
@@ -30,7 +30,7 @@ export const consuming = (test: Test) => {
   )
 
   test(
-    "[TR4] consume reads no more while what `take` returned is not done",
+    "[TR4] consume pauses reading until the effect that `take` returned completes",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const total = 64 * 1024 * 1024
@@ -61,7 +61,7 @@ export const consuming = (test: Test) => {
   )
 
   test(
-    "[TR4] an interrupted consume loses no frame, whoever takes the next",
+    "[TR4] an interrupted consume loses no frame for the next receiver",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const sent = [1, 2, 3, 4].map(pattern)
@@ -80,7 +80,7 @@ export const consuming = (test: Test) => {
   )
 
   test(
-    "[TR4] consume ends with the failure or the defect of `take`, and the connection goes on",
+    "[TR4] consume ends with the failure or defect of `take`, and the connection stays open",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const broken = new Error("broken")
@@ -104,7 +104,7 @@ export const consuming = (test: Test) => {
   )
 
   test(
-    "[TR6] consume hands out the last frames, and then says why the connection is over",
+    "[TR6] consume delivers the last frames, and then fails with the reason for the disconnect",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const sent = Array.from({ length: 50 }, (_, index) => pattern(20_000 + index))
@@ -124,7 +124,7 @@ export const consuming = (test: Test) => {
   )
 
   test(
-    "[TR6] this side's close, a cut and a frame that is none end consume with a typed error",
+    "[TR6] a local close, a reset and a malformed frame each end consume with a typed error",
     Effect.gen(function* () {
       const [client] = yield* pair
       const closed = yield* start(Effect.flip(consume(client, () => undefined)))
@@ -163,7 +163,7 @@ export const consuming = (test: Test) => {
 
 class Enough extends Data.TaggedError("Enough")<{ readonly frames: ReadonlyArray<Uint8Array> }> {}
 
-/** Consumes until `count` frames have come. */
+/** Consumes until `count` frames have arrived. */
 const consumeCount = (connection: Connection, count: number) => {
   const taken: Array<Uint8Array> = []
   return consume(connection, (frames) => {

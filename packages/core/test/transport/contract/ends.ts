@@ -34,7 +34,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR5] close ends in time when the other side neither reads nor ends",
+    "[TR5] close times out if the other side neither reads nor closes",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       const sending = yield* start(Effect.forever(server.send(bulk)))
@@ -50,7 +50,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[SE4] cut ends at once when the other side neither reads nor ends",
+    "[SE4] cut returns at once if the other side neither reads nor closes",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       const sending = yield* start(Effect.forever(server.send(bulk)))
@@ -72,7 +72,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR6] this side's close ends its own waiting send and receive with a typed error",
+    "[TR6] a local close fails the pending send and receive with a typed error",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const receiving = yield* start(Effect.flip(client.receive))
@@ -91,7 +91,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR6] a connection that is cut fails what waits and what comes later",
+    "[TR6] a reset fails pending and later operations",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       const sending = yield* start(Effect.flip(Effect.forever(server.send(bulk))))
@@ -108,7 +108,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR6] a waiting send fails when the connection is cut and nobody receives",
+    "[TR6] a reset fails a pending send even if no fiber is receiving",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       const sending = yield* start(Effect.flip(Effect.forever(server.send(bulk))))
@@ -119,7 +119,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR6] a side that ends in the middle of a frame has broken the connection",
+    "[TR6] closing in the middle of a frame is reported as a broken connection",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       yield* peer.write(Uint8Array.of(0, 0, 0, 1, 1, 0, 0, 0, 9, 1))
@@ -132,7 +132,7 @@ export const ends = (test: Test) => {
   )
 
   test(
-    "[TR6] a side that only half-closes gives its frames first, and is then let go wholly",
+    "[TR6] after a remote half-close, the frames are delivered and the connection is fully closed",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       yield* peer.write(Uint8Array.of(0, 0, 0, 1, 5))

@@ -40,7 +40,7 @@ export const frames = (test: Test) => {
   )
 
   test(
-    "[TR1] bytes that come one by one are the same frames",
+    "[TR1] decodes the same frames if the bytes arrive one by one",
     Effect.gen(function* () {
       const [peer, server] = yield* rawTo
       for (const byte of [0, 0, 0, 2, 7, 8, 0, 0, 0, 1, 9]) {
@@ -72,7 +72,7 @@ export const frames = (test: Test) => {
   )
 
   test(
-    "[TR2] what has arrived is not touched by what the sender does to its arrays later",
+    "[TR2] received frames do not change if the sender later modifies its arrays",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       for (const length of [100, 10_000, 50_000]) {

@@ -23,7 +23,7 @@ import {
 
 export const handlers = (test: Test) => {
   test(
-    "[TR7] a handler that ends, fails or dies closes its connection and touches no other",
+    "[TR7] a handler that ends, fails or dies closes only its own connection",
     Effect.gen(function* () {
       const listener = yield* listen((connection) =>
         Effect.gen(function* () {
@@ -64,7 +64,7 @@ export const handlers = (test: Test) => {
   )
 
   test(
-    "[TR8] the end of its scope closes a dialed connection, after what it sent",
+    "[TR8] closing the scope of a dialed connection flushes and closes it",
     Effect.gen(function* () {
       const listener = yield* listenQueue
       const sending = yield* start(
@@ -79,7 +79,7 @@ export const handlers = (test: Test) => {
   )
 
   test(
-    "[TR8] the end of its scope closes a listener, its connections, and its address",
+    "[TR8] closing the scope of a listener closes its connections and frees its address",
     Effect.gen(function* () {
       const interrupted = yield* Queue.unbounded<void>()
       const scope = yield* Scope.make()
@@ -112,12 +112,12 @@ export const handlers = (test: Test) => {
   )
 
   test(
-    "[TR8] a connection that no handler has taken up ends with its listener",
+    "[TR8] a connection that has no handler yet closes with its listener",
     Effect.gen(function* () {
       const transport = yield* Transport
       const scope = yield* Scope.make()
       const listener = yield* Scope.provide(transport.listen(anyPort), scope)
-      // Where both ends prove what they are, nothing is connected before a handler can be.
+      // With mutual authentication, a dial cannot complete before the listener runs.
       if (transport.isProven === true) {
         const dialing = yield* start(Effect.flip(dial(listener)))
         yield* turns(50)

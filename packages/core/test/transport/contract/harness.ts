@@ -1,4 +1,4 @@
-/** What the parts of the contract share: the transport under test, and small programs on it. */
+/** Fixtures shared by the transport contract tests. */
 import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ export interface RawPeer {
   readonly end: Effect.Effect<void>
   /** A reset, as when the process was killed. */
   readonly cut: Effect.Effect<void>
-  /** Everything that comes until the other side ends, whether politely or not. */
+  /** All bytes received until the other side closes or resets the connection. */
   readonly rest: Effect.Effect<Uint8Array>
 }
 
@@ -99,7 +99,7 @@ export const pair = Effect.gen(function* () {
   return yield* joined(listener)
 })
 
-/** A dialed connection and its other end. They end together: alone, each would wait for the other. */
+/** A dialed connection and its other end. They close together, since each close waits for the other. */
 export const joined = Effect.fnUntraced(function* (listener: {
   readonly address: Address.Address
   readonly connections: Queue.Queue<Connection>

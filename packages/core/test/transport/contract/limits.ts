@@ -26,7 +26,7 @@ export const limits = (test: Test) => {
   const total = 64 * 1024 * 1024
 
   test(
-    "[TR4] send suspends while the other side does not read, and goes on when it does",
+    "[TR4] send suspends while the other side does not read, and resumes when it does",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       let sentBytes = 0
@@ -50,7 +50,7 @@ export const limits = (test: Test) => {
   )
 
   test(
-    "[TR4] a send that is interrupted while it waits sends nothing, and keeps nobody waiting",
+    "[TR4] an interrupted send sends nothing, and does not block later sends",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       yield* client.send(pattern(900))
@@ -65,7 +65,7 @@ export const limits = (test: Test) => {
   )
 
   test(
-    "[TR4] frames that waited for room leave in the order of their sends",
+    "[TR4] frames that waited for queue space are written in the order of their sends",
     Effect.gen(function* () {
       const [client, server] = yield* pair
       const sent = Array.from({ length: 200 }, (_, index) => pattern(index + 1))
@@ -140,7 +140,7 @@ export const limits = (test: Test) => {
   )
 
   test(
-    "[TR9] one connection over the limit is closed at once, and a place that is free again is given",
+    "[TR9] closes a connection over the limit at once, and reuses a freed slot",
     Effect.gen(function* () {
       const listener = yield* listen(echo)
       const first = yield* Effect.scoped(

@@ -7,30 +7,26 @@ const Bytes = Schema.Array(Schema.Int.check(Schema.isBetween({ minimum: 0, maxim
 const Cuts = Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 40 })))
 const Frames = Schema.Array(Schema.Struct({ head: Schema.NonEmptyArray(Bytes.value), body: Bytes }))
 
-it.prop(
-  "[TR1] however the stream is cut, the frames that come out are those that went in",
-  [Frames, Cuts],
-  ([parts, cuts]) => {
-    const sent = parts.map(({ head, body }) => ({
-      head: Uint8Array.from(head),
-      body: Uint8Array.from(body)
-    }))
-    const stream = joined(encode(sent))
-    const { frames, insideFrame } = decodeAll(cut(stream, cuts))
-    assert.deepStrictEqual(
-      frames,
-      sent.map(({ head, body }) => joined([head, body]))
-    )
-    assert.isFalse(insideFrame)
-    assert.strictEqual(
-      stream.length,
-      sent.reduce((bytes, frame) => bytes + Framing.encodedBytes(frame), 0)
-    )
-  }
-)
+it.prop("[TR1] frames round-trip however the stream is split", [Frames, Cuts], ([parts, cuts]) => {
+  const sent = parts.map(({ head, body }) => ({
+    head: Uint8Array.from(head),
+    body: Uint8Array.from(body)
+  }))
+  const stream = joined(encode(sent))
+  const { frames, insideFrame } = decodeAll(cut(stream, cuts))
+  assert.deepStrictEqual(
+    frames,
+    sent.map(({ head, body }) => joined([head, body]))
+  )
+  assert.isFalse(insideFrame)
+  assert.strictEqual(
+    stream.length,
+    sent.reduce((bytes, frame) => bytes + Framing.encodedBytes(frame), 0)
+  )
+})
 
 it.prop(
-  "[TR3] any bytes at all give frames within the limit, the same for every way to cut them",
+  "[TR3] arbitrary bytes decode to frames within the limit, however they are split",
   [Bytes, Cuts],
   ([bytes, cuts]) => {
     const stream = Uint8Array.from(bytes)
@@ -41,7 +37,7 @@ it.prop(
 )
 
 it.prop(
-  "[TR3] a length outside the limit is refused when its fourth byte comes, after the frames before it",
+  "[TR3] rejects an invalid length at its fourth byte, after delivering the frames before it",
   [Schema.Int.check(Schema.isBetween({ minimum: limitBytes + 1, maximum: 0xffff_ffff })), Cuts],
   ([length, cuts]) => {
     for (const refused of [length, 0]) {
@@ -55,7 +51,7 @@ it.prop(
   }
 )
 
-it("[TR3] the longest frame is taken, and one byte more is not", () => {
+it("[TR3] accepts a frame at the limit, and rejects one that is a byte longer", () => {
   const longest = { head: new Uint8Array(limitBytes), body: new Uint8Array(0) }
   assert.strictEqual(decodeAll(encode([longest])).frames.length, 1)
   const longer = { head: new Uint8Array(limitBytes), body: new Uint8Array(1) }
@@ -72,7 +68,7 @@ it("[TR3] holds at most eight times what has arrived of a frame", () => {
   }
 })
 
-it("[TR13] small parts travel in one piece, large ones are not copied", () => {
+it("[TR13] packs small parts into one buffer, and does not copy large ones", () => {
   const small = { head: Uint8Array.of(1), body: Uint8Array.of(2) }
   const large = { head: Uint8Array.of(3), body: new Uint8Array(100_000) }
   assert.strictEqual(encode(Array.from({ length: 100 }, () => small)).length, 1)
@@ -85,7 +81,7 @@ it("[TR13] small parts travel in one piece, large ones are not copied", () => {
 })
 
 it.prop(
-  "[TR1] a large frame is written where it was placed, however it is cut",
+  "[TR1] writes a large frame to the receiver's buffer, however it is split",
   [Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 50_000 })))],
   ([cuts]) => {
     const sent = Uint8Array.from({ length: 200_000 }, (_, index) => (index * 31) & 255)
@@ -100,7 +96,7 @@ it.prop(
     const pieces = stream.flatMap((piece) => cut(piece, cuts))
     const [first, second] = pieces.flatMap((piece) => decoder.push(piece).frames)
     assert.deepStrictEqual(second, next)
-    // A frame whose first seven bytes come in pieces is handed out whole.
+    // If the 7-byte head spans chunks, the frame is delivered whole.
     const isPlaced = first!.length === 7
     assert.strictEqual(Buffer.compare(isPlaced ? room : first!, sent.subarray(isPlaced ? 7 : 0)), 0)
     assert.strictEqual(Buffer.compare(first!.subarray(0, 7), sent.subarray(0, 7)), 0)
@@ -108,7 +104,7 @@ it.prop(
 )
 
 it.prop(
-  "[TR1] no frame changes when a spent chunk is overwritten",
+  "[TR1] no frame changes when a released chunk is overwritten",
   [Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 500, maximum: 30_000 })))],
   ([cuts]) => {
     const sent = [5, 70_000, 70_000, 900, 70_000].map((length, at) =>
@@ -120,7 +116,7 @@ it.prop(
     let kept = 0
     for (const chunk of cut(stream, cuts)) {
       frames.push(...decoder.push(chunk).frames)
-      if (decoder.settle()) chunk.fill(0)
+      if (decoder.releaseChunk()) chunk.fill(0)
       else kept++
     }
     assert.deepStrictEqual(
@@ -145,7 +141,7 @@ const encode = (frames: ReadonlyArray<Framing.Frame>) => {
 const joined = (pieces: ReadonlyArray<Uint8Array>) =>
   Uint8Array.from(pieces.flatMap((it) => [...it]))
 
-/** Cuts `bytes` into pieces of the given lengths, again and again. */
+/** Splits `bytes` into chunks, cycling through the given lengths. */
 const cut = (bytes: Uint8Array, lengths: ReadonlyArray<number>) => {
   const pieces: Array<Uint8Array> = []
   for (let at = 0, nth = 0; at < bytes.length; nth++) {
