@@ -1,10 +1,9 @@
 /**
- * Seals bytes so that only the holder of a key can read them, and opens them again.
+ * Encrypts ("seals") bytes under a fresh key, and decrypts them again.
  *
- * Every seal makes its own key, so a key protects one content and no nonce can meet the same key
- * twice. What comes out is a body of noise and a key; whoever has both has the content. The body
- * travels as a file of its own (`toBytes`) or inside a picture (the package `image`), and may
- * change from one to the other without the key.
+ * Every call of `seal` generates its own key, so a nonce is never reused with a key. The result is an
+ * encrypted body and the key that decrypts it. The body is stored as a file of its own (`toBytes`) or
+ * hidden in a picture (`@distri/image`). Converting between the two needs no key.
  *
  * ```
  * content -> AES-256-GCM(fresh key, random nonce, "distri/img/1" || seal id)
@@ -32,7 +31,7 @@ import {
 export * from "./pure/EnvelopeError.ts"
 
 /**
- * The most bytes one seal takes: 16 MiB.
+ * The maximum size of the content to seal: 16 MiB.
  *
  * @category constants
  * @since 0.1.0
@@ -63,15 +62,15 @@ export const ContentKey = Schema.Redacted(
 export type ContentKey = typeof ContentKey.Type
 
 /**
- * Sealed bytes without their key: all that a carrier needs.
+ * Sealed bytes without their key: the part that is stored in a file or picture.
  *
  * @category models
  * @since 0.1.0
  */
 export interface SealedBody {
-  /** 16 random bytes, bound to the body: neither can be exchanged alone. */
+  /** 16 random bytes, authenticated together with the body: replacing either makes decryption fail. */
   readonly sealId: Uint8Array
-  /** Nonce, ciphertext and tag: the content's length and 28 bytes. */
+  /** Nonce, ciphertext and tag: 28 bytes longer than the content. */
   readonly body: Uint8Array
 }
 
@@ -114,8 +113,8 @@ export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aea
   })
 
 /**
- * The content of a sealed body. Wherever one bit of key, seal id or body differs, the answer is
- * `WrongKeyOrTampered` and no bytes at all.
+ * Decrypts a sealed body. If any bit of the key, seal id or body differs, fails with `WrongKeyOrTampered`
+ * and returns no partial content.
  *
  * @category functions
  * @since 0.1.0
@@ -163,8 +162,8 @@ export const toBytes = ({ body, sealId }: SealedBody): Uint8Array =>
   concat(EnvelopeHeader.write(0, sealId, body.length), body)
 
 /**
- * The sealed body in a file that `toBytes` made. A file with less or more behind its header than
- * the header says is `HeaderDamaged`. The body is a view of `file`, not a copy.
+ * Parses a file that `toBytes` made. Fails with `HeaderDamaged` if the body's length differs from the
+ * length in the header. The body is a view of `file`, not a copy.
  *
  * @category functions
  * @since 0.1.0
@@ -180,7 +179,7 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
   })
 
 /**
- * The reply that a client gets as plain bytes: the key, then the file.
+ * Concatenates the key and the file, for a service that returns both as one byte array.
  *
  * @category functions
  * @since 0.1.0
@@ -189,8 +188,8 @@ export const join = (key: ContentKey, file: Uint8Array): Uint8Array =>
   concat(Redacted.value(key), file)
 
 /**
- * Takes a plain reply apart: 32 bytes of key, then the file. A reply that is too short for both
- * is `HeaderDamaged`. The file is a view of `reply`, not a copy.
+ * Reverses `join`: splits a reply into the 32-byte key and the file. Fails with `HeaderDamaged` if the
+ * reply is too short for both. The file is a view of `reply`, not a copy.
  *
  * @category functions
  * @since 0.1.0

@@ -1,15 +1,17 @@
 /**
- * The cryptography of a grant: wraps the key of a resource for one viewer.
+ * The cryptography of a grant, which is an owner's permission for one viewer to view a resource a limited
+ * number of times. The grant contains the resource's key, wrapped (encrypted) for that viewer.
  *
  * ```
  *   wrapping key = HKDF-SHA256(X25519(ephemeral key, viewer's key) || share,
  *                              salt: grant id, info: "distri/grant/1" || owner || viewer || content id)
  * ```
  *
- * The cloud keeps the share, and releases it once for each view. The cloud alone lacks the viewer's key
- * (PE10), the viewer alone lacks the share, and the owner may be offline.
+ * The share is a random secret that the cloud stores, and releases once for each view. Neither side can
+ * unwrap alone: the cloud lacks the viewer's key (PE10), and the viewer lacks the share. The owner may be
+ * offline.
  *
- * **Gotchas**: after one view a changed program can keep the share, the key and the resource.
+ * **Gotchas**: after one view, a modified client can keep the share, the key and the resource.
  */
 import { concat } from "effect/Bytes"
 import * as Kdf from "effect/crypto/Kdf"
@@ -26,7 +28,11 @@ import { statement } from "./Signed.ts"
 
 const Bytes = Schema.Uint8ArrayFromBase64
 
-/** A peer's word that keys may be wrapped for this X25519 key of its own (PE8). @category schemas */
+/**
+ * A peer's signed name and X25519 public key, for which owners wrap resource keys (PE8).
+ *
+ * @category schemas
+ */
 export const Card = statement("card", Schema.Struct({ name: PeerName, exchange: Bytes }))
 
 /** Signs the card of a peer. @category constructors */
@@ -35,7 +41,11 @@ export const cardOf = Effect.fnUntraced(function* (keys: Omit<PeerKeys["Service"
   return yield* Card.sign(keys, { name: keys.name, exchange })
 }, Effect.orDie)
 
-/** Milliseconds since 1970, up to the year 9999. `null`: never. @category schemas */
+/**
+ * An expiry time in milliseconds since 1970, up to the year 9999, or `null` for no expiry.
+ *
+ * @category schemas
+ */
 export const ExpiresMs = Schema.NullOr(
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 253_402_300_799_999 }))
 )
@@ -51,7 +61,11 @@ const TermsSchema = Schema.Struct({
   wrapped: Bytes
 })
 
-/** What the owner signs. `views` and `expiresMs` are where the cloud's count begins. @category schemas */
+/**
+ * The grant as the owner signs it. `views` and `expiresMs` are the initial quota in the cloud.
+ *
+ * @category schemas
+ */
 export const Terms = statement("grant", TermsSchema)
 /** @category models */
 export type Terms = typeof TermsSchema.Type

@@ -1,4 +1,4 @@
-/** What the operations of `Peer` take, give and fail with. */
+/** The option, result and error types of the operations of `Peer`. */
 import type * as DateTime from "effect/DateTime"
 import type { DiskFailed } from "../log/storage/Disk.ts"
 import type { SealError } from "./Envelope.ts"
@@ -12,13 +12,21 @@ export interface PeerOptions {
   readonly folder: string
   /** Where other peers dial this one. Default: a free port on all interfaces. */
   readonly listen?: string | undefined
-  /** IP addresses and ports for other peers to dial, as behind a forwarded port. Default: the addresses of the listener. */
+  /**
+   * The IP addresses and ports that other peers should dial, for example a forwarded port. Default: the
+   * addresses of the listener.
+   */
   readonly advertise?: ReadonlyArray<string> | undefined
-  /** `false`: all connections are relayed, so no other peer learns the address of this one. Default `true`. */
+  /** If `false`, all connections are relayed, which hides this peer's address from others. Default `true`. */
   readonly direct?: boolean | undefined
 }
 
-/** `name`: 1 to 200 bytes, and no path. `bytes`: 1 byte to 16 MiB. @category models @since 0.1.0 */
+/**
+ * A resource to publish. `name` has 1 to 200 bytes and is not a path. `bytes` has 1 byte to 16 MiB.
+ *
+ * @category models
+ * @since 0.1.0
+ */
 export interface ResourceSource {
   readonly name: string
   readonly bytes: Uint8Array
@@ -26,7 +34,7 @@ export interface ResourceSource {
 
 /** @category models @since 0.1.0 */
 export interface PublishOptions {
-  /** Whether a published resource that is not given stays. Default: none does. */
+  /** Whether to keep a published resource that this call does not list. By default all such are withdrawn. */
   readonly keep?: ((name: string) => boolean) | undefined
 }
 
@@ -44,13 +52,13 @@ export interface CatalogFilter {
 
 /** @category models @since 0.1.0 */
 export interface GrantOptions {
-  /** By the clock of the cloud. `null`: never, the default of a new grant. */
+  /** When the grant expires, by the cloud's clock. `null` means never, the default for a new grant. */
   readonly expires?: DateTime.DateTime | Date | null | undefined
 }
 
-/** An absent field stays as it is. @category models @since 0.1.0 */
+/** A change to a grant. Omitted fields stay unchanged. @category models @since 0.1.0 */
 export interface GrantChange extends GrantOptions {
-  /** The new limit, which includes the views that are used. If that many are used, the grant ends. */
+  /** The new total, including the views already used. If that many are used, the grant ends. */
   readonly views?: number | undefined
   readonly revoke?: boolean | undefined
 }
@@ -75,20 +83,20 @@ export interface Viewed {
   readonly bytes: Uint8Array
   /** The views that are left after this one. */
   readonly remaining: number
-  /** `local`: the sealed file was here from an earlier view. */
+  /** How the sealed file was fetched. `local` means that it was cached from an earlier view. */
   readonly path: Path | "local"
 }
 
-type Forged = Errors.BadSignature | Errors.WrongKind
-type Ended = Errors.Exhausted | Errors.Revoked | Errors.Expired
-type OfResource =
+type SignatureError = Errors.BadSignature | Errors.WrongKind
+type GrantEndedError = Errors.Exhausted | Errors.Revoked | Errors.Expired
+type ResourceError =
   | Errors.InvalidName
   | Errors.NoSuchResource
   | Errors.ContentReplaced
   | Errors.ContentDamaged
 
 /** @category errors @since 0.1.0 */
-export type FindPeerError = CloudError | Errors.UnknownPeer | Forged
+export type FindPeerError = CloudError | Errors.UnknownPeer | SignatureError
 /** @category errors @since 0.1.0 */
 export type ConnectError =
   | CloudError
@@ -113,18 +121,18 @@ export type RequestError =
 /** @category errors @since 0.1.0 */
 export type GrantError =
   | FindPeerError
-  | OfResource
+  | ResourceError
   | Errors.NoSuchRequest
   | Errors.Expired
   | Errors.PeerLimitReached
 /** @category errors @since 0.1.0 */
-export type UpdateError = CloudError | Errors.NoSuchGrant | Ended
+export type UpdateError = CloudError | Errors.NoSuchGrant | GrantEndedError
 /** @category errors @since 0.1.0 */
 export type AccessError =
   | ConnectError
   | DiskFailed
-  | Forged
-  | Ended
-  | OfResource
+  | SignatureError
+  | GrantEndedError
+  | ResourceError
   | Errors.NoSuchGrant
   | Errors.GrantUnusable

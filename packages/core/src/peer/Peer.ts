@@ -10,7 +10,8 @@
  *         `------------- the sealed file, directly or relayed -------^
  * ```
  *
- * **Gotchas**: a quota binds honest programs only. After one view, a changed program has the bytes for good.
+ * **Gotchas**: the view limit is enforced only for unmodified clients. A modified client can keep the
+ * bytes after its first view.
  */
 import * as Context from "effect/Context"
 import { Aead } from "effect/crypto/Aead"
@@ -57,7 +58,7 @@ import {
 import { signerOf } from "./Signed.ts"
 
 type List<A> = Effect.Effect<ReadonlyArray<A>, Protocol.CloudError>
-/** The list, and then every change of it. While the cloud is away, the stream waits. */
+/** Emits the whole list, and then every change. While the cloud is unreachable, the stream waits. */
 type Changes<A> = Stream.Stream<ListChange<A>, Protocol.CloudError>
 
 /** @category errors @since 0.1.0 */
@@ -79,14 +80,15 @@ export class Peer extends Context.Service<
     readonly id: PeerId
     readonly name: string
 
-    /** Finds a peer by name or by id. An id proves itself; which id a name has is the word of the cloud. */
+    /** Finds a peer by name or id. A lookup by id is verified by signature; one by name trusts the cloud. */
     readonly findPeer: (nameOrId: string) => Effect.Effect<PeerInfo, Operations.FindPeerError>
     /** All peers that have enrolled, online or not. */
     readonly fetchPeers: Stream.Stream<PeerInfo, Protocol.CloudError>
 
     /**
-     * Makes `resources` the catalog of this peer: seals what is new, and withdraws what is not given. Every
-     * client sees the names and sizes. After a failure, the same call again completes the work.
+     * Replaces this peer's catalog with `resources`: encrypts the new ones, and withdraws those not
+     * listed. Every client can see the names and sizes. After a failure, retry the same call to complete
+     * the work.
      */
     readonly publishInfo: (
       resources: ReadonlyArray<Operations.ResourceSource>,
@@ -98,7 +100,7 @@ export class Peer extends Context.Service<
       filter?: Operations.CatalogFilter
     ) => Stream.Stream<CatalogEntry, Protocol.CloudError>
 
-    /** Asks the owner for views, in the place of an earlier request. Returns the id of the request. */
+    /** Asks the owner for views, replacing any earlier request for the resource. Returns the request's id. */
     readonly requestResource: (
       owner: PeerId,
       name: string,
@@ -107,8 +109,8 @@ export class Peer extends Context.Service<
     ) => Effect.Effect<string, Operations.RequestError>
 
     /**
-     * Grants 1 to 1,000,000 views, whether the viewer has asked or not, in the place of an earlier grant.
-     * `views: 0` denies the request instead, and returns nothing.
+     * Grants 1 to 1,000,000 views, with or without a request, and replaces any earlier grant to this
+     * viewer for the resource. `views: 0` denies the request instead, and returns undefined.
      */
     readonly grantResource: <Views extends number>(
       viewer: PeerId,
@@ -117,15 +119,15 @@ export class Peer extends Context.Service<
       options?: Operations.GrantOptions
     ) => Effect.Effect<0 extends Views ? GrantId | undefined : GrantId, Operations.GrantError>
 
-    /** Changes a grant of this peer. One that has ended cannot be revived: make a new one. */
+    /** Changes a grant that this peer made. An ended grant cannot be reactivated: make a new one. */
     readonly updatePermissions: (
       grant: GrantId,
       change: Operations.GrantChange
     ) => Effect.Effect<GrantStatus, Operations.UpdateError>
 
     /**
-     * Takes one view, and returns the bytes. The owner has to be online for the first view only. If this
-     * fails and is repeated within 2 minutes, both together spend one view.
+     * Uses one view, and returns the resource's bytes. The owner has to be online for the first view
+     * only. A retry within 2 minutes of a failed call does not use a second view.
      */
     readonly accessResource: (
       owner: PeerId,
@@ -139,10 +141,10 @@ export class Peer extends Context.Service<
     /** The open requests to this peer. */
     readonly inboxQueue: List<ResourceRequest>
     readonly inboxQueueChanges: Changes<ResourceRequest>
-    /** The grants to this peer, with those that ended in the last 30 days. */
+    /** The grants to this peer, including those that ended in the last 30 days. */
     readonly availableResources: List<GrantStatus>
     readonly availableResourcesChanges: Changes<GrantStatus>
-    /** The grants by this peer, likewise. */
+    /** The grants made by this peer, including those that ended in the last 30 days. */
     readonly sharedImages: List<GrantStatus>
     readonly sharedImagesChanges: Changes<GrantStatus>
 
@@ -156,7 +158,7 @@ export class Peer extends Context.Service<
       payload: Service.Payload<S>,
       options?: Pick<CallOptions, "timeout">
     ) => Effect.Effect<Service.Success<S>, Service.Error<S> | Operations.ConnectError>
-    /** As `Client.stream`, with a service that the other peer offers. */
+    /** Like `Client.stream`, for a service that the other peer offers. */
     readonly stream: <S extends Service.AnyStreaming, P extends Service.Sent<S>>(
       peer: PeerId,
       service: S,
@@ -167,7 +169,7 @@ export class Peer extends Context.Service<
       Service.StreamError<S, P> | StreamBroken | Operations.ConnectError,
       Service.StreamServices<P>
     >
-    /** As `Client.upload`, likewise. */
+    /** Like `Client.upload`, for a service that the other peer offers. */
     readonly upload: <S extends Service.Any, P extends Service.Sent<S>>(
       peer: PeerId,
       service: S,
@@ -179,16 +181,19 @@ export class Peer extends Context.Service<
       Service.StreamServices<P>
     >
   }
-  // Where there is none, Effect says only this name.
+  // The key includes a hint, because Effect prints only the key when a service is missing.
 >()("@distri/core/peer/Peer, which NodePeer.layer({ folder }) provides") {
-  /** In a handler of a peer: that peer. It adds no requirement, since the handler is built before the peer. */
+  /**
+   * Gives a service handler the peer that runs it. Unlike `yield* Peer` it adds no requirement to the
+   * type, since handlers are built before the peer.
+   */
   static readonly self = Effect.suspend(() => Peer) as Effect.Effect<Peer["Service"]>
 
   /**
    * A peer on any platform. Programs use `NodePeer.layer`, and simulations `SimPeer.layer`.
    *
-   * `services`: what other peers may call. Requires a handler for each, which reads its caller from
-   * `PeerIdentity`. A peer has no `Database`.
+   * `services` are the services that other peers may call. Each needs a handler, which can read its
+   * caller from `PeerIdentity`. Handlers on a peer have no `Database`.
    */
   static readonly layer = <Rpcs extends Rpc.Any = never>(
     options: Operations.PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
@@ -221,7 +226,7 @@ const make = Effect.fnUntraced(function* (
   const view = yield* Viewer.make(id, folder, connections)
   const publishing = yield* Semaphore.make(1)
 
-  const own = Effect.provideContext(
+  const withServices = Effect.provideContext(
     Context.pick(
       Client,
       PeerKeys,
@@ -232,14 +237,17 @@ const make = Effect.fnUntraced(function* (
       Signature
     )(yield* Effect.context<Client | Cryptography | PeerKeys>())
   )
-  const calls = Connections.calls({ ...connections, to: (other) => own(connections.to(other)) })
+  const calls = Connections.calls({
+    ...connections,
+    to: (other) => withServices(connections.to(other))
+  })
   const peer: Peer["Service"] = Peer.of({
     id,
     name,
     ...directoryOf({ call }),
     ...listsOf(call),
-    findPeer: (peer) => own(findPeer(String(peer).trim())),
-    publishInfo: (...given) => own(publishing.withPermit(Owner.publish(owner, ...given))),
+    findPeer: (peer) => withServices(findPeer(String(peer).trim())),
+    publishInfo: (...args) => withServices(publishing.withPermit(Owner.publish(owner, ...args))),
     requestResource: (owner, given, views, note) =>
       Effect.flatMap(resourceName(given), (name) =>
         call(Protocol.RequestViews, {
@@ -249,10 +257,10 @@ const make = Effect.fnUntraced(function* (
           note: (note ?? "").replaceAll(/\s+/g, " ").trim()
         })
       ),
-    grantResource: (...given) =>
-      own(Effect.map(Owner.grant(owner, ...given), (grant) => grant as GrantId)),
-    updatePermissions: (...given) => own(Owner.update(...given)),
-    accessResource: (...given) => own(view(...given)),
+    grantResource: (...args) =>
+      withServices(Effect.map(Owner.grant(owner, ...args), (grant) => grant as GrantId)),
+    updatePermissions: (...args) => withServices(Owner.update(...args)),
+    accessResource: (...args) => withServices(view(...args)),
     ...(calls as Pick<Peer["Service"], "call" | "stream" | "upload">)
   })
   yield* Effect.provideService(Server.start(services, owner, rendezvous), Peer, peer)
@@ -291,7 +299,7 @@ const listsOf = (call: Client["Service"]["call"]) => {
   }
 }
 
-/** Renews the credential now and every 5 minutes, so that it follows the cloud key. Returns the id. */
+/** Renews the credential now and every 5 minutes, to pick up a rotated cloud key. Returns the peer's id. */
 const stayEnrolled = Effect.gen(function* () {
   const { call } = yield* Client
   const keys = yield* PeerKeys

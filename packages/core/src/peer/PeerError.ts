@@ -1,9 +1,9 @@
-/** What the operations of a peer fail with, besides the errors of any call. */
+/** The errors of peer operations, in addition to the `CallError`s that any call can fail with. */
 import * as Schema from "effect/Schema"
 import { printable } from "./pure/printable.ts"
 
 /**
- * The line is not an invite of this cloud.
+ * The string is not a valid invite for this cloud.
  *
  * @category errors
  * @since 0.1.0
@@ -15,7 +15,7 @@ export class InviteInvalid extends Schema.TaggedError<InviteInvalid>()("InviteIn
 }
 
 /**
- * The time of the invite is over.
+ * The invite has expired.
  *
  * @category errors
  * @since 0.1.0
@@ -27,7 +27,7 @@ export class InviteExpired extends Schema.TaggedError<InviteExpired>()("InviteEx
 }
 
 /**
- * Another key has enrolled with the invite.
+ * A peer with another key has already used the invite.
  *
  * @category errors
  * @since 0.1.0
@@ -39,7 +39,7 @@ export class InviteUsed extends Schema.TaggedError<InviteUsed>()("InviteUsed", {
 }
 
 /**
- * Another key has enrolled under the name. A name is never given to a second key.
+ * A peer with another key has enrolled under the name. Names are never reassigned.
  *
  * @category errors
  * @since 0.1.0
@@ -53,7 +53,7 @@ export class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {
 }
 
 /**
- * The cloud has no card of this id or name.
+ * No peer with this id or name has enrolled.
  *
  * @category errors
  * @since 0.1.0
@@ -67,7 +67,7 @@ export class UnknownPeer extends Schema.TaggedError<UnknownPeer>()("UnknownPeer"
 }
 
 /**
- * A card or a grant is not what the expected peer has signed.
+ * A grant or a card (a peer's signed name and public key) lacks a valid signature of the expected peer.
  *
  * @category errors
  * @since 0.1.0
@@ -81,7 +81,7 @@ export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignatu
 }
 
 /**
- * The signature is good, but is for another kind of statement or another cloud.
+ * The signature is valid, but is for another kind of statement or another cloud.
  *
  * @category errors
  * @since 0.1.0
@@ -91,12 +91,12 @@ export class WrongKind extends Schema.TaggedError<WrongKind>()("WrongKind", {
   cloud: Schema.String
 }) {
   override get message() {
-    return `what was signed is not a ${this.kind} of the cloud ${this.cloud}`
+    return `the signed statement is not a ${this.kind} of the cloud ${this.cloud}`
   }
 }
 
 /**
- * No resource can have this name. The message does not repeat it, since it may control a terminal.
+ * The resource name is invalid. The message omits it, since it may contain terminal escape sequences.
  *
  * @category errors
  * @since 0.1.0
@@ -138,7 +138,7 @@ export class NoSuchRequest extends Schema.TaggedError<NoSuchRequest>()("NoSuchRe
 }
 
 /**
- * The grant does not exist, or is not the caller's. The answer is the same for both.
+ * The grant does not exist, or the caller is not a party to it. The two cases look the same on purpose.
  *
  * @category errors
  * @since 0.1.0
@@ -164,7 +164,7 @@ export class AlreadyGranted extends Schema.TaggedError<AlreadyGranted>()("Alread
 }
 
 /**
- * The last view of the grant is used.
+ * All views of the grant are used.
  *
  * @category errors
  * @since 0.1.0
@@ -188,7 +188,7 @@ export class Revoked extends Schema.TaggedError<Revoked>()("Revoked", {}) {
 }
 
 /**
- * The time of the grant is over.
+ * The grant has expired.
  *
  * @category errors
  * @since 0.1.0
@@ -214,7 +214,7 @@ export class ContentReplaced extends Schema.TaggedError<ContentReplaced>()("Cont
 }
 
 /**
- * The owner sent other bytes than the grant names, twice. No view is spent.
+ * Two downloads from the owner both failed to match the hash in the grant. No view is spent.
  *
  * @category errors
  * @since 0.1.0
@@ -228,7 +228,8 @@ export class ContentDamaged extends Schema.TaggedError<ContentDamaged>()("Conten
 }
 
 /**
- * The key in the grant does not open the resource. If the viewer finds that out, it has spent one view.
+ * The grant's key does not decrypt the resource. If the viewer, rather than the cloud, detects this, one
+ * view has been spent.
  *
  * @category errors
  * @since 0.1.0
@@ -242,7 +243,7 @@ export class GrantUnusable extends Schema.TaggedError<GrantUnusable>()("GrantUnu
 }
 
 /**
- * The peer has as many of these as `PeerLimits` allows.
+ * The peer has reached the `PeerLimits` maximum for `what`.
  *
  * @category errors
  * @since 0.1.0
@@ -252,17 +253,17 @@ export class PeerLimitReached extends Schema.TaggedError<PeerLimitReached>()("Pe
   max: Schema.Natural
 }) {
   override get message() {
-    const cure = {
+    const remedy = {
       resources: "withdraw some",
       "open requests": "wait for answers",
-      grants: "wait until ended ones go, after 30 days"
+      grants: "wait until ended grants are deleted, after 30 days"
     }
-    return `a peer may have ${this.max} ${this.what}; ${cure[this.what]}, or raise PeerLimits on the nodes`
+    return `a peer may have ${this.max} ${this.what}; ${remedy[this.what]}, or raise PeerLimits on the nodes`
   }
 }
 
 /**
- * The peer has asked a node too often within a minute.
+ * The peer has exceeded a node's per-minute limit of connections or views.
  *
  * @category errors
  * @since 0.1.0
@@ -291,7 +292,7 @@ export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("Id
 }
 
 /**
- * No connection to the peer works. `tried` says why for each way.
+ * All attempts to connect to the peer failed. `tried` has the reason for each route.
  *
  * @category errors
  * @since 0.1.0
@@ -301,7 +302,7 @@ export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("Peer
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {
-    // The other peer may have written `why`.
+    // `why` may come from the other peer, so truncate and sanitize it.
     const tried = this.tried.map(({ way, why }) => `${way}: ${printable(why.slice(0, 200))}`)
     return `cannot reach the peer ${this.peer} (${tried.join("; ")}); check that it is online, and try again`
   }

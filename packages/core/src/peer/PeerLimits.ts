@@ -6,27 +6,27 @@ import * as Context from "effect/Context"
  * @since 0.1.0
  */
 export interface PeerLimits {
-  /** Node: catalog entries of one owner. */
+  /** On a node: catalog entries per owner. */
   readonly resourcesMax: number
-  /** Node: open requests of one viewer. */
+  /** On a node: open requests per viewer. */
   readonly requestsMax: number
-  /** Node: grants of one owner. A grant that has ended counts for 30 more days. */
+  /** On a node: grants per owner. A grant that has ended counts for 30 more days. */
   readonly grantsMax: number
-  /** Node: connections that one peer asks for in a minute. */
+  /** On a node: connection requests per peer and minute. */
   readonly connectsPerMinute: number
-  /** Node: views that one peer asks for in a minute. */
+  /** On a node: view requests per peer and minute. */
   readonly viewsPerMinute: number
-  /** Node: connections that it relays at once. */
+  /** On a node: concurrent relayed connections. */
   readonly relaysMax: number
-  /** Node: how many of these one peer has asked for. */
+  /** On a node: concurrent relayed connections initiated by one peer. */
   readonly relaysOfPeerMax: number
-  /** Node: the speed of one relayed connection. Relaying shares a thread with the log. */
+  /** On a node: the bandwidth of one relayed connection. Relaying shares a thread with the Raft log. */
   readonly relayBytesPerSecond: number
-  /** Node: a relayed connection is closed after this many bytes. */
+  /** On a node: a relayed connection is closed after this many bytes. */
   readonly relayBytesMax: number
-  /** Peer: downloads at once. Further ones wait. */
+  /** On a peer: concurrent downloads. Further ones wait. */
   readonly transfersMax: number
-  /** Peer: ciphertext of other owners on its disk. The least recently used is deleted first. */
+  /** On a peer: the size of the download cache on disk. The least recently used file is evicted first. */
   readonly cacheBytesMax: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * What peers need of a platform: keys, and connections that prove them. `@distri/node` implements these
- * with certificates and TLS, `@distri/simulation` without.
+ * The services that a platform provides for peers: keys and authenticated connections. `@distri/node`
+ * implements them with certificates and TLS, `@distri/simulation` without.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -18,7 +18,7 @@ import type { Connection, ConnectionLost, Transport } from "../transport/Transpo
 /** @category services @since 0.1.0 */
 export type Cryptography = Aead | Kdf | KeyAgreement | SecureRandom | Signature
 
-/** 32 bytes. @category models @since 0.1.0 */
+/** A 32-byte secret key. @category models @since 0.1.0 */
 export type Secret = Redacted.Redacted<Uint8Array>
 
 /**
@@ -33,17 +33,17 @@ export class PeerKeys extends Context.Service<
     readonly name: string
     /** The name of the cloud. Everything that the peer signs contains it. */
     readonly cloud: string
-    /** Ed25519. */
+    /** The Ed25519 private key. */
     readonly signing: Secret
-    /** X25519. */
+    /** The X25519 private key. */
     readonly exchange: Secret
-    /** Takes what `CloudKeys.certify` has made, so that the peer follows a change of the cloud key. */
+    /** Installs a new credential from `CloudKeys.certify`, so that the peer survives a cloud key rotation. */
     readonly renewed: (credential: string) => Effect.Effect<void>
   }
 >()("@distri/core/peer/PeerKeys") {}
 
 /**
- * Connections between peers. At both ends, `proof` says which key the other end holds.
+ * Mutually authenticated connections between peers: `proof` identifies the key of the other end.
  *
  * @category services
  * @since 0.1.0
@@ -51,9 +51,9 @@ export class PeerKeys extends Context.Service<
 export class PeerTransport extends Context.Service<
   PeerTransport,
   Pick<Transport["Service"], "dial" | "listen"> & {
-    /** Where others may reach a listener: one on all interfaces has several addresses. */
+    /** The addresses at which others can reach a listener. A listener on all interfaces has several. */
     readonly addressesOf: (listener: Address) => ReadonlyArray<Address>
-    /** Opens a connection inside `carrier`, which a relay can neither read nor alter. */
+    /** Opens an end-to-end encrypted connection over `carrier`, so a relay can neither read nor alter it. */
     readonly tunnel: (
       carrier: Connection,
       side: "caller" | "callee"
@@ -62,15 +62,15 @@ export class PeerTransport extends Context.Service<
 >()("@distri/core/peer/PeerTransport") {}
 
 /**
- * What a node does for peers with the cloud key.
+ * The operations for peers that need the cloud key. Only nodes have them.
  *
  * @category models
  * @since 0.1.0
  */
 export interface CloudKeys {
-  /** One for each line of the cloud key. */
+  /** One encryption key for each line of the cloud key file, which has several lines during a rotation. */
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
-  /** What an invite says, if the cloud key has signed it. */
+  /** Parses an invite. Returns undefined unless it is signed with the cloud key. */
   readonly readInvite: (
     line: string
   ) => { readonly id: string; readonly name: string; readonly expiresMs: number } | undefined

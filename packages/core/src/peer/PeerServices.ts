@@ -1,5 +1,5 @@
 /**
- * Makes a cloud the directory, the counter of views and the relay of peers.
+ * The node-side services for peers: a directory of peers and resources, view counting, and a relay.
  *
  * ```ts
  * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(
@@ -59,7 +59,7 @@ const Handlers = Services.toLayer(
     const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
     const mayConnect = rateLimit("connections", connectsPerMinute)
     const mayView = rateLimit("views", viewsPerMinute)
-    const waiting = shareOfWaiting()
+    const limitPolls = longPollLimit()
     return Services.of({
       "distri/CloudName": () => Effect.succeed(cloud),
       "distri/Enrol": enrol,
@@ -76,9 +76,9 @@ const Handlers = Services.toLayer(
       "distri/TakeView": (view) => Effect.andThen(mayView, takeView(view)),
       "distri/ConnectPeer": (call) => Effect.andThen(mayConnect, connectPeer(call)),
       "distri/AnswerPeer": answerPeer,
-      "distri/FollowRequests": (round) => waiting(followRequests(round)),
-      "distri/FollowGrants": (round) => waiting(followGrants(round)),
-      "distri/FollowCalls": (round) => waiting(followCalls(round))
+      "distri/FollowRequests": (poll) => limitPolls(followRequests(poll)),
+      "distri/FollowGrants": (poll) => limitPolls(followGrants(poll)),
+      "distri/FollowCalls": (poll) => limitPolls(followCalls(poll))
     })
   })
 )
@@ -88,7 +88,7 @@ const Handlers = Services.toLayer(
  * @since 0.1.0
  */
 export class PeerServices extends Services {
-  /** Serves them. The node needs the cloud key. */
+  /** The handlers of these services. The node needs the cloud key. */
   static readonly layer: Layer.Layer<
     Rpc.ToHandler<RpcGroup.Rpcs<typeof Services>>,
     never,
@@ -115,22 +115,25 @@ const rateLimit = (what: RateLimited["what"], perMinute: number) => {
   })
 }
 
-/** Streams of lists that one peer has open on this node. */
-const waitingMax = 64
+/** The maximum number of long polls that one peer may have open on this node. */
+const longPollsMax = 64
 
-/** All peers share the places of calls that wait. One that took them all would make the others unreachable. */
-const shareOfWaiting = () => {
+/**
+ * Limits the long polls of each peer. All peers share the node's slots for long polls, so one peer that
+ * took them all would make the others unreachable.
+ */
+const longPollLimit = () => {
   const counts = new Map<PeerId, number>()
-  return <A, E, R>(round: Effect.Effect<A, E, R>) =>
+  return <A, E, R>(poll: Effect.Effect<A, E, R>) =>
     Effect.flatMap(caller, ({ id }) => {
       const add = (change: number) =>
         Effect.sync(() => counts.set(id, (counts.get(id) ?? 0) + change).get(id)!)
       return Effect.acquireUseRelease(
         add(1),
         (count): Effect.Effect<A, E | Overloaded, R> =>
-          count > waitingMax
+          count > longPollsMax
             ? Effect.fail(new Overloaded({ reason: "connection", retryAfterMs: 1000 }))
-            : round,
+            : poll,
         () => add(-1)
       )
     })

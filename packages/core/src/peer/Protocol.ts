@@ -1,9 +1,9 @@
 /**
  * The services between a peer and its cloud, and the one between two peers. Programs use `Peer`.
  *
- * The connection proves the caller, so no payload names it. Every call may be repeated. A write of a
- * catalog or a grant either finds itself done, or names the state that it is meant for and fails with
- * `Conflict` in any other. So a copy of it that arrives late cannot undo a newer one.
+ * The connection authenticates the caller, so no payload identifies it. Every call is safe to retry. A
+ * write to a catalog or grant either detects that it was already applied, or carries the version that it
+ * expects and fails with `Conflict` on any other. So a delayed duplicate cannot undo a newer write.
  */
 import * as Schema from "effect/Schema"
 import type { CallError } from "../client/CallError.ts"
@@ -33,26 +33,26 @@ import {
 } from "./Records.ts"
 import { Signed } from "./Signed.ts"
 
-/** Another write came first. The caller reads again, and repeats. @category errors */
+/** A concurrent write came first. The caller should read again and retry. @category errors */
 export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {}) {}
 
-const ofDatabase = [Unavailable, Ambiguous, Overloaded, DatabaseFull] as const
-const ofSignature = [Errors.BadSignature, Errors.WrongKind] as const
-const ofEnd = [Errors.Exhausted, Errors.Revoked, Errors.Expired] as const
-const ofContent = [Errors.NoSuchResource, Errors.ContentReplaced] as const
+const databaseErrors = [Unavailable, Ambiguous, Overloaded, DatabaseFull] as const
+const signatureErrors = [Errors.BadSignature, Errors.WrongKind] as const
+const grantEndedErrors = [Errors.Exhausted, Errors.Revoked, Errors.Expired] as const
+const contentErrors = [Errors.NoSuchResource, Errors.ContentReplaced] as const
 
-/** What a grant that has ended is refused with. */
+/** The error for using a grant that has ended. */
 export const errorOfEnd = (state: Ended) =>
   new { exhausted: Errors.Exhausted, revoked: Errors.Revoked, expired: Errors.Expired }[state]()
 
 /** What any of these services may fail with. @category errors */
-export type DatabaseError = (typeof ofDatabase)[number]["Type"]
+export type DatabaseError = (typeof databaseErrors)[number]["Type"]
 
 /** What any operation of a peer may fail with. @category errors @since 0.1.0 */
 export type CloudError = CallError | DatabaseError
 
-const failing = <const Own extends ReadonlyArray<Schema.Top>>(...own: Own) =>
-  Schema.Union([...own, ...ofDatabase])
+const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...own: Own) =>
+  Schema.Union([...own, ...databaseErrors])
 
 const small = { repeat: "pure", bodyBytesMax: 8192 } as const
 const forPeers = {
@@ -62,35 +62,35 @@ const forPeers = {
 }
 const waiting = { ...forPeers, waits: true, concurrency: 10_000 }
 
-/** A card names its cloud, so a peer asks this before it enrols. */
+/** Returns the cloud's name, which a peer needs to sign its card (see `Grant.Card`) before it enrols. */
 export class CloudName extends Service.make("distri/CloudName", {
   ...small,
   success: Schema.String,
   callers: "anyone"
 }) {}
 
-/** Uses an invite up, stores the card, and returns the credential for its key. */
+/** Redeems an invite, stores the peer's card, and returns a credential for the peer's key. */
 export class Enrol extends Service.make("distri/Enrol", {
   ...small,
   payload: Schema.Struct({ invite: Schema.String, card: Signed }),
   success: Schema.String,
-  error: failing(
+  error: withDatabaseErrors(
     Errors.InviteInvalid,
     Errors.InviteExpired,
     Errors.InviteUsed,
     Errors.NameInUse,
-    ...ofSignature
+    ...signatureErrors
   ),
   callers: "anyone",
   concurrency: 5
 }) {}
 
-/** Returns a credential of today's cloud key. Stores the card again if the cloud has lost it. */
+/** Returns a credential signed with the current cloud key. Stores the card again if the cloud has lost it. */
 export class Renew extends Service.make("distri/Renew", {
   ...forPeers,
   payload: Signed,
   success: Schema.String,
-  error: failing(Errors.NameInUse, ...ofSignature)
+  error: withDatabaseErrors(Errors.NameInUse, ...signatureErrors)
 }) {}
 
 /** Finds a peer by id or by name. `edition` counts the changes of its catalog. */
@@ -98,10 +98,10 @@ export class FindPeer extends Service.make("distri/FindPeer", {
   ...small,
   payload: Schema.String,
   success: Schema.Struct({ card: Signed, edition: Schema.Natural }),
-  error: failing(Errors.UnknownPeer)
+  error: withDatabaseErrors(Errors.UnknownPeer)
 }) {}
 
-/** The `next` of the page before. */
+/** The pagination cursor: `next` of the previous page. */
 const after = Schema.optional(Schema.String)
 const pageOf = <Item extends Schema.Top>(item: Item) =>
   Schema.Struct({ items: Schema.Array(item), next: after })
@@ -110,7 +110,7 @@ export class ListPeers extends Service.make("distri/ListPeers", {
   ...small,
   payload: Schema.Struct({ after }),
   success: pageOf(PeerInfo),
-  error: failing()
+  error: withDatabaseErrors()
 }) {}
 
 export class ListCatalog extends Service.make("distri/ListCatalog", {
@@ -121,10 +121,10 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
     after
   }),
   success: pageOf(CatalogEntry),
-  error: failing()
+  error: withDatabaseErrors()
 }) {}
 
-/** Entries that one `Publish` puts, and as many that it removes. A batch has at most 100 operations. */
+/** The limit for each of `put` and `remove` in one `Publish`. A database batch has at most 100 operations. */
 export const publishMax = 96
 
 /** Changes the caller's catalog, if that is still at `edition`. */
@@ -135,7 +135,7 @@ export class Publish extends Service.make("distri/Publish", {
     put: Schema.Array(Content).check(Schema.isMaxLength(publishMax)),
     remove: Schema.Array(ResourceName).check(Schema.isMaxLength(publishMax))
   }),
-  error: failing(Conflict, Errors.UnknownPeer, Errors.PeerLimitReached),
+  error: withDatabaseErrors(Conflict, Errors.UnknownPeer, Errors.PeerLimitReached),
   bodyBytesMax: 64 * 1024
 }) {}
 
@@ -143,16 +143,19 @@ export class RequestViews extends Service.make("distri/RequestViews", {
   ...forPeers,
   payload: Schema.Struct({ owner: PeerId, name: ResourceName, views: Views, note: Note }),
   success: Schema.String,
-  error: failing(Errors.NoSuchResource, Errors.AlreadyGranted, Errors.PeerLimitReached)
+  error: withDatabaseErrors(Errors.NoSuchResource, Errors.AlreadyGranted, Errors.PeerLimitReached)
 }) {}
 
 export class DenyRequest extends Service.make("distri/DenyRequest", {
   ...forPeers,
   payload: Schema.Struct({ viewer: PeerId, name: ResourceName }),
-  error: failing(Errors.NoSuchRequest)
+  error: withDatabaseErrors(Errors.NoSuchRequest)
 }) {}
 
-/** `changes` counts the owner's changes of the grant. `contentId` is what the catalog has under its name now. */
+/**
+ * Finds a grant. `changes` counts the owner's changes to it. `contentId` identifies the currently
+ * published version of the resource, or is `null` if the resource was withdrawn.
+ */
 export class FindGrant extends Service.make("distri/FindGrant", {
   ...forPeers,
   payload: Schema.Union([
@@ -165,28 +168,28 @@ export class FindGrant extends Service.make("distri/FindGrant", {
     changes: Schema.Natural,
     contentId: Schema.NullOr(Schema.String)
   }),
-  error: failing(Errors.NoSuchGrant)
+  error: withDatabaseErrors(Errors.NoSuchGrant)
 }) {}
 
 const Share = Schema.Uint8Array.check(
   Schema.makeFilter(({ length }) => length === 32 || "a share has 32 bytes")
 )
 
-/** Stores a grant in the place of `replaces`, the viewer's last one for this resource. */
+/** Stores a grant. `replaces` must be the viewer's current grant for this resource, or `null` if none. */
 export class CreateGrant extends Service.make("distri/CreateGrant", {
   ...forPeers,
   payload: Schema.Struct({ terms: Signed, share: Share, replaces: Schema.NullOr(GrantId) }),
-  error: failing(
+  error: withDatabaseErrors(
     Conflict,
     Errors.UnknownPeer,
     Errors.Expired,
     Errors.PeerLimitReached,
-    ...ofSignature,
-    ...ofContent
+    ...signatureErrors,
+    ...contentErrors
   )
 }) {}
 
-/** Changes a grant that has had `changes` changes so far. */
+/** Changes a grant, if its change counter still equals `changes`. */
 export class ChangeGrant extends Service.make("distri/ChangeGrant", {
   ...forPeers,
   payload: Schema.Struct({
@@ -197,7 +200,7 @@ export class ChangeGrant extends Service.make("distri/ChangeGrant", {
     revoke: Schema.optional(Schema.Boolean)
   }),
   success: GrantStatus,
-  error: failing(Conflict, Errors.NoSuchGrant, ...ofEnd)
+  error: withDatabaseErrors(Conflict, Errors.NoSuchGrant, ...grantEndedErrors)
 }) {}
 
 /** Counts one view, and releases the share. For 2 minutes the same nonce gets the same answer (PE2). */
@@ -205,19 +208,19 @@ export class TakeView extends Service.make("distri/TakeView", {
   ...forPeers,
   payload: Schema.Struct({ grant: GrantId, nonce: RandomId }),
   success: Schema.Struct({ share: Share, used: Schema.Natural, remaining: Schema.Natural }),
-  error: failing(
+  error: withDatabaseErrors(
     Errors.NoSuchGrant,
     Errors.GrantUnusable,
     Errors.RateLimited,
-    ...ofEnd,
-    ...ofContent
+    ...grantEndedErrors,
+    ...contentErrors
   )
 }) {}
 
 export const addressesMax = 8
 export const Addresses = Schema.Array(Address).check(Schema.isMaxLength(addressesMax))
 
-/** One peer's wish to connect to another. `addresses` are the caller's, and `relay` is a node. */
+/** One peer's request to connect to another. `addresses` are the caller's, and `relay` is a node's. */
 export const Call = Schema.Struct({
   session: RandomId,
   from: PeerId,
@@ -227,7 +230,10 @@ export const Call = Schema.Struct({
 })
 export type Call = typeof Call.Type
 
-/** Rings the peer `to`. The answer is `null` if it has none within 5 s. `avoid`: a relay that has failed. */
+/**
+ * Asks the peer `to` for a connection. `answer` is `null` if that peer does not respond within 5 s.
+ * `avoid` is a relay that has already failed.
+ */
 export class ConnectPeer extends Service.make("distri/ConnectPeer", {
   ...waiting,
   payload: Schema.Struct({
@@ -240,21 +246,24 @@ export class ConnectPeer extends Service.make("distri/ConnectPeer", {
     name: PeerName,
     answer: Schema.NullOr(Schema.Struct({ addresses: Addresses, relay: Address }))
   }),
-  error: failing(Errors.UnknownPeer, Errors.RateLimited)
+  error: withDatabaseErrors(Errors.UnknownPeer, Errors.RateLimited)
 }) {}
 
 export class AnswerPeer extends Service.make("distri/AnswerPeer", {
   ...forPeers,
   payload: Schema.Struct({ session: RandomId, addresses: Addresses }),
-  error: failing()
+  error: withDatabaseErrors()
 }) {}
 
-/** The first frame of a relay to both ends, once both are there. Any other text says why it refuses. */
+/** The relay's first frame to both peers, once both are connected. Any other string is a rejection reason. */
 export const paired = "paired"
 export const tooManyRelayed = "the caller has too many relayed connections (relaysOfPeerMax)"
 
-/** Without `after` the answer is the whole list. With it, the answer waits up to 20 s for changes. */
-const following = <Item extends Schema.Top>(item: Item) => ({
+/**
+ * Options for a long poll. Without `after` it returns the whole list; with it, waits up to 20 s for
+ * changes.
+ */
+const longPollOf = <Item extends Schema.Top>(item: Item) => ({
   ...waiting,
   success: Schema.Struct({
     changes: Schema.Array(
@@ -265,23 +274,26 @@ const following = <Item extends Schema.Top>(item: Item) => ({
     ),
     token: ResumeToken
   }),
-  error: failing()
+  error: withDatabaseErrors()
 })
 const Position = Schema.Struct({ after: Schema.optional(ResumeToken) })
-const OfRole = Schema.Struct({ ...Position.fields, role: Schema.Literals(["owner", "viewer"]) })
+const RolePosition = Schema.Struct({
+  ...Position.fields,
+  role: Schema.Literals(["owner", "viewer"])
+})
 
 export class FollowRequests extends Service.make("distri/FollowRequests", {
-  ...following(ResourceRequest),
-  payload: OfRole
+  ...longPollOf(ResourceRequest),
+  payload: RolePosition
 }) {}
 
 export class FollowGrants extends Service.make("distri/FollowGrants", {
-  ...following(GrantStatus),
-  payload: OfRole
+  ...longPollOf(GrantStatus),
+  payload: RolePosition
 }) {}
 
 export class FollowCalls extends Service.make("distri/FollowCalls", {
-  ...following(Call),
+  ...longPollOf(Call),
   payload: Position
 }) {}
 

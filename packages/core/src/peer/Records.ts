@@ -1,8 +1,8 @@
 /**
- * What the cloud keeps for peers: catalog entries, requests and grants.
+ * The schemas of the records that the cloud stores for peers: catalog entries, requests and grants.
  *
- * Other peers write the texts in them. The schemas allow nothing that could act as a path or control a
- * terminal, and both the node and the peer that reads them check that.
+ * Their strings come from untrusted peers. The schemas reject names that could act as paths, and any
+ * terminal control characters. Both the node and the reading peer validate them.
  */
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Effect from "effect/Effect"
@@ -15,7 +15,7 @@ import { PeerId } from "./PeerId.ts"
 import { printable } from "./pure/printable.ts"
 
 const issueOfName = (name: string): string | undefined => {
-  if (name === "" || utf8Bytes(name) > 200) return "it has to have 1 to 200 bytes"
+  if (name === "" || utf8Bytes(name) > 200) return "it must have 1 to 200 bytes"
   if (printable(name) !== name) return "it contains a control character"
   if (/[/\\]|^\.\.?$/.test(name)) return "it is a path; use the name of the file alone"
   return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
@@ -24,7 +24,7 @@ const issueOfName = (name: string): string | undefined => {
 /** 1 to 200 bytes in NFC, without control characters and slashes. @category schemas @since 0.1.0 */
 export const ResourceName = Schema.String.check(Schema.makeFilter(issueOfName))
 
-/** Normalizes a name that the program gives: macOS spells accents in another form. */
+/** Normalizes a resource name to NFC, because macOS decomposes accents, and validates it. */
 export const resourceName = (given: string): Effect.Effect<string, InvalidName> => {
   const name = String(given ?? "").normalize()
   const issue = issueOfName(name)
@@ -102,8 +102,8 @@ export const GrantStatus = Schema.Struct({
 export type GrantStatus = typeof GrantStatus.Type
 
 /**
- * One event of a list. `list` is the whole of it: the first event, and another one if the reader fell so
- * far behind that the nodes have forgotten the changes since.
+ * One event of a watched list. A `list` event carries all items. It comes first, and again if the reader
+ * falls so far behind that the nodes no longer have the changes it missed.
  *
  * @category models
  * @since 0.1.0

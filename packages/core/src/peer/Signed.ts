@@ -1,9 +1,10 @@
 /**
- * Signs and verifies the two statements of a peer: its card, and its grants.
+ * Signs and verifies the two kinds of statement that a peer makes: its card (name and public key), and
+ * its grants.
  *
- * Nodes store and hand out both, and could swap them. A `PeerId` is the hash of the key that signs, so the
- * reader needs only the id to notice that. The signature covers the exact bytes that travel, which name
- * their kind and their cloud (as in DSSE, the Dead Simple Signing Envelope).
+ * Nodes store and serve these statements, so a node could substitute one. A `PeerId` is the hash of the
+ * signing key, so a reader needs only the id to detect that. The signature covers the exact bytes sent,
+ * which include the kind and the cloud's name (as in DSSE, the Dead Simple Signing Envelope).
  */
 import { concat } from "effect/Bytes"
 import * as Signature from "effect/crypto/Signature"
@@ -25,10 +26,10 @@ export const Signed = Schema.Struct({
 /** @category models */
 export type Signed = typeof Signed.Type
 
-/** What stands before the 32 bytes of an Ed25519 key in its SPKI form. */
+/** The DER prefix of a 32-byte Ed25519 public key in SPKI form. */
 const spki = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
 
-/** The peer whose key the statement names. @category getters */
+/** The id of the public key in the statement. Does not verify the signature. @category getters */
 export const signerOf = ({ by }: Pick<Signed, "by">): PeerId =>
   PeerId.make(Base64Url.encode(sha256(concat([spki, by]))))
 

@@ -24,7 +24,7 @@ const flipped = (source: Uint8Array, bit: number) => {
   return copy
 }
 
-/** `header` with some bytes replaced and its checksum made right again. */
+/** `header` with some bytes replaced and its checksum recomputed. */
 const forged = (header: Uint8Array, at: number, ...values: ReadonlyArray<number>) => {
   const copy = header.slice()
   copy.set(values, at)
@@ -36,7 +36,7 @@ const tagOf = <A, E extends { readonly _tag: string }, R>(self: Effect.Effect<A,
   Effect.match(self, { onSuccess: () => "Opened", onFailure: (error) => error._tag })
 
 describe("sealing", () => {
-  it.effect("[IM1] opens to what was sealed, from 1 byte to 16 MiB", () =>
+  it.effect("[IM1] round-trips content from 1 byte to 16 MiB", () =>
     Effect.gen(function* () {
       for (const size of [1, 2, 15, 16, 17, 1000, 65_536, Envelope.contentMaxBytes]) {
         const content = bytes(size)
@@ -48,7 +48,7 @@ describe("sealing", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM1] refuses nothing at all and more than 16 MiB, and says how much fits", () =>
+  it.effect("[IM1] rejects empty content and more than 16 MiB, and reports the limit", () =>
     Effect.gen(function* () {
       assert.strictEqual(yield* tagOf(Envelope.seal(bytes(0))), "PayloadEmpty")
       const max = Envelope.contentMaxBytes
@@ -57,7 +57,7 @@ describe("sealing", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM2] one changed bit of body, seal id or key gives no bytes", () =>
+  it.effect("[IM2] decryption fails if one bit of the body, seal id or key changes", () =>
     Effect.gen(function* () {
       const { key, ...sealed } = yield* Envelope.seal(bytes(40))
       const secret = Redacted.value(key)
@@ -72,7 +72,7 @@ describe("sealing", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM2] one changed bit of the header is found, and a key of the wrong length too", () =>
+  it.effect("[IM2] detects a changed bit in the header, and a key of the wrong length", () =>
     Effect.gen(function* () {
       const sealed = yield* Envelope.seal(bytes(10))
       const file = Envelope.toBytes(sealed)
@@ -85,7 +85,7 @@ describe("sealing", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("the bytes of a key are no key yet, and the error says how to make it", () =>
+  it.effect("rejects raw bytes as a key, and explains how to make a key from them", () =>
     Effect.gen(function* () {
       const { key, ...sealed } = yield* Envelope.seal(bytes(1))
       const raw = Redacted.value(key)
@@ -148,7 +148,7 @@ describe("files", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM7] a length that the file does not have is refused, with more or less behind", () =>
+  it.effect("[IM7] rejects a file that is longer or shorter than its header declares", () =>
     Effect.gen(function* () {
       const sealed = yield* Envelope.seal(bytes(100))
       const file = Envelope.toBytes(sealed)
@@ -164,7 +164,7 @@ describe("files", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM2] names the version, the flags or the reserved byte that it does not know", () =>
+  it.effect("[IM2] reports an unknown version, flag or reserved byte", () =>
     Effect.gen(function* () {
       const header = EnvelopeHeader.write(0, bytes(16), 100)
       const found = (at: number, value: number) =>
@@ -186,7 +186,7 @@ describe("files", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM1] a key survives its schema's JSON, and no other length does", () =>
+  it.effect("[IM1] a key round-trips through JSON, and other lengths are rejected", () =>
     Effect.gen(function* () {
       const codec = Schema.toCodecJson(Envelope.ContentKey)
       const key = Envelope.contentKey(bytes(32))
@@ -197,7 +197,7 @@ describe("files", () => {
     })
   )
 
-  it("[IM2] checks headers with the CRC-32 that everyone uses", () => {
+  it("[IM2] checks headers with the standard CRC-32", () => {
     for (let size = 0; size < 300; size++) {
       assert.strictEqual(crc32(bytes(size)), platformCrc32(bytes(size)))
     }
@@ -207,7 +207,7 @@ describe("files", () => {
 const bitsOf = (source: Uint8Array) =>
   Array.from({ length: source.length * 8 }, (_, bit) => flipped(source, bit))
 
-/** Never to be made again: what a release wrote, every later one reads. */
+/** Never regenerate this: every later release must read what an earlier one wrote. */
 const golden = {
   key: "4a41e7f880dd52f78bf49f781933c16da3e1965600e864241a6412e4c660732d",
   file:

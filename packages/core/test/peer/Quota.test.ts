@@ -8,7 +8,7 @@ const change = fc.record(
 )
 const events = fc.array(fc.option(change, { freq: 2, nil: "view" as const }), { maxLength: 30 })
 
-it("[PE1] [PE5] `used` counts the views given, a repeat changes nothing, and an ended grant stays as it is", () =>
+it("[PE1] [PE5] `used` counts the views, a repeated change is a no-op, and an ended grant never changes", () =>
   fc.assert(
     fc.property(events, (all) => {
       let quota: Quota.Quota = { limit: 3, used: 0, isRevoked: false, expiresMs: null }

@@ -1,10 +1,12 @@
 /**
  * The collections that a cloud keeps for peers, and how handlers read and write them.
  *
- * A handler reads linearizably, decides, and commits one batch whose `ifRev` and unique keys fail if what it
- * read has changed. `transaction` then runs it again. The database services do not reach these collections.
+ * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
+ * conditions and unique keys fail if the data has changed. `transaction` then retries the handler.
+ * Clients cannot access these collections through the database services.
  *
- * A refusal commits nothing, so its reads are not checked: it has to be right whatever was written between them.
+ * A handler that rejects a request commits nothing, so its reads are not validated. The rejection must be
+ * correct even if other writes came between those reads.
  */
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
@@ -44,7 +46,7 @@ const by = <const Key extends string>(key: Key, unique = false) => ({
   unique
 })
 
-/** A share under the data key with the id `key`. */
+/** A grant's secret share (see `Grant.ts`), encrypted with the data key whose id is `key`. */
 const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array })
 export type SealedShare = typeof SealedShare.Type
 
@@ -57,12 +59,12 @@ export const collections = {
   invites: Collection.make(`${ofCloudPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
-  /** `_id`: the key of owner and name. */
+  /** The catalog. `_id` is `keyOf(owner, name)`. */
   resources: Collection.make(`${ofCloudPrefix}resources`, {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
     indexes: [by("owner")]
   }),
-  /** `_id`: the key of owner, viewer and name, as the `slot` of a grant. */
+  /** `_id` is `keyOf(owner, viewer, name)`, the same as the `slot` of a grant. */
   requests: Collection.make(`${ofCloudPrefix}requests`, {
     document: Schema.Struct({ _id, ...Struct.omit(ResourceRequest.fields, ["id"]), until }),
     indexes: [by("owner"), by("viewer")],
@@ -92,7 +94,7 @@ export const collections = {
     document: Schema.Struct({ _id: GrantId, share: SealedShare, until }),
     expires: "until"
   }),
-  /** The answers of the last 2 minutes. `_id`: the key of viewer, grant and nonce. */
+  /** The `TakeView` replies of the last 2 minutes, for retries. `_id` is `keyOf(viewer, grant, nonce)`. */
   views: Collection.make(`${ofCloudPrefix}views`, {
     document: Schema.Struct({
       _id,
@@ -103,12 +105,12 @@ export const collections = {
     }),
     expires: "until"
   }),
-  /** `_id`: the session. `answer`: the addresses of the callee. */
+  /** Connection requests between peers. `_id` is the session id, and `answer` the callee's addresses. */
   calls: Collection.make(`${ofCloudPrefix}calls`, {
     document: Schema.Struct({ _id, ...Call.fields, answer: Schema.NullOr(Addresses), until }),
     expires: "until"
   }),
-  /** Data keys, each sealed once for each line of the cloud key. */
+  /** The data keys of `Vault`, each encrypted once for each line of the cloud key file. */
   keys: Collection.make(`${ofCloudPrefix}keys`, {
     document: Schema.Struct({ _id, sealed: Schema.Array(Schema.Uint8Array) })
   })
@@ -128,7 +130,7 @@ export class Directory extends Context.Service<
     readonly created: Effect.Effect<void>
     /** Applies all of the operations, or none. */
     readonly commit: (...operations: ReadonlyArray<Operation>) => Effect.Effect<unknown, WriteError>
-    /** The time of the last applied entry, by which documents have expired. */
+    /** The timestamp of the last applied log entry. Documents expire by this clock. */
     readonly appliedMs: Effect.Effect<number>
     /** The time that the log would give an entry now. This node's own clock may be far from it. */
     readonly nowMs: Effect.Effect<number, WriteError>
@@ -164,7 +166,7 @@ export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
   Number(nanos / 1_000_000n)
 )
 
-/** Asks `clock` at most once a second, and adds the time that has passed since. */
+/** Reads `clock` at most once a second, and adds the time that has passed since. */
 const extrapolated = <E>(clock: Effect.Effect<number, E>) => {
   let last = { timeMs: 0, atMs: -Infinity }
   return Effect.gen(function* () {
@@ -176,15 +178,15 @@ const extrapolated = <E>(clock: Effect.Effect<number, E>) => {
 
 export const dayMs = 24 * 60 * 60_000
 
-/** The `until` of a document that is to last so long. */
-export const lasting = (ms: number) =>
+/** The `until` value for a document that should expire in `ms` milliseconds. */
+export const expiresIn = (ms: number) =>
   Directory.use(({ nowMs }) => Effect.map(nowMs, (now) => DateTime.makeUnsafe(now + ms)))
 
-/** What a `get` has found, if anything. */
+/** Unwraps the result of a `get` to the document found, or undefined. */
 export const find = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
   Effect.map(get, Option.getOrUndefined)
 
-/** The peer that calls. The rule of the service has refused all other callers. */
+/** The calling peer. The service's `callers` rule has already rejected callers without a client key. */
 export const caller = Effect.flatMap(PeerIdentity, (identity) =>
   identity._tag === "Client" ? Effect.succeed(identity) : Effect.die("the caller has no client key")
 )
@@ -193,24 +195,24 @@ const StoreError = Schema.Union([WriteError, ReadError, WatchError, DocumentDeco
 type StoreError = typeof StoreError.Type
 const isStoreError = Schema.is(StoreError)
 
-/** Runs the body of a handler until no other write comes between its reads and its commit. */
+/** Retries the body of a handler until no other write comes between its reads and its commit. */
 export const transaction = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, Exclude<E, StoreError> | DatabaseError, R | Directory> =>
   body.pipe(
     Effect.catch((error) =>
       isStoreError(error)
-        ? Effect.andThen(beforeRepeat(error), () => transaction(body))
+        ? Effect.andThen(beforeRetry(error), () => transaction(body))
         : Effect.fail(error as Exclude<E, StoreError>)
     )
   )
 
-/** Waits if the transaction may be repeated here. Otherwise sends the caller to another node, or fails. */
-const beforeRepeat = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
+/** Backs off if this node can retry the transaction. Otherwise redirects the caller, or fails. */
+const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
   const pause = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
   switch (error._tag) {
     case "BatchRefused":
-      return beforeRepeat(error.reason)
+      return beforeRetry(error.reason)
     case "RevisionMismatch":
     case "DuplicateKey":
     case "DocumentNotFound":
@@ -224,7 +226,7 @@ const beforeRepeat = (error: StoreError): Effect.Effect<void, DatabaseError, Dir
       return Directory.use(({ created }) => Effect.andThen(created, pause)).pipe(
         Effect.timeoutOrElse({
           duration: "5 seconds",
-          orElse: () => beforeRepeat(new Unavailable({ reason: "Joining" }))
+          orElse: () => beforeRetry(new Unavailable({ reason: "Joining" }))
         })
       )
     case "Unavailable":

@@ -1,9 +1,11 @@
 /**
- * Seals the shares of grants, so that a disk or a backup without the cloud key reveals none.
+ * Encrypts the secret shares of grants (see `Grant.ts`), so that a disk or backup reveals none of them
+ * without the cloud key.
  *
- * Shares are sealed with a random data key, and the data key with each line of the cloud key. A node that
- * starts with other lines seals that one document anew. If the cloud key was replaced in one step, as after
- * a theft, no line opens the data key: the node adds a new one, and older grants are unusable.
+ * Shares are encrypted with a random data key, and the data key with each line of the cloud key file. To
+ * follow a key rotation, a starting node re-encrypts only the data key. If the cloud key was replaced in
+ * one step, as after a theft, no line decrypts the data key. The node then adds a new data key, and older
+ * grants become unusable.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -30,7 +32,7 @@ export class Vault extends Context.Service<
   Vault,
   {
     readonly seal: (grant: GrantId, share: Uint8Array) => Sealing<SealedShare>
-    /** None: the cloud key does not open it. */
+    /** Returns `None` if the current cloud key cannot decrypt the share. */
     readonly unseal: (grant: GrantId, share: SealedShare) => Sealing<Option.Option<Uint8Array>>
   }
 >()("@distri/core/peer/Vault") {
@@ -51,31 +53,31 @@ const make = Effect.gen(function* () {
       (sealed) => ({ _id, sealed })
     )
 
-  const learn = Effect.fnUntraced(function* ({ _id, sealed }: Stored<"keys">) {
+  const loadKey = Effect.fnUntraced(function* ({ _id, sealed }: Stored<"keys">) {
     const attempts = lines.flatMap((line) => sealed.map((one) => unseal(line, _id, one)))
     const key = yield* Effect.option(Effect.firstSuccessOf(attempts))
     if (Option.isSome(key)) known.set(_id, key.value)
   })
 
-  const learnAll = Effect.flatMap(keys.read(), ({ found }) =>
-    Effect.forEach(found, (one) => learn(one.document))
+  const loadKeys = Effect.flatMap(keys.read(), ({ found }) =>
+    Effect.forEach(found, (one) => loadKey(one.document))
   )
 
   const current = Effect.gen(function* () {
     while (known.size === 0) {
-      const { length } = yield* learnAll
-      // Two nodes that add one at once choose the same id, and the second repeats its transaction.
+      const { length } = yield* loadKeys
+      // If two nodes add a key at once, they choose the same id, and the second retries its transaction.
       if (known.size === 0) yield* keys.add(yield* document(String(length), yield* randomBytes(32)))
     }
     return Array.from(known)[0]!
   })
 
-  const sealAnew = Effect.gen(function* () {
+  const resealKeys = Effect.gen(function* () {
     yield* created
-    yield* learnAll
+    yield* loadKeys
     for (const [id, key] of known) yield* keys.replace(yield* document(id, key))
   })
-  yield* Effect.forkScoped(Effect.retry(sealAnew, Schedule.spaced("1 second")))
+  yield* Effect.forkScoped(Effect.retry(resealKeys, Schedule.spaced("1 second")))
 
   return {
     seal: Effect.fnUntraced(function* (grant: GrantId, share: Uint8Array) {
@@ -83,7 +85,7 @@ const make = Effect.gen(function* () {
       return { key: id, bytes: yield* seal(key, grant, share) }
     }),
     unseal: Effect.fnUntraced(function* (grant: GrantId, share: SealedShare) {
-      if (!known.has(share.key)) yield* learnAll
+      if (!known.has(share.key)) yield* loadKeys
       const key = known.get(share.key)
       return key === undefined
         ? Option.none()

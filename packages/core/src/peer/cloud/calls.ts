@@ -1,8 +1,9 @@
 /**
- * Lets two peers exchange their addresses, whichever nodes they are connected to.
+ * Signalling: lets two peers exchange their addresses, whichever nodes they are connected to.
  *
- * A call is a document that only its two peers see, and that expires after a few seconds. There is no
- * directory of addresses, which would tell every client where each person is.
+ * A connection request (a `Call`) is a document that only its two peers see, and that expires after a few
+ * seconds. There is no directory of addresses, because it would reveal every user's location to every
+ * client.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -14,10 +15,10 @@ import { handBack } from "../../service/RequestContext.ts"
 import type { Payload } from "../../service/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
-import { caller, Directory, find, lasting, transaction } from "./Directory.ts"
+import { caller, Directory, find, expiresIn, transaction } from "./Directory.ts"
 import { memberOf } from "./members.ts"
 
-const ringMax = "5 seconds"
+const answerTimeout = "5 seconds"
 const callKeptMs = 10_000
 
 export const connectPeer = Effect.fnUntraced(function* ({
@@ -35,7 +36,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       from,
       relay: yield* chooseRelay(avoid),
       answer: null,
-      until: yield* lasting(callKeptMs)
+      until: yield* expiresIn(callKeptMs)
     })
     .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
   const found = yield* calls
@@ -43,7 +44,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
     .pipe(
       Stream.filter((event) => event.kind !== "ready"),
       Stream.map((event) => (event.kind === "initial" ? event.document : event.after)),
-      Stream.timeout(ringMax),
+      Stream.timeout(answerTimeout),
       Stream.runHead
     )
   const answered = Option.getOrUndefined(found)

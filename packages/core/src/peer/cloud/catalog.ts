@@ -1,4 +1,4 @@
-/** Keeps what owners have published. */
+/** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../service/Service.ts"
 import { keyOf } from "../internal/bytes.ts"
@@ -24,7 +24,8 @@ export const publish = Effect.fnUntraced(function* ({
   const others = yield* resources.count({ owner, _id: { $nin: touched } })
   if (added.size > 0 && others + added.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
-  // The owner could not grant these any more. A batch takes only one deletion by filter.
+  // Requests for withdrawn resources can no longer be granted. They are deleted separately, because a
+  // batch allows only one deletion by filter.
   if (remove.length > 0)
     yield* requests.deleteAll({ owner, name: { $in: remove } }, { limit: 10_000 })
   yield* commit(

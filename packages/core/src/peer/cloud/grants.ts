@@ -37,7 +37,7 @@ import {
   dayMs,
   Directory,
   find,
-  lasting,
+  expiresIn,
   type Operation,
   type Stored,
   transaction
@@ -47,9 +47,9 @@ import { Vault } from "./Vault.ts"
 
 type Grant = Stored<"grants">
 
-/** A grant that has ended stays in the lists for so long. */
+/** How long an ended grant stays in the lists. */
 const keptMs = 30 * dayMs
-/** A repeated nonce gets its answer for so long. */
+/** How long a retry with the same nonce gets the original reply. */
 const answerKeptMs = 2 * 60_000
 
 export const createGrant = Effect.fnUntraced(function* (wanted: Payload<typeof CreateGrant>) {
@@ -99,8 +99,8 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
   const { appliedMs, shares, views } = yield* Directory
   const _id = keyOf((yield* caller).id, grant, nonce)
-  // In this order. If the share is gone, the grant then says why; and if this very nonce has taken the last
-  // view on another node meanwhile, its answer is found.
+  // The order of these reads matters. If the share is gone, the grant, read later, shows why. If a retry
+  // with this nonce has meanwhile used the last view on another node, the final read finds its reply.
   const share = (yield* find(shares.get(grant)))?.document.share
   const found = yield* grantOf("viewer", grant)
   const answered = yield* find(views.get(_id))
@@ -111,7 +111,7 @@ export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<t
   if (share === undefined) return yield* new NoSuchGrant()
   yield* checkContent(found.document)
   const { limit, used } = quota
-  const view = { _id, share, used, remaining: limit - used, until: yield* lasting(answerKeptMs) }
+  const view = { _id, share, used, remaining: limit - used, until: yield* expiresIn(answerKeptMs) }
   const answer = yield* answerTo(found.document, view)
   yield* save(found, { quota }, views.operations.add(view))
   return answer
@@ -159,7 +159,7 @@ const grantOf = Effect.fnUntraced(function* (role: "owner" | "viewer", id: Grant
   return found?.document[role] === (yield* caller).id ? found : yield* new NoSuchGrant()
 })
 
-/** Commits a new quota. The share follows the expiry of the grant, and goes when the grant ends (PE6). */
+/** Commits a new quota. The share expires with the grant, and is deleted when the grant ends (PE6). */
 const save = Effect.fnUntraced(function* (
   { document: { _id }, rev }: Found<Grant>,
   fields: Pick<Grant, "quota"> & Partial<Pick<Grant, "changes">>,
@@ -168,7 +168,7 @@ const save = Effect.fnUntraced(function* (
   const { appliedMs, commit, grants, shares } = yield* Directory
   const { expiresMs } = fields.quota
   const isActive = Quota.stateOf(fields.quota, yield* appliedMs) === "active"
-  const until = isActive ? timeOf(expiresMs, keptMs) : yield* lasting(keptMs)
+  const until = isActive ? timeOf(expiresMs, keptMs) : yield* expiresIn(keptMs)
   yield* commit(
     grants.operations.update(_id, { set: { ...fields, until: dateOf(until) } }, { ifRev: rev }),
     // Both fail if the share has expired since it was read.

@@ -1,4 +1,7 @@
-/** Lists peers and the catalog for all clients, and requests, grants and calls for their own peers (PE7). */
+/**
+ * The node-side handlers for lists. Any client may list the peers and the catalog. A peer may watch only
+ * the requests, grants and connection requests that it is a party to (PE7).
+ */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -40,9 +43,9 @@ const itemsOf = <D extends { readonly _id: string }, A>(
   next: next && found.at(-1)?.document._id
 })
 
-type OfRole = Payload<typeof Protocol.FollowGrants>
+type RolePosition = Payload<typeof Protocol.FollowGrants>
 
-export const followRequests = Effect.fnUntraced(function* ({ after, role }: OfRole) {
+export const followRequests = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
   const { id } = yield* caller
   const filter = role === "owner" ? { owner: id, state: "open" } : { viewer: id }
   return yield* follow(collections.requests, filter, after, (request) => ({
@@ -51,7 +54,7 @@ export const followRequests = Effect.fnUntraced(function* ({ after, role }: OfRo
   }))
 }, transaction)
 
-export const followGrants = Effect.fnUntraced(function* ({ after, role }: OfRole) {
+export const followGrants = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
   return yield* follow(collections.grants, { [role]: (yield* caller).id }, after, statusOf)
 }, transaction)
 
@@ -64,7 +67,10 @@ export const followCalls = Effect.fnUntraced(function* ({
   )
 }, transaction)
 
-/** One round of a list: the changes after the token, or the whole list if they are not known. */
+/**
+ * One long poll: returns the changes since `after`, or the whole list if that token is missing or
+ * unusable.
+ */
 const follow = Effect.fnUntraced(function* <S extends Collection.DocumentSchema, A>(
   { collection, document }: Collection.Collection<string, S>,
   filter: Fields,
@@ -76,7 +82,7 @@ const follow = Effect.fnUntraced(function* <S extends Collection.DocumentSchema,
   const decode = Schema.decodeUnknownSync(document)
   const itemOf = (fields: Fields | undefined) =>
     Effect.map(appliedMs, (ms) => show(decode(fields), ms))
-  // A linearizable read: a node that is cut off sends the peer to another one, instead of staying silent.
+  // This linearizable read makes a partitioned node redirect the peer, instead of reporting no changes.
   yield* documents.count(collection)
 
   const polled =

@@ -1,4 +1,7 @@
-/** Enrols peers, and hands out their cards. */
+/**
+ * The node-side handlers that enrol peers, renew their credentials, and look up their cards
+ * (`Grant.Card`).
+ */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Payload } from "../../service/Service.ts"
@@ -31,11 +34,12 @@ export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
 export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payload<typeof Enrol>) {
   const { commit, invites, nowMs } = yield* Directory
   const { certify, readInvite } = yield* cloudKeys
-  // First of all: the caller is anonymous, and must cause no work in the log.
+  // Verify the invite first: an anonymous caller without one must cause no work in the log.
   const invite = readInvite(line)
   if (invite === undefined) return yield* new InviteInvalid()
   const peer = { id: signerOf(card), name: invite.name }
-  // In this order: if another key has just taken the name with this invite, the invite says so.
+  // Check the name before reading the invite, but report its error last. If another key has just taken
+  // the name with this invite, the caller then gets `InviteUsed`.
   const checked = yield* Effect.result(addCard(peer, card))
   const use = yield* find(invites.get(invite.id))
   if (use !== undefined && use.document.peer !== peer.id) return yield* new InviteUsed()
@@ -55,12 +59,12 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
   return certify(peer.name, card.by)
 }, transaction)
 
-/** Checks the card of a peer. Returns the operation that stores it, unless it is stored. */
+/** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
 const addCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
   const { cloud, peers } = yield* Directory
   const signed = yield* Card.verify(card, id, cloud)
   const known = yield* find(peers.get(id))
-  // A key keeps its name, or it would get around a refusal.
+  // A key cannot change its name, or a peer could evade a ban on that name.
   if (signed.name !== name || (known !== undefined && known.document.name !== name))
     return yield* new BadSignature({ kind: "card" })
   if (known !== undefined) return []

@@ -1,8 +1,9 @@
 /**
  * Passes frames between two peers that cannot dial each other.
  *
- * Both name the session of their call in their hello. The relay pairs the two identities in the call, so
- * knowing the session is not enough. The peers encrypt from end to end, and the node sees only sizes (PE12).
+ * Both peers send the session id of their `Call` in the handshake. The relay accepts only the two
+ * identities in that call, so knowing the id is not enough. The peers encrypt end to end, and the node
+ * sees only frame sizes (PE12).
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -15,12 +16,12 @@ import { PeerLimits } from "../PeerLimits.ts"
 import { type Call, paired, tooManyRelayed } from "../Protocol.ts"
 import { Directory, find, monotonicMs } from "./Directory.ts"
 
-const pairMax = "5 seconds"
+const pairTimeout = "5 seconds"
 const idleMaxMs = 60_000
 
 interface Session {
   readonly caller: PeerId
-  /** The peer that came first. Its fiber does the work. */
+  /** The peer that connected first. Its fiber forwards both directions. */
   readonly first: PeerId
   readonly second: Deferred.Deferred<Connection>
   readonly ended: Deferred.Deferred<void>
@@ -45,7 +46,7 @@ export const layer = Layer.effect(
         return Deferred.succeed(ended, undefined)
       })
       // A peer sends nothing before it is paired, so `receive` ends only if it leaves.
-      const alone = Effect.ignore(Effect.timeout(connection.receive, pairMax))
+      const alone = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
       const other = yield* Effect.raceFirst(
         Deferred.await(second),
         Effect.andThen(alone, Effect.fail("the other peer did not come"))
@@ -72,14 +73,14 @@ export const layer = Layer.effect(
   })
 )
 
-/** Ends when either connection has ended, when both are idle, or at the limit of bytes. */
+/** Forwards frames both ways until either connection ends, both are idle, or `relayBytesMax` is reached. */
 export const forward = Effect.fnUntraced(function* (
   one: Connection,
   other: Connection,
   limits: PeerLimits
 ) {
   let bytes = 0
-  /** When the frames so far have passed, at the allowed speed. */
+  /** The time by which the frames so far would have been sent at the allowed rate. */
   let dueMs = yield* monotonicMs
 
   const pump = Effect.fnUntraced(function* (from: Connection, to: Connection) {
@@ -102,7 +103,7 @@ export const forward = Effect.fnUntraced(function* (
   yield* Effect.ignore(Effect.raceAllFirst([pump(one, other), pump(other, one), idle]))
 })
 
-/** A smaller frame costs the node no less work than one of this size. */
+/** Smaller frames count as this size for the rate limit, since they cost the node as much work. */
 const frameCostBytes = 512
-/** How far ahead of its speed a connection may be. */
+/** How far a connection may run ahead of its rate limit. */
 const burstMs = 50

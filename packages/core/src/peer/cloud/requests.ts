@@ -1,4 +1,4 @@
-/** Keeps the requests of viewers until the owner grants or denies them. */
+/** The node-side handlers for view requests, which are stored until the owner grants or denies them. */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../service/Service.ts"
 import { keyOf } from "../internal/bytes.ts"
@@ -6,7 +6,7 @@ import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts
 import { PeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"
 import { entryOf } from "./catalog.ts"
-import { caller, dayMs, Directory, find, lasting, transaction } from "./Directory.ts"
+import { caller, dayMs, Directory, find, expiresIn, transaction } from "./Directory.ts"
 import { grantIn, statusOf } from "./grants.ts"
 
 export const request = Effect.fnUntraced(function* (wanted: Payload<typeof RequestViews>) {
@@ -22,7 +22,7 @@ export const request = Effect.fnUntraced(function* (wanted: Payload<typeof Reque
   }
   if ((yield* requests.count({ viewer, state: "open", _id: { $ne: _id } })) >= requestsMax)
     return yield* new PeerLimitReached({ what: "open requests", max: requestsMax })
-  const until = yield* lasting(30 * dayMs)
+  const until = yield* expiresIn(30 * dayMs)
   const open = { ...wanted, _id, ownerName, viewer, viewerName, state: "open", until } as const
   const isNew = (yield* find(requests.get(_id))) === undefined
   yield* commit(isNew ? requests.operations.add(open) : requests.operations.replace(open))
@@ -34,6 +34,6 @@ export const deny = Effect.fnUntraced(function* ({ name, viewer }: Payload<typeo
   const found = yield* find(requests.get(keyOf((yield* caller).id, viewer, name)))
   if (found === undefined) return yield* new NoSuchRequest({ resource: name })
   if (found.document.state === "denied") return
-  const denied = { ...found.document, state: "denied", until: yield* lasting(7 * dayMs) } as const
+  const denied = { ...found.document, state: "denied", until: yield* expiresIn(7 * dayMs) } as const
   yield* commit(requests.operations.replace(denied, { ifRev: found.rev }))
 }, transaction)

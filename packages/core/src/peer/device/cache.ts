@@ -1,9 +1,9 @@
 /**
- * Keeps the sealed files of other owners, up to a limit of bytes.
+ * A disk cache of the sealed (encrypted) files downloaded from other peers, limited to `cacheBytesMax`.
  *
- * A file is named by a hash that this peer computes, never by a text of another peer (PE9). It is a `.part`
- * until its content id is right, and is checked again at each use, so nothing here needs a sync. The file
- * `order` lists the names from the least to the most recently used.
+ * File names are hashes that this peer computes, never strings from another peer (PE9). A download is a
+ * `.part` file until its hash matches the content id. The hash is checked again at each use, so nothing
+ * here needs a sync. The file `order` lists the names from least to most recently used.
  */
 import * as Effect from "effect/Effect"
 import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
@@ -23,9 +23,9 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   const withFile = <A, E, R>(name: string, use: (file: DiskFile) => Effect.Effect<A, E, R>) =>
     Effect.scoped(Effect.flatMap(disk.open(pathOf(folder, name), "create"), use))
 
-  /** In the order of use. A part counts with the size that it will have. */
+  /** File sizes, least recently used first. A partial download counts with its final size. */
   const sizes = new Map<string, number>()
-  const filling = new Set<string>()
+  const downloading = new Set<string>()
   const moveLast = (name: string, bytes = sizes.get(name)) => {
     sizes.delete(name)
     if (bytes !== undefined) sizes.set(name, bytes)
@@ -35,7 +35,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
     if (/^[\da-f]{64}\.(dst|part)$/.test(file))
       sizes.set(file.slice(0, 64), yield* withFile(file, ({ size }) => size))
   const order = textOf((yield* readFile(folder, "order")) ?? new Uint8Array())
-  // After an empty line may stand the rest of an older, longer list.
+  // The file is overwritten without truncation, so an empty line marks the end of the list.
   for (const name of order.split("\n\n")[0]!.split("\n")) moveLast(name)
 
   const remove = Effect.fnUntraced(function* (name: string) {
@@ -44,12 +44,13 @@ export const open = Effect.fnUntraced(function* (directory: string) {
     yield* removeFile(folder, `${name}.part`)
   })
 
-  const use = Effect.fnUntraced(function* (name: string, bytes: number) {
+  /** Marks the file as most recently used, and evicts older files while the cache is over its limit. */
+  const touch = Effect.fnUntraced(function* (name: string, bytes: number) {
     moveLast(name, bytes)
     let total = Array.from(sizes.values()).reduce((sum, size) => sum + size, 0)
     for (const [oldest, size] of sizes) {
       if (total <= cacheBytesMax || oldest === name) break
-      if (filling.has(oldest)) continue
+      if (downloading.has(oldest)) continue
       total -= size
       yield* remove(oldest)
     }
@@ -57,31 +58,34 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   })
 
   return {
-    /** The sealed file, if it is here and intact. */
+    /** Returns the sealed file if it is cached and intact. */
     get: Effect.fnUntraced(function* (terms: Terms) {
       const name = nameOf(terms)
       const file = yield* readFile(folder, `${name}.dst`)
       if (file === undefined) return undefined
       return yield* hashOf(file) === terms.contentId
-        ? Effect.as(use(name, file.length), file)
+        ? Effect.as(touch(name, file.length), file)
         : Effect.as(remove(name), undefined)
     }),
 
-    /** Lets `download` append to the part that is here. Returns the file, unless it is damaged. */
+    /**
+     * Runs `download` to complete the `.part` file. Returns the contents, or undefined if the hash is
+     * wrong.
+     */
     fill: <E, R>(terms: Terms, download: (part: DiskFile) => Effect.Effect<void, E, R>) =>
       Effect.gen(function* () {
         const name = nameOf(terms)
-        filling.add(name)
-        // A person may have deleted it.
+        downloading.add(name)
+        // The user may have deleted the cache folder.
         yield* disk.makeDirectory(directory)
-        yield* use(name, terms.bytes)
+        yield* touch(name, terms.bytes)
         const file = yield* withFile(`${name}.part`, (part) =>
           Effect.andThen(download(part), part.readAt(0, terms.bytes))
         )
         if (hashOf(file) !== terms.contentId) return yield* Effect.as(remove(name), undefined)
         yield* disk.rename(pathOf(folder, `${name}.part`), pathOf(folder, `${name}.dst`))
         return file
-      }).pipe(Effect.ensuring(Effect.sync(() => filling.delete(nameOf(terms))))),
+      }).pipe(Effect.ensuring(Effect.sync(() => downloading.delete(nameOf(terms))))),
 
     remove: (terms: Terms) => remove(nameOf(terms))
   }

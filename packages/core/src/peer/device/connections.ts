@@ -25,13 +25,13 @@ import type { Rendezvous } from "./rendezvous.ts"
 
 /** A body of 16 MiB, and its encoding. */
 const replyMaxBytes = 17 * 1024 * 1024
-/** A connection without calls is closed after this time, which frees its place at the relay. */
-const idleMax = "20 seconds"
+/** A connection without calls is closed after this time, which frees its slot at the relay. */
+const idleTimeout = "20 seconds"
 /** The second attempt goes through another relay. */
 const attemptsMax = 2
 
-export interface Link {
-  /** Of the other peer. */
+export interface PeerConnection {
+  /** The name of the other peer. */
   readonly name: string
   readonly path: Path
   readonly connection: ClientConnection.ClientConnection
@@ -42,7 +42,7 @@ export type Connections = Effect.Success<ReturnType<typeof make>>
 export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const scope = yield* Effect.scope
   const relayed = new Set<PeerId>()
-  /** The next call connects anew. Calls that run keep the connection that they have. */
+  /** Makes the next call reconnect. Running calls keep their connection. */
   const drop = (peer: PeerId): Effect.Effect<void> =>
     Effect.suspend(() => {
       relayed.delete(peer)
@@ -53,22 +53,25 @@ export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
     lookup: (peer: PeerId) =>
       connect(rendezvous, peer, freeRelays).pipe(
         Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayed.add(peer))),
-        // The map would keep the failure. Forked, because `drop` ends this very fiber.
+        // `RcMap` would cache the failure. Forked, because `drop` interrupts this fiber.
         Effect.tapError(() => Effect.forkIn(drop(peer), scope, { startImmediately: true }))
       ),
-    idleTimeToLive: idleMax
+    idleTimeToLive: idleTimeout
   })
   return { drop, to: (peer: PeerId) => RcMap.get(links, peer) }
 })
 
-/** Rings the peer through the cloud. The first way on which it greets is kept until the scope closes. */
+/**
+ * Signals the peer through the cloud, and tries all routes. Keeps the first connection that completes the
+ * handshake, until the scope closes.
+ */
 const connect = Effect.fnUntraced(function* (
   { addresses, expect }: Rendezvous,
   peer: PeerId,
   freeRelays: Effect.Effect<void>
 ) {
   const { call } = yield* Client
-  const first = yield* Deferred.make<Link>()
+  const first = yield* Deferred.make<PeerConnection>()
   const released = Latch.makeUnsafe(false)
   yield* Effect.addFinalizer(() => released.open)
   const use = Effect.fnUntraced(function* (way: Connection, path: Path) {
@@ -84,20 +87,20 @@ const connect = Effect.fnUntraced(function* (
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const session = yield* randomId
     const dial = yield* expect({ session, peer, side: "caller", use })
-    const rung: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
+    const signalled: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
       session,
       to: peer,
       addresses: addresses(),
       avoid
     })
-    name = rung.name
-    if (rung.answer === null) {
+    name = signalled.name
+    if (signalled.answer === null) {
       tried.set("through the cloud", "it did not answer")
       break
     }
-    avoid = rung.answer.relay
-    const failures = yield* Effect.forkScoped(dial(rung.answer))
-    // The other peer may have dialled this one, and be about to greet.
+    avoid = signalled.answer.relay
+    const failures = yield* Effect.forkScoped(dial(signalled.answer))
+    // Wait before giving up: the other peer may have dialled this one, with its handshake still to come.
     const failed = Effect.tap(Fiber.join(failures), () => Effect.sleep("1 second"))
     const outcome = yield* Effect.race(Deferred.await(first), failed)
     if ("connection" in outcome) return outcome
@@ -110,9 +113,9 @@ const connect = Effect.fnUntraced(function* (
   })
 })
 
-/** Sends one request on a link, in the form that the other peer takes. */
+/** Sends one request. If the other peer rejects its encoding, resends it in one that the peer accepts. */
 const exchange = (
-  { connection }: Link,
+  { connection }: PeerConnection,
   service: Service.Any,
   payload: unknown,
   rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "opened">
@@ -127,9 +130,9 @@ const exchange = (
     }
   })
 
-/** Calls a service on a link. */
+/** Calls a service on an open connection, with a timeout. */
 export const ask = <S extends Service.Any>(
-  link: Link,
+  link: PeerConnection,
   service: S,
   payload: Service.Payload<S>,
   remainingMs: number
@@ -142,7 +145,7 @@ export const ask = <S extends Service.Any>(
     })
   )
 
-type Given = [
+type CallArguments = [
   peer: PeerId,
   service: Service.Any,
   payload: unknown,
@@ -151,7 +154,10 @@ type Given = [
 
 /** `call`, `stream` and `upload` of a `Peer`. */
 export const calls = (connections: Connections) => {
-  const streamed = (method: "stream" | "upload", [peer, service, payload, options]: Given) =>
+  const streamed = (
+    method: "stream" | "upload",
+    [peer, service, payload, options]: CallArguments
+  ) =>
     Effect.map(
       Streaming.split(method, service, payload),
       ({ fields, input }): Streaming.Streamed => ({
@@ -164,19 +170,26 @@ export const calls = (connections: Connections) => {
           )
       })
     )
-  const upload = (...given: Given) => Streaming.result(streamed("upload", given))
-  const call = Effect.fnUntraced(function* (...given: Given) {
-    if (Typed.of(given[1]).flow !== undefined) return yield* upload(...given)
-    const { form, reply } = yield* Effect.scoped(send(connections, given))
+  const upload = (...args: CallArguments) => Streaming.result(streamed("upload", args))
+  const call = Effect.fnUntraced(function* (...args: CallArguments) {
+    if (Typed.of(args[1]).flow !== undefined) return yield* upload(...args)
+    const { form, reply } = yield* Effect.scoped(send(connections, args))
     return yield* form.codecs.decode(reply)
   })
-  return { call, upload, stream: (...given: Given) => Streaming.items(streamed("stream", given)) }
+  return {
+    call,
+    upload,
+    stream: (...args: CallArguments) => Streaming.items(streamed("stream", args))
+  }
 }
 
-/** If the connection breaks, connects once more, unless the call may have had an effect. */
+/**
+ * Sends a request. If the connection breaks, reconnects and retries once, unless that could repeat an
+ * effect.
+ */
 const send = Effect.fnUntraced(function* (
   { drop, to }: Connections,
-  [peer, service, payload, { timeout = "30 seconds" } = {}]: Given,
+  [peer, service, payload, { timeout = "30 seconds" } = {}]: CallArguments,
   opened?: ClientConnection.Request["opened"]
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))

@@ -1,8 +1,8 @@
 /**
  * Fetches a sealed file from its owner, piece by piece.
  *
- * Pieces are appended to a part on the disk, so a download goes on where a cut or a restart has left it.
- * The owner is not trusted: only the hash in the grant says that the file is right.
+ * Pieces are appended to a partial file on disk, so a download resumes after a disconnect or restart. The
+ * owner is not trusted: the file is accepted only if it matches the hash in the grant.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -15,17 +15,20 @@ import { ContentDamaged, PeerUnreachable } from "../PeerError.ts"
 import { pieceMaxBytes, ReadResource } from "../Protocol.ts"
 import type { Signed } from "../Signed.ts"
 import type { Cache } from "./cache.ts"
-import { ask, type Connections, type Link } from "./connections.ts"
+import { ask, type Connections, type PeerConnection } from "./connections.ts"
 
-/** Pieces that are asked for at once. */
+/** The number of pieces requested concurrently. */
 const window = 4
 const pieceMinBytes = 16 * 1024
-/** A piece should take about this long. Only a whole frame is a sign of life, so slow links need small ones. */
+/**
+ * The target duration of one piece. The keepalive counts only complete frames as activity, so slow links
+ * need small pieces.
+ */
 const pieceTargetMs = 1000
-/** An owner that takes longer for a piece has stalled. That allows for links down to 3 kB/s. */
+/** The timeout for one piece. It allows for links down to 3 kB/s. */
 const pieceMaxMs = 30_000
-/** Connections in a row that may end without a piece. */
-const fruitlessMax = 3
+/** The download fails after this many consecutive connections that deliver no piece. */
+const emptyAttemptsMax = 3
 
 interface Download {
   readonly terms: Terms
@@ -41,7 +44,7 @@ export const download = Effect.fnUntraced(function* (
   const { bytes: total, name, owner } = terms
   let path: Viewed["path"] = "local"
 
-  /** Appends what one connection brings. Fails with `Broken` if another one may bring more. */
+  /** Downloads over one connection. Fails with `Broken` if a retry on a new connection may help. */
   const append = Effect.fnUntraced(function* (part: DiskFile, from: number) {
     const link = yield* connections.to(owner)
     path = link.path
@@ -60,13 +63,13 @@ export const download = Effect.fnUntraced(function* (
   }, Effect.scoped)
 
   const complete = Effect.fnUntraced(function* (part: DiskFile) {
-    let fruitless = 0
+    let emptyAttempts = 0
     for (let from = yield* part.size; from < total; from = yield* part.size) {
       const broken = yield* Effect.catchTag(append(part, from), "Broken", Effect.succeed)
       if (broken === undefined) return
       yield* connections.drop(owner)
-      fruitless = (yield* part.size) > from ? 0 : fruitless + 1
-      if (fruitless === fruitlessMax)
+      emptyAttempts = (yield* part.size) > from ? 0 : emptyAttempts + 1
+      if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
           peer: broken.link.name,
           tried: [{ way: path, why: broken.why }]
@@ -81,9 +84,9 @@ export const download = Effect.fnUntraced(function* (
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
 })
 
-/** The rest of the file, in order. The size of the pieces follows the speed of the link. */
+/** Streams the rest of the file in order, and adapts the piece size to the speed of the link. */
 const pieces = (
-  link: Link,
+  link: PeerConnection,
   { signed, terms }: Pick<Download, "signed" | "terms">,
   from: number
 ) => {
@@ -111,7 +114,7 @@ const pieces = (
     const length = Math.min(size, terms.bytes - offset)
     return Effect.succeed(length > 0 ? ([{ offset, length }, offset + length] as const) : undefined)
   })
-  // A failure waits for its turn, so that the pieces before it are kept.
+  // Failures are emitted in order too, so that the pieces before a failed one are kept.
   return Stream.flattenEffect(
     Stream.mapEffect(ranges, (range) => Effect.exit(piece(range)), { concurrency: window })
   )

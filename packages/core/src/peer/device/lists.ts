@@ -16,32 +16,35 @@ export const pages = <A, E>(
     Effect.map(page(after), ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const)
   )
 
-type Round<A> = (
+type Poll<A> = (
   after?: ResumeToken
 ) => Effect.Effect<
   { readonly changes: ReadonlyArray<ListChange<A>>; readonly token: ResumeToken },
   CloudError
 >
 
-export const whole = <A>(round: Round<A>): Effect.Effect<ReadonlyArray<A>, CloudError> =>
-  Effect.map(round(), ({ changes }) =>
+export const whole = <A>(poll: Poll<A>): Effect.Effect<ReadonlyArray<A>, CloudError> =>
+  Effect.map(poll(), ({ changes }) =>
     changes.flatMap((change) => (change.kind === "list" ? change.items : []))
   )
 
-/** These do not pass by waiting. */
-const lasting: ReadonlyArray<CloudError["_tag"]> = [
+/** Errors that a retry cannot fix. */
+const permanentErrors: ReadonlyArray<CloudError["_tag"]> = [
   "NotAuthorized",
   "ServiceNotFound",
   "VersionMismatch",
   "InvalidPayload"
 ]
 
-/** Waits for a cloud that is away, and goes on where it was (PE13). */
-export const changes = <A>(round: Round<A>): Stream.Stream<ListChange<A>, CloudError> =>
+/**
+ * Streams changes by long polling. Retries while the cloud is unreachable, and resumes without gaps
+ * (PE13).
+ */
+export const changes = <A>(poll: Poll<A>): Stream.Stream<ListChange<A>, CloudError> =>
   Stream.paginate(undefined as ResumeToken | undefined, (after) =>
-    round(after).pipe(
+    poll(after).pipe(
       Effect.retry({
-        while: ({ _tag }) => !lasting.includes(_tag),
+        while: ({ _tag }) => !permanentErrors.includes(_tag),
         schedule: Schedule.jittered(Schedule.spaced("1 second"))
       }),
       Effect.map(({ changes, token }) => [changes, Option.some(token)] as const)

@@ -1,6 +1,7 @@
 /**
- * Keeps the resources of this peer: `CONTENT_ID.dst` is the sealed file, and `CONTENT_ID.json` has its name
- * and key. The description is written last and deleted first, so a crash never leaves one without its file.
+ * Stores this peer's own resources on disk. `CONTENT_ID.dst` is the sealed (encrypted) file, and
+ * `CONTENT_ID.json` describes it, with its name and key. The description is written last and deleted
+ * first, so a crash never leaves a description without its file.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -12,7 +13,7 @@ import * as Envelope from "../Envelope.ts"
 import { hashOf, textOf, utf8 } from "../internal/bytes.ts"
 import { Content } from "../Records.ts"
 
-/** `digest`: of the bytes before sealing. */
+/** `digest` is the SHA-256 of the plaintext. */
 const Description = Schema.fromJsonString(
   Schema.Struct({ ...Content.fields, digest: Schema.String, key: Schema.Uint8ArrayFromBase64 })
 )
@@ -36,7 +37,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
     Effect.map(readFile(folder, `${contentId}.dst`), (file) => file && hashOf(file) === contentId)
 
   return {
-    /** Seals `content` durably, unless it is here under this name. */
+    /** Seals and durably stores `content`, unless an intact copy is already stored under this name. */
     put: Effect.fnUntraced(function* (name: string, content: Uint8Array) {
       const digest = hashOf(content)
       for (const { bytes, contentId, ...own } of all.values())

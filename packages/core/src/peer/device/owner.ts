@@ -1,4 +1,4 @@
-/** What a peer does with its own resources: publishes, grants and serves them. */
+/** The owner's side of a peer: publishes its resources, grants views of them, and serves their files. */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -38,22 +38,25 @@ export interface Owner {
   readonly files: OwnFiles
 }
 
-/** Files first, then the catalog, then the deletions: at any moment each entry can be read (PE11). */
+/**
+ * Writes the new files, then updates the catalog, then deletes unused files. In this order, every catalog
+ * entry is readable at all times (PE11).
+ */
 export const publish = Effect.fnUntraced(function* (
   { files, id }: Owner,
   resources: ReadonlyArray<ResourceSource>,
   options: PublishOptions = {}
 ) {
-  const { keep = () => false } = yield* withOnly("publishInfo", options, "keep")
+  const { keep = () => false } = yield* checkOptions("publishInfo", options, "keep")
   if (typeof keep !== "function")
     return yield* invalid("publishInfo", "keep is a function, such as () => true")
   const { call } = yield* Client
   const wanted = new Map<string, Content>()
-  for (const [name, bytes] of yield* checked(resources))
+  for (const [name, bytes] of yield* validateResources(resources))
     wanted.set(name, yield* files.put(name, bytes))
 
   const [changed, removed] = [new Set<string>(), new Set<string>()]
-  /** Returns whether all is done. */
+  /** Publishes one batch of changes. Returns whether the catalog is up to date. */
   const step = Effect.gen(function* () {
     const { edition } = yield* call(Protocol.FindPeer, id)
     const catalog = yield* Stream.runCollect(
@@ -70,16 +73,17 @@ export const publish = Effect.fnUntraced(function* (
     if (isDone && unused.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
-    // Also before files are deleted: the new edition voids a late call that would list one of them.
+    // Publish even if only files remain to delete: the new edition makes the cloud reject a delayed call
+    // that would list one of those files.
     yield* call(Protocol.Publish, { edition, put, remove })
     yield* Effect.forEach(unused, files.remove)
     return isDone
   })
-  yield* Effect.repeat(untilNoConflict(step), { until: (isDone) => isDone })
+  yield* Effect.repeat(retryOnConflict(step), { until: (isDone) => isDone })
   return { changed: [...changed], removed: [...removed] } satisfies Published
 })
 
-const checked = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
+const validateResources = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
   if (!Array.isArray(resources) || !resources.every((one) => Predicate.isUint8Array(one?.bytes)))
     return yield* invalid(
       "publishInfo",
@@ -101,7 +105,7 @@ export const grant = Effect.fnUntraced(function* (
   views: number,
   options: GrantOptions = {}
 ) {
-  const { expires = null } = yield* withOnly("grantResource", options, "expires")
+  const { expires = null } = yield* checkOptions("grantResource", options, "expires")
   const { call } = yield* Client
   const keys = yield* PeerKeys
   const name = yield* resourceName(given)
@@ -112,7 +116,7 @@ export const grant = Effect.fnUntraced(function* (
     Effect.catchTag("NoSuchGrant", () => Effect.succeed(null))
   )
 
-  return yield* untilNoConflict(
+  return yield* retryOnConflict(
     Effect.gen(function* () {
       const replaces = yield* previous
       const [entry] = (yield* call(Protocol.ListCatalog, { owner, name })).items
@@ -140,7 +144,7 @@ export const grant = Effect.fnUntraced(function* (
 })
 
 export const update = Effect.fnUntraced(function* (grant: GrantId, change: GrantChange) {
-  const { expires, revoke, views } = yield* withOnly(
+  const { expires, revoke, views } = yield* checkOptions(
     "updatePermissions",
     change,
     "views",
@@ -150,14 +154,17 @@ export const update = Effect.fnUntraced(function* (grant: GrantId, change: Grant
   const { call } = yield* Client
   const expiresMs =
     expires === undefined ? undefined : yield* millisOf("updatePermissions", expires)
-  return yield* untilNoConflict(
+  return yield* retryOnConflict(
     Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes }) =>
       call(Protocol.ChangeGrant, { grant, changes, views, expiresMs, revoke })
     )
   )
 })
 
-/** The caller shows a grant that this peer has signed for it, so serving needs no word from the cloud. */
+/**
+ * Serves a piece of a file. The caller presents a grant signed by this peer, so the cloud is not
+ * consulted.
+ */
 export const read = Effect.fnUntraced(function* (
   { files, id }: Owner,
   { length, offset, terms }: Payload<typeof Protocol.ReadResource>
@@ -177,7 +184,7 @@ export const read = Effect.fnUntraced(function* (
 
 const isConflict = (error: unknown) => error instanceof Protocol.Conflict
 
-const untilNoConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
+const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
   Effect.retry(write, {
     while: isConflict,
     schedule: Schedule.jittered(Schedule.spaced("50 millis")),
@@ -190,8 +197,11 @@ const untilNoConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
     )
   )
 
-/** Without types, `{ revoked: true }` would succeed and revoke nothing. */
-const withOnly = <A extends object>(
+/**
+ * Rejects unknown options. In JavaScript, the typo `{ revoked: true }` would otherwise be silently
+ * ignored.
+ */
+const checkOptions = <A extends object>(
   operation: string,
   options: A,
   ...known: ReadonlyArray<keyof A>
@@ -206,7 +216,7 @@ const invalid = (service: string, issue: string) => new InvalidPayload({ service
 
 const millisOf = (operation: string, time: DateTime.DateTime | Date | null) => {
   if (time === null) return Effect.succeed(null)
-  // Not texts and numbers: a duration would be taken for a time long ago.
+  // Reject strings and numbers: a duration would be misread as a time long ago.
   const valid =
     DateTime.isDateTime(time) || Predicate.isDate(time) ? DateTime.make(time) : Option.none()
   return Option.isSome(valid)

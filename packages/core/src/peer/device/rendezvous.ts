@@ -1,9 +1,11 @@
 /**
- * Finds the ways to the other peer of a call. Both peers do the same.
+ * Establishes connections between two peers that have exchanged addresses through the cloud. Both peers
+ * run the same steps.
  *
- * Each dials all addresses of the other, so one that can be dialled is enough for a direct way. If there is
- * none after a second, both dial the relay. On every way the key of the other end is checked before a byte
- * is sent (PT1). The end that dialled then sends the session, which tells the listener which call it is.
+ * Each peer dials all addresses of the other, so a direct connection needs only one of them to be
+ * reachable. If there is no connection after a second, both dial the relay. On every route, the other
+ * end's key is verified before any data is sent (PT1). The dialling end then sends the session id, by
+ * which the listener finds the matching attempt.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -20,15 +22,15 @@ import { addressesMax, type Call, paired } from "../Protocol.ts"
 import { isRoutable } from "../pure/isRoutable.ts"
 
 const relayAfter = "1 second"
-/** For a way to open. */
-const openMax = "10 seconds"
+/** The timeout for opening a connection. */
+const openTimeout = "10 seconds"
 
-/** A call as one of its peers sees it. */
-export interface Meeting {
+/** An attempt to connect two peers, as one of them sees it. */
+export interface ConnectAttempt {
   readonly session: string
   readonly peer: PeerId
   readonly side: "caller" | "callee"
-  /** Runs for each connection that has the right peer at its other end. It is closed afterwards. */
+  /** Runs for each connection that is authenticated as `peer`. The connection is closed afterwards. */
   readonly use: (connection: Connection, path: Path) => Effect.Effect<void, Error>
 }
 
@@ -41,71 +43,75 @@ export const make = Effect.fnUntraced(function* ({
 }: PeerOptions) {
   const transport = yield* PeerTransport
   const cloud = yield* Transport
-  const home = yield* Effect.fromResult(Address.parse(listen))
-  const expected = new Map<string, Meeting>()
+  const listenAddress = yield* Effect.fromResult(Address.parse(listen))
+  const expected = new Map<string, ConnectAttempt>()
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
     connection.limitNext?.(64)
-    const [session, rest] = yield* Effect.timeout(firstText(connection), openMax)
-    const meeting = expected.get(session)
-    if (meeting !== undefined) yield* meeting.use(yield* checked(rest, meeting), "direct")
+    const [session, rest] = yield* Effect.timeout(firstText(connection), openTimeout)
+    const attempt = expected.get(session)
+    if (attempt !== undefined) yield* attempt.use(yield* verifyPeer(rest, attempt), "direct")
   })
-  const addresses = direct ? yield* listening(home, advertise, accept) : () => []
+  const addresses = direct ? yield* startListener(listenAddress, advertise, accept) : () => []
 
-  const dial = Effect.fnUntraced(function* (meeting: Meeting, address: Address.Address) {
-    const connection = yield* checked(yield* transport.dial(address), meeting)
-    yield* connection.send(utf8(meeting.session))
-    yield* meeting.use(connection, "direct")
+  const dial = Effect.fnUntraced(function* (attempt: ConnectAttempt, address: Address.Address) {
+    const connection = yield* verifyPeer(yield* transport.dial(address), attempt)
+    yield* connection.send(utf8(attempt.session))
+    yield* attempt.use(connection, "direct")
   }, Effect.scoped)
 
-  const dialRelay = Effect.fnUntraced(function* (meeting: Meeting, relay: Address.Address) {
-    const opening = Effect.flatMap(pair(cloud, relay, meeting.session), (carrier) =>
-      transport.tunnel(carrier, meeting.side)
+  const dialRelay = Effect.fnUntraced(function* (attempt: ConnectAttempt, relay: Address.Address) {
+    const opening = Effect.flatMap(pair(cloud, relay, attempt.session), (carrier) =>
+      transport.tunnel(carrier, attempt.side)
     )
-    yield* meeting.use(yield* checked(yield* Effect.timeout(opening, openMax), meeting), "relayed")
+    yield* attempt.use(
+      yield* verifyPeer(yield* Effect.timeout(opening, openTimeout), attempt),
+      "relayed"
+    )
   }, Effect.scoped)
 
-  /** The other peer's loopback is this one's only if all peers are on one machine. */
+  /** A loopback address is dialled only if this peer listens on loopback too: all peers share a machine. */
   const mayDial = (address: Address.Address) =>
-    direct && (isRoutable(address) || (Address.isLoopback(address) && Address.isLoopback(home)))
+    direct &&
+    (isRoutable(address) || (Address.isLoopback(address) && Address.isLoopback(listenAddress)))
 
   /**
-   * Lets the other peer dial this one until the scope closes. Returns the function that dials the other
-   * peer, and that says why each way failed once all have ended.
+   * Accepts connections from the other peer until the scope closes. Returns a function that dials the
+   * other peer on all routes and, once all have ended, returns the reason for each failure.
    */
-  const expect = Effect.fnUntraced(function* (given: Meeting) {
-    const met = Latch.makeUnsafe(false)
-    const meeting: Meeting = {
+  const expect = Effect.fnUntraced(function* (given: ConnectAttempt) {
+    const connected = Latch.makeUnsafe(false)
+    const attempt: ConnectAttempt = {
       ...given,
-      use: (...way) => Effect.andThen(met.open, given.use(...way))
+      use: (...way) => Effect.andThen(connected.open, given.use(...way))
     }
     yield* Effect.acquireRelease(
-      Effect.sync(() => expected.set(meeting.session, meeting)),
-      () => Effect.sync(() => expected.delete(meeting.session))
+      Effect.sync(() => expected.set(attempt.session, attempt)),
+      () => Effect.sync(() => expected.delete(attempt.session))
     )
     return ({
       addresses: theirs,
       relay
     }: Pick<Call, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
-      const relayed = Effect.timeoutOrElse(met.await, {
+      const relayed = Effect.timeoutOrElse(connected.await, {
         duration: direct && theirs.length > 0 ? relayAfter : 0,
-        orElse: () => dialRelay(meeting, relay)
+        orElse: () => dialRelay(attempt, relay)
       })
-      const ways = [
-        ...theirs.filter(mayDial).map((address) => failureOf(address, dial(meeting, address))),
+      const routes = [
+        ...theirs.filter(mayDial).map((address) => failureOf(address, dial(attempt, address))),
         failureOf(`relay ${relay}`, relayed)
       ]
-      return Effect.map(Effect.all(ways, { concurrency: "unbounded" }), Arr.flatten)
+      return Effect.map(Effect.all(routes, { concurrency: "unbounded" }), Arr.flatten)
     }
   })
 
   return { addresses, expect }
 })
 
-/** Listens, and returns what gives the addresses for other peers. */
-const listening = Effect.fnUntraced(function* (
-  home: Address.Address,
+/** Starts the listener. Returns a function that lists the addresses to advertise to other peers. */
+const startListener = Effect.fnUntraced(function* (
+  listenAddress: Address.Address,
   advertise: PeerOptions["advertise"],
   accept: (connection: Connection) => Effect.Effect<void, Error>
 ) {
@@ -117,7 +123,7 @@ const listening = Effect.fnUntraced(function* (
       text,
       issue: "peers dial only the IP address of a machine"
     })
-  const listener = yield* transport.listen(home)
+  const listener = yield* transport.listen(listenAddress)
   yield* Effect.forkScoped(listener.run(accept))
   return () =>
     (advertise === undefined ? transport.addressesOf(listener.address) : advertised).slice(
@@ -126,18 +132,18 @@ const listening = Effect.fnUntraced(function* (
     )
 })
 
-const failureOf = (way: string, attempt: Effect.Effect<void, Error>) =>
-  Effect.match(attempt, {
+const failureOf = (way: string, dialling: Effect.Effect<void, Error>) =>
+  Effect.match(dialling, {
     onSuccess: () => [],
     onFailure: (error) => [{ way, why: error instanceof DialFailed ? error.reason : error.message }]
   })
 
-const checked = (connection: Connection, { peer }: Meeting) =>
+const verifyPeer = (connection: Connection, { peer }: ConnectAttempt) =>
   connection.proof?._tag === "Client" && connection.proof.id === peer
     ? Effect.succeed(connection)
     : Effect.fail(new IdentityMismatch({ peer }))
 
-/** Connects to the relay, and waits until the other peer has come. */
+/** Connects to the relay, and waits until the other peer has connected too. */
 export const pair = Effect.fnUntraced(function* (
   cloud: Transport["Service"],
   relay: Address.Address,
@@ -145,11 +151,11 @@ export const pair = Effect.fnUntraced(function* (
 ) {
   const connection = yield* cloud.dial(relay)
   const { rest } = yield* Handshake.exchange(connection, { relay: session })
-  const [verdict, carrier] = yield* firstText(unread(connection, rest))
-  return verdict === paired ? carrier : yield* new DialFailed({ address: relay, reason: verdict })
+  const [reply, carrier] = yield* firstText(unread(connection, rest))
+  return reply === paired ? carrier : yield* new DialFailed({ address: relay, reason: reply })
 })
 
-/** The next frame as text, and the connection after it. */
+/** Reads the next frame as a string. Also returns a connection that delivers the frames after it. */
 export const firstText = (connection: Connection) =>
   Effect.map(
     connection.receive,
@@ -164,6 +170,6 @@ const unread = (connection: Connection, frames: ReadonlyArray<Uint8Array>): Conn
     const next = waiting.splice(0)
     return Arr.isArrayNonEmpty(next) ? Effect.succeed(next) : connection.receive
   })
-  // A limit would hit the frame after these.
+  // The next frame is already decoded, so `limitNext` would limit the wrong frame.
   return { ...connection, receive, limitNext: () => {} }
 }

@@ -1,4 +1,7 @@
-/** Answers the calls of other peers, and serves their connections as a node serves those of its clients. */
+/**
+ * Accepts connection requests from other peers, and serves their RPCs with the same server that nodes
+ * use.
+ */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
@@ -23,15 +26,18 @@ import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
-/** Of one other peer. A call may open 17 for a moment: to and from each address, and the relay. */
+/** Connections per remote peer. One attempt may briefly open 17: to and from 8 addresses, and the relay. */
 const connectionsMax = 32
-/** Of one other peer. If it does not read its answers, it holds this many of them, and no more. */
+/**
+ * Concurrent requests per remote peer. This also bounds the replies buffered for a peer that does not
+ * read.
+ */
 const requestsMax = 32
-/** For so long after the answer the caller may dial. */
-const expectFor = "15 seconds"
+/** How long the caller may dial this peer after its connection request was answered. */
+const acceptWindow = "15 seconds"
 
-/** When the peer stops, handlers that run have so long to answer. */
-const finishMax = "2 seconds"
+/** How long running handlers may take to finish when the peer stops. */
+const drainTimeout = "2 seconds"
 
 /** Serves until the scope closes. */
 export const start = Effect.fnUntraced(function* (
@@ -60,22 +66,22 @@ export const start = Effect.fnUntraced(function* (
   const serve = yield* makeServe(router)
   const sessions = yield* FiberMap.make<string>()
 
-  const answer = Effect.fnUntraced(function* ({ from: peer, session, ...ways }: Call) {
+  const answer = Effect.fnUntraced(function* ({ from: peer, session, ...routes }: Call) {
     const dial = yield* expect({
       session,
       peer,
       side: "callee",
-      use: (way) => serve(peer, way)
+      use: (connection) => serve(peer, connection)
     })
-    // If the outcome is unknown, the caller may have the answer all the same.
+    // Continue after a failure: the answer may have reached the caller anyway.
     yield* Effect.ignore(
       call(AnswerPeer, { session, addresses: addresses() }, { timeout: "5 seconds" })
     )
-    yield* Effect.all([dial(ways), Effect.sleep(expectFor)], { concurrency: 2 })
+    yield* Effect.all([dial(routes), Effect.sleep(acceptWindow)], { concurrency: 2 })
   }, Effect.scoped)
 
   yield* router.open
-  const idle = Effect.timeoutOption(router.idle, finishMax)
+  const idle = Effect.timeoutOption(router.idle, drainTimeout)
   yield* Effect.addFinalizer(() => Effect.all([router.drain, idle, router.stop]))
   yield* Lists.changes((after) => call(FollowCalls, { after })).pipe(
     eachItem,
@@ -98,22 +104,25 @@ const makeServe = Effect.fnUntraced(function* (router: ServiceRouter["Service"])
     router,
     counted: identity,
     announce: () => Effect.never,
-    // Only nodes send these, and no node passes the check of the key.
+    // Only nodes send these messages, and a node cannot authenticate as a peer.
     onLog: constUndefined,
     onReport: constUndefined,
     onAlive: constUndefined,
     onEnd: constUndefined
   }
-  // The connections of one peer have one number, so that they share the limits of admission.
-  const peers = new Map<PeerId, { readonly number: number; readonly places: Semaphore.Semaphore }>()
+  // All connections of one peer get the same connection number, so that they share the admission limits.
+  const peers = new Map<
+    PeerId,
+    { readonly number: number; readonly permits: Semaphore.Semaphore }
+  >()
   return (peer: PeerId, connection: Connection) => {
     const own = peers.get(peer) ?? {
       number: peers.size,
-      places: Semaphore.makeUnsafe(connectionsMax)
+      permits: Semaphore.makeUnsafe(connectionsMax)
     }
     peers.set(peer, own)
     return Effect.asVoid(
-      own.places.withPermitsIfAvailable(1)(ServerConnection.serve(context, connection, own.number))
+      own.permits.withPermitsIfAvailable(1)(ServerConnection.serve(context, connection, own.number))
     )
   }
 })

@@ -1,12 +1,13 @@
 /**
- * Takes one view of another peer's resource.
+ * The viewer's side of a peer: implements `accessResource`, which uses one view of another peer's
+ * resource.
  *
  * ```
  *   verify the grant -> download and check the file -> store a nonce -> take the view -> open -> forget the nonce
  * ```
  *
- * Whatever can fail comes before the view (PE3). If the answer to the view is lost, even with this process,
- * the next attempt finds the nonce on the disk and gets the same answer (PE2).
+ * The steps that are likely to fail come before the view is counted (PE3). If the cloud's reply is lost,
+ * or this process crashes, the next attempt finds the nonce on disk and gets the same reply (PE2).
  */
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
@@ -90,7 +91,7 @@ export const make = Effect.fnUntraced(function* (
     return { bytes, remaining, path } satisfies Viewed
   })
 
-  // One view of a resource at a time: two would share a nonce and a part.
+  // One view of a resource at a time: concurrent views would share the nonce and the partial download.
   return Effect.fnUntraced(function* (owner: PeerId, given: string, options: AccessOptions = {}) {
     const name = yield* resourceName(given)
     const lock = yield* RcMap.get(locks, keyOf(owner, name))

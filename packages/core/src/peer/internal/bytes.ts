@@ -17,7 +17,7 @@ export const sha256 = (bytes: Uint8Array): Uint8Array => {
 
 export const hashOf = (bytes: Uint8Array): string => Hex.encode(sha256(bytes))
 
-/** A short name for the parts together, fit for the id of a document and the name of a file. */
+/** Hashes `parts` into a fixed-length key that is safe as a document id and as a file name. */
 export const keyOf = (...parts: ReadonlyArray<string>): string =>
   hashOf(utf8(JSON.stringify(parts)))
 

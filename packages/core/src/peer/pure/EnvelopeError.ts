@@ -1,7 +1,7 @@
 /**
- * What can be wrong with bytes to seal, and with a file to open.
+ * The errors of sealing content and of opening a sealed file.
  *
- * None of them carries content, a key or a name: they may cross a wire and reach a log (IM10).
+ * None of them contains content, a key or a name, so they are safe to send and to log (IM10).
  */
 import * as Schema from "effect/Schema"
 
@@ -33,7 +33,7 @@ export class PayloadTooLarge extends Schema.TaggedError<PayloadTooLarge>()("Payl
 }
 
 /**
- * No envelope is in the file, or whatever treated the file destroyed it.
+ * The file contains no envelope, or processing such as recompression has destroyed it.
  *
  * @category errors
  * @since 0.1.0

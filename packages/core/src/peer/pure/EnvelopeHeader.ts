@@ -8,11 +8,12 @@
  *              2,4
  * ```
  *
- * `bits` says how the body is carried: 0 is as it is, else that many low bits of a picture's
- * samples. The header only says where the body is; what protects the content is the body's tag.
+ * `bits` is 0 if the body is stored directly. Otherwise the body is hidden in that many low bits of each
+ * sample of a picture. The header only locates the body; the body's authentication tag protects the
+ * content.
  *
- * **Gotchas.** The checksum is looked at before the version: a damaged file must not ask its
- * reader for a newer release. A later version keeps the magic and the checksum where they are.
+ * **Gotchas.** The checksum is verified before the version, so a damaged file is never reported as
+ * needing a newer release. Later versions must keep the magic and the checksum at the same offsets.
  */
 import { crc32 } from "./crc32.ts"
 import { HeaderDamaged, type HeaderError, NotDistri, UnsupportedVersion } from "./EnvelopeError.ts"
@@ -69,7 +70,7 @@ export const write = (bits: CarrierBits, sealId: Uint8Array, bodyBytes: number):
 /**
  * Reads the header at the start of `bytes`.
  *
- * `fits`: whether a body of that length can be there. It is asked before anyone allocates (IM7).
+ * `fits` checks that the file can hold a body of the declared length, before any allocation (IM7).
  *
  * @category functions
  * @since 0.1.0

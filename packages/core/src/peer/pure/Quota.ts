@@ -1,11 +1,12 @@
 /**
- * The count of a grant: what a view and a change by the owner make of it.
+ * The state machine of a grant's view quota: how a view, or a change by the owner, updates it.
  *
  * ```
  *   active --> exhausted | revoked | expired
  * ```
  *
- * No grant becomes active again, because its share is deleted when it ends.
+ * An ended grant never becomes active again, because the cloud deletes the secret share that a viewer
+ * needs to decrypt the resource (see `Grant.ts`).
  */
 import { invariant } from "../../invariant.ts"
 
@@ -14,13 +15,13 @@ export interface Quota {
   /** Invariant: used <= limit (PE1), and it never decreases (PE5). */
   readonly used: number
   readonly isRevoked: boolean
-  /** In the time of the log. */
+  /** The expiry time by the replicated log's clock, or `null` for no expiry. */
   readonly expiresMs: number | null
 }
 
 export type Ended = "exhausted" | "revoked" | "expired"
 
-/** An absent field stays as it is. */
+/** A change by the owner. Omitted fields stay unchanged. */
 export interface Change {
   readonly views?: number | undefined
   readonly expiresMs?: number | null | undefined
@@ -34,13 +35,13 @@ export const stateOf = (quota: Quota, nowMs: number): "active" | Ended => {
   return quota.expiresMs !== null && quota.expiresMs <= nowMs ? "expired" : "active"
 }
 
-/** The quota after one more view, or why there is none. */
+/** Returns the quota after one more view, or the reason why the grant has ended. */
 export const view = (quota: Quota, nowMs: number): Quota | Ended => {
   const state = stateOf(quota, nowMs)
   return state === "active" ? { ...quota, used: quota.used + 1 } : state
 }
 
-/** The quota after the change, or why it is too late. Returns `quota` itself if nothing changes. */
+/** Returns the changed quota, or the reason why the grant has ended. Returns `quota` itself for a no-op. */
 export const change = (quota: Quota, wanted: Change, nowMs: number): Quota | Ended => {
   const { expiresMs = quota.expiresMs, revoke = false, views = quota.limit } = wanted
   const state = stateOf(quota, nowMs)

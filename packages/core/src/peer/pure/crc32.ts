@@ -1,7 +1,7 @@
 /**
  * CRC-32 of the ISO-HDLC kind, as PNG, gzip and Ethernet use it.
  *
- * It finds accidents in a few bytes of header. It is no protection: anyone can compute it.
+ * It detects accidental corruption of a header. It does not protect against tampering.
  */
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let remainder = byte

@@ -1,9 +1,11 @@
+/** Filters the addresses that another peer advertises, so it cannot make this peer dial local services. */
+
 const ipv4 = /^(?!127\.|169\.254\.)[1-9]\d{0,2}(\.(0|[1-9]\d{0,2})){3}:/
-/** Global and unique local. */
+/** Global unicast (2000::/3) and unique local (fc00::/7) addresses. */
 const ipv6 = /^\[([23][\da-f]|f[cd])[\da-f]{2}:/
 
 /**
- * Whether an address that another peer names may be dialled. Loopback, unspecified and link-local addresses
- * mean something else here than there, and a host name could lead to any of them.
+ * Whether an advertised address may be dialled. Loopback, unspecified and link-local addresses would
+ * point to this peer's own machine or link, and a host name could resolve to any of them.
  */
 export const isRoutable = (address: string): boolean => ipv4.test(address) || ipv6.test(address)

@@ -1,5 +1,7 @@
-/** Control characters, half characters, line breaks, and overrides of the direction of text. */
+/** Sanitizes strings from other processes before they are shown in a terminal. */
+
+/** Control characters, lone surrogates, line separators, and bidirectional overrides. */
 const unprintable = /[\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]/gu
 
-/** A text of another process as one line that cannot control a terminal. */
+/** Replaces unprintable characters with spaces, so the result is one line without escape sequences. */
 export const printable = (text: string): string => text.replaceAll(unprintable, " ")
