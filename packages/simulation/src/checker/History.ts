@@ -1,8 +1,10 @@
+/** Records the calls and returns of a workload's clients, as input for the linearizability checker. */
 import type { Outcome } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
 /**
- * Thrown when a workload records what cannot be: a bug of the workload, not of the program under test.
+ * Thrown when a workload records an impossible sequence of events. This is a bug in the workload, not in the
+ * program under test.
  *
  * @category errors
  * @since 0.1.0
@@ -12,17 +14,18 @@ export class HistoryMisuse extends Error {
 }
 
 /**
- * An operation under way. It ends once, in one of three ways, or never (which is as `lost`).
+ * An operation in progress. Call at most one of the three functions, once. Calling none is equivalent to
+ * `lost`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Call<Output> {
-  /** The answer arrived. */
+  /** Records the operation's result. */
   readonly returned: (output: Output) => void
-  /** It surely did nothing and never will, so it leaves the history. When in doubt: `lost`. */
+  /** Removes an operation that certainly had no effect and never will. When in doubt, use `lost`. */
   readonly refused: () => void
-  /** The client waits no longer and does not know what happened; it may call again. */
+  /** Records that the client stopped waiting and the outcome is unknown. The client may call again. */
   readonly lost: () => void
 }
 
@@ -45,12 +48,12 @@ export class History<Input, Output> {
   private readonly busy = new Set<string>()
   private events = 0
 
-  /** What was recorded so far, in the order of the calls. Calls under way have an unknown outcome. */
+  /** The operations recorded so far, in call order. Calls in progress have an unknown outcome. */
   get operations(): ReadonlyArray<Operation<Input, Output>> {
     return Array.from(this.recorded, (operation) => ({ ...operation }))
   }
 
-  /** `client` begins an operation. Throws `HistoryMisuse` while another operation of it is under way. */
+  /** Begins an operation. Throws `HistoryMisuse` if `client` already has one in progress. */
   call(client: string, input: Input): Call<Output> {
     if (this.busy.has(client)) {
       throw new HistoryMisuse(`client ${client} calls before its last call has ended`)

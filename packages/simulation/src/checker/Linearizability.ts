@@ -1,12 +1,14 @@
 /**
- * Judges histories: can these operations have happened one after another, each at an instant between its
- * call and its return, with the answers that were seen? (Herlihy and Wing, "Linearizability", 1990)
+ * Checks whether a history is linearizable: could the operations have run one after another, each at an
+ * instant between its call and its return, and produced the observed results? (Herlihy and Wing,
+ * "Linearizability", 1990)
  *
- * Each partition is searched on its own (Horn and Kroening, "P-compositionality", 2015), first all with few
- * steps, then those still open with ten times as many, and so on. Else one hard partition would hide an
- * easy contradiction in another.
+ * Each partition is searched separately (Horn and Kroening, "P-compositionality", 2015). All partitions get a
+ * small step budget first, the undecided ones then get ten times as much, and so on. Otherwise one hard
+ * partition would hide an easy violation in another.
  *
- * Trusts nothing but the model. Made for up to about 2,000 operations a partition and 10 clients at once.
+ * The checker relies only on the model. It is designed for up to about 2,000 operations per partition and 10
+ * concurrent clients.
  */
 import { historyProblem } from "./historyProblem.ts"
 import { impossible, type Model } from "./Model.ts"
@@ -22,14 +24,15 @@ export { describe, type Placed, type Report } from "./Report.ts"
  */
 export interface Options {
   /**
-   * Calls of `model.step` per partition after which the answer is "unknown". Default 10,000,000: some
-   * seconds, for a cheap model.
+   * Calls of `model.step` per partition after which the result is `Unknown`. Default 10,000,000, which takes
+   * a few seconds with a cheap model.
    */
   readonly maxSteps?: number
 }
 
 /**
- * Judges a history, in any order. Never throws, and never guesses.
+ * Checks a history, whose operations may be listed in any order. Never throws. If the step budget runs out,
+ * returns `Unknown`.
  *
  * @category constructors
  * @since 0.1.0
@@ -70,7 +73,7 @@ interface Partition<Input, Output> {
 
 type Judged<State, Input, Output> = Exclude<Report<State, Input, Output>, { _tag: "Refused" }>
 
-/** The small ones first: what is wrong there is found soonest. */
+/** Groups operations by partition. Small partitions come first, because their violations are found fastest. */
 const partitionsOf = <State, Input, Output>(
   model: Model<State, Input, Output>,
   history: ReadonlyArray<Operation<Input, Output>>
@@ -136,7 +139,7 @@ const replay = <State, Input, Output>(
   })
 }
 
-/** The operations of which one had to come next: they were called before the first of them returned. */
+/** The candidates for the next position: unplaced operations called before any unplaced operation returned. */
 const nextOf = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,
   placed: ReadonlySet<number>

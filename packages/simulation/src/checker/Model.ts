@@ -1,13 +1,13 @@
 /**
- * A sequential specification: what an object answers when one operation follows another.
+ * A sequential specification: the results that an object returns when operations run one at a time.
  *
- * A history is linearizable when its operations can be put in one order that keeps real time and in which
- * the model gives every answer that was seen.
+ * A history is linearizable if its operations can be put in an order that respects real time and in which the
+ * model returns every observed result.
  */
 import type { Operation } from "./Operation.ts"
 
 /**
- * What the caller learned. Wrapped, so that an answer may be `undefined`.
+ * The result that the caller received. It is wrapped so that `undefined` is a valid result.
  *
  * @category models
  * @since 0.1.0
@@ -17,7 +17,7 @@ export interface Outcome<Output> {
 }
 
 /**
- * Says that an outcome cannot be in this state.
+ * Returned by `Model.step` when the observed outcome cannot occur in the given state.
  *
  * @category models
  * @since 0.1.0
@@ -33,16 +33,16 @@ export const impossible: unique symbol = Symbol("impossible")
  */
 export interface Model<State, Input, Output> {
   /**
-   * The state before the first operation. Called once per search, so it may hold what states share. A model
-   * may look ahead in `operations`, to refuse sooner what some of them will contradict.
+   * The state before the first operation. Called once per search, so it may hold data that all states share.
+   * A model may look ahead in `operations` to reject early a step that a later operation contradicts.
    */
   readonly initial: (
     partition: string,
     operations: ReadonlyArray<Operation<Input, Output>>
   ) => State
   /**
-   * The state after the operation, or `impossible`. `outcome` is undefined where nobody learned it: then the
-   * answer is whatever it would be in this state.
+   * Returns the state after the operation, or `impossible`. If `outcome` is undefined, the client received no
+   * result, and any result is acceptable.
    */
   readonly step: (
     state: State,
@@ -50,19 +50,20 @@ export interface Model<State, Input, Output> {
     outcome: Outcome<Output> | undefined
   ) => State | typeof impossible
   /**
-   * States with the same key (as in a `Map`) are the same state. Default: the state itself, right for
-   * primitives. Without it, states that are objects are never recognized: slower, and never wrong.
+   * States with equal keys (compared as in a `Map`) are the same state. Default: the state itself, which
+   * suits primitives. Without `key`, objects are compared by identity: the search is slower, but still
+   * correct.
    */
   readonly key?: (state: State) => unknown
   /**
-   * Whether this operation with this outcome changes no state in which it is possible. Default: false. Saves
-   * much time where true; where it is wrong, the model fails.
+   * Whether this operation with this outcome always leaves the state unchanged. Default: false. Returning
+   * true speeds up the search; if the state does change, the result is `ModelFailed`.
    */
   readonly onlyReads?: (input: Input, outcome: Outcome<Output> | undefined) => boolean
   /** Operations of different partitions never influence each other. Default: one partition, "". */
   readonly partition?: (input: Input) => string
-  /** How an operation reads in a report. Default: its input and its outcome as JSON. */
+  /** Formats an operation for a report. Default: its input and its outcome as JSON. */
   readonly describe?: (input: Input, outcome: Outcome<Output> | undefined) => string
-  /** How a state reads in a report. Default: JSON. */
+  /** Formats a state for a report. Default: JSON. */
   readonly describeState?: (state: State) => string
 }

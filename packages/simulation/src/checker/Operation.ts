@@ -1,3 +1,4 @@
+/** The element type of a history: one client call, with its time interval and outcome. */
 import type { Outcome } from "./Model.ts"
 
 /**
@@ -13,12 +14,12 @@ import type { Outcome } from "./Model.ts"
  * @since 0.1.0
  */
 export interface Operation<Input, Output> {
-  /** One at a time: a client calls again only after the last call returned, or was given up. */
+  /** A client runs one operation at a time: it calls again only after a return, or after giving up. */
   readonly client: string
   readonly input: Input
   readonly called: number
   /** Infinity when the client gave up: the operation may take effect at any later time, or never. */
   readonly returned: number
-  /** Undefined where nobody learned it. */
+  /** Undefined if the client received no result. */
   readonly outcome: Outcome<Output> | undefined
 }

@@ -1,3 +1,4 @@
+/** The result of a linearizability check, and its text format. */
 import type { Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
@@ -13,13 +14,13 @@ export interface Placed<State, Input, Output> {
 }
 
 /**
- * What is known about a history. Only `Linearizable` is good news: a test fails on all others.
+ * The result of checking a history. A test should fail on anything but `Linearizable`.
  *
- * - `NotLinearizable`: no order of `operations` of `partition` explains them. `prefix` is an order that
- *   explains most of them; none of `stuck` can come next in `state`, though one of them has to.
- * - `Unknown`: the steps did not suffice for `partitions`. Use smaller histories.
- * - `ModelFailed`: the model threw `cause` for `operation`, or before it came to any.
- * - `Refused`: the history cannot be, as `problem` says.
+ * - `NotLinearizable`: the model accepts no order of the `operations` of `partition`. `prefix` is the longest
+ *   valid order found. One of `stuck` must come next, but none is possible in `state`.
+ * - `Unknown`: the step budget ran out for `partitions`. Use smaller histories.
+ * - `ModelFailed`: the model threw `cause`, for `operation` or before the first operation.
+ * - `Refused`: the history is malformed, as `problem` describes.
  *
  * @category models
  * @since 0.1.0
@@ -49,17 +50,17 @@ export type Report<State, Input, Output> =
     }
   | { readonly _tag: "Refused"; readonly problem: string }
 
-/** Of a long order, so many operations are shown: what went wrong is at its end. */
+/** How many operations of `prefix` are shown, counted from the end, where the violation is. */
 const shownMax = 12
 
-/** Of a long line, so many characters are shown at either end. */
+/** How many characters are kept at each end of a long line. */
 const endMax = 120
 
 const short = (line: string): string =>
   line.length <= 2 * endMax ? line : `${line.slice(0, endMax)} ... ${line.slice(-endMax)}`
 
 /**
- * A report as text: the verdict, and what a person needs to see why.
+ * Formats a report: the verdict, and the operations and states that explain it.
  *
  * @category models
  * @since 0.1.0

@@ -1,14 +1,15 @@
 /**
- * Looks for an order of the operations of one partition that keeps real time and that the model explains.
+ * Searches for an order of one partition's operations that respects real time and that the model accepts. To
+ * "place" an operation is to append it to the candidate order.
  *
- * Wing and Gong: go through calls and returns in time order. Place the first called operation that the
- * model allows in this state, and begin again at the front of what is left. Coming to a return whose
- * operation is not placed, this beginning cannot be right: take the last placed operation back, and try
- * the call after it. `Visited` cuts off what was reached before (Lowe, "Testing for linearizability").
+ * The algorithm is Wing and Gong's. Scan calls and returns in time order, place the first called operation
+ * that the model allows, and restart the scan. Reaching the return of an unplaced operation is a dead end:
+ * undo the last placement and try the next call. `Visited` prunes positions that were already explored (Lowe,
+ * "Testing for linearizability").
  *
- * Two shortcuts, both without loss. What only reads, and may come next, comes next: every other order is
- * as good with it moved here. An operation that never returned may be left out, and is placed as late as
- * can be: only where the next one would come to another end before it, or without it.
+ * Two optimizations lose no solutions. A read that can come next is placed at once, because any valid order
+ * stays valid with the read moved there. An operation that never returned is optional and is placed as late
+ * as possible: only where omitting or postponing it would change the result of the next operation.
  */
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -17,17 +18,17 @@ import { Visited } from "./Visited.ts"
 
 export type Verdict = "linearizable" | "not linearizable" | "unknown"
 
-/** Nobody learned what came of it, so it may never have happened. */
+/** An operation that never returned may never have taken effect, so an order may omit it. */
 export const isOptional = (operation: Operation<unknown, unknown>): boolean =>
   operation.returned === Infinity && operation.outcome === undefined
 
 export class Search<State, Input, Output> {
-  /** Questions to the model so far. */
+  /** Calls of `model.step` so far. */
   steps = 0
   state: State
-  /** The operation the model is asked about, or was asked last. */
+  /** The operation most recently passed to `model.step`. */
   current: Operation<Input, Output> | undefined = undefined
-  /** Indexes of operations: an order that explains as many that returned as any order that was tried. */
+  /** The best order so far, as operation indexes: the one that places the most required operations. */
   readonly longest: Array<number> = []
 
   private readonly model: Model<State, Input, Output>
@@ -38,15 +39,15 @@ export class Search<State, Input, Output> {
   private readonly optional: Uint8Array
   private readonly onlyReads: Uint8Array
   private stateId: number
-  /** Operations that have to be placed and are not. */
+  /** The number of required operations that are not placed yet. */
   private left: number
   private leftOfLongest: number
 
-  /** What is placed, in order; and the states before each. */
+  /** The placed operations in order, and the state before each. */
   private readonly order: Array<number> = []
   private readonly statesBefore: Array<State> = []
   private readonly stateIdsBefore: Array<number> = []
-  /** How many of `longest` are still placed as they are there. */
+  /** The length of the common prefix of `longest` and `order`. */
   private common = 0
 
   /** `operations` are in the order of their calls. `memory`: the limit of `Visited`. */
@@ -76,7 +77,7 @@ export class Search<State, Input, Output> {
     this.stateId = this.idOf(this.state)
   }
 
-  /** A verdict, or "unknown" after about `maxSteps` questions to the model. */
+  /** Returns the verdict, or "unknown" after about `maxSteps` calls of `model.step`. */
   run(maxSteps: number): Verdict {
     const { timeline } = this
     this.placeReads()
@@ -107,13 +108,13 @@ export class Search<State, Input, Output> {
     return this.model.step(state, operation.input, operation.outcome)
   }
 
-  /** Places an operation next, and the reads it makes possible. False where that leads nowhere new. */
+  /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
   private choose(index: number): boolean {
     if (this.onlyReads[index] === 1) return false
     const after = this.ask(this.state, index)
     if (after === impossible) return false
     const afterId = this.idOf(after)
-    // As good left out.
+    // An optional operation that does not change the state can be omitted.
     if (this.optional[index] === 1 && afterId === this.stateId) return false
     if (this.isLastUseless(index, afterId)) return false
     this.place(index, after, afterId)
@@ -124,8 +125,8 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Whether the last operation may as well be left out, or come after this one. Of two that may be left
-   * out, the later one is told to wait, or each would wait for the other.
+   * Whether the last placed operation could equally be omitted or follow operation `index`. If both are
+   * optional, only the one called later is postponed; otherwise both orders would be pruned.
    */
   private isLastUseless(index: number, afterId: number): boolean {
     const last = this.order.at(-1)
@@ -138,7 +139,7 @@ export class Search<State, Input, Output> {
     return swapped !== impossible && this.idOf(swapped) === afterId
   }
 
-  /** One pass is enough: nothing changes the state, so what cannot be next stays so. */
+  /** Places every read that can come next. One pass is enough, because reads do not change the state. */
   private placeReads(): void {
     const { timeline } = this
     let event = timeline.first
@@ -171,7 +172,7 @@ export class Search<State, Input, Output> {
     this.left--
   }
 
-  /** Takes back the operation that was chosen last, and the reads after it. */
+  /** Undoes the last chosen operation and the reads after it. Returns that operation's index, if any. */
   private takeBack(): number | undefined {
     for (;;) {
       const index = this.order.pop()
@@ -190,8 +191,8 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Without operations at the end that may be left out. Copies only what changed since the last time, or
-   * long histories would be copied again and again.
+   * If the current order is the best so far, saves it without its trailing optional operations. Copies only
+   * the part that changed, to avoid copying long histories repeatedly.
    */
   private keepLongest(): void {
     if (this.left >= this.leftOfLongest) return

@@ -1,19 +1,20 @@
+/** The list of unplaced calls and returns that the linearizability search scans. */
 import type { Operation } from "./Operation.ts"
 
 /**
- * The calls and returns of operations in time order, as a linked list: an operation is lifted out when it
- * is placed, and put back, at the same position, when that led nowhere.
+ * Calls and returns in time order, as a doubly linked list. The search unlinks an operation when placing it,
+ * and relinks it at the same position when backtracking.
  *
- * Lists of numbers, so that a search allocates nothing. Operation i has the call 2i and the return 2i + 1,
- * and is put back in the reverse order of lifting: then the neighbours it remembers are the right ones.
+ * The links are typed arrays, so the search allocates nothing. Operation i has call event 2i and return event
+ * 2i + 1. Events must be relinked in reverse order of unlinking, so that their stored neighbours are valid.
  */
 export class Timeline {
-  /** Comes before the first event; also what comes after the last one. */
+  /** The sentinel: it precedes the first event and follows the last. */
   readonly head: number
   private readonly following: Int32Array
   private readonly preceding: Int32Array
 
-  /** `optional` operations never return, so nothing waits for them. */
+  /** `optional` operations never return, so they get no return event. */
   constructor(
     operations: ReadonlyArray<Operation<unknown, unknown>>,
     optional: (operation: Operation<unknown, unknown>) => boolean
@@ -27,7 +28,8 @@ export class Timeline {
     }
     const events = Array.from({ length: this.head }, (_, event) => event)
       .filter((event) => (event & 1) === 0 || !optional(operations[event >> 1]!))
-      // Compared, since Infinity - Infinity is NaN. At one instant calls come first: they overlap the returns.
+      // No subtraction, because Infinity - Infinity is NaN. At equal times calls sort before returns, so that
+      // the operations overlap.
       .toSorted((left, right) =>
         at(left) < at(right) ? -1 : at(left) > at(right) ? 1 : (left & 1) - (right & 1)
       )
@@ -49,7 +51,7 @@ export class Timeline {
     return this.following[event]!
   }
 
-  /** What comes now where this event was lifted out. Its own `after` may have been lifted since. */
+  /** The event now at the position of an unlinked event, whose own successor may have been unlinked too. */
   afterLifted(event: number): number {
     return this.following[this.preceding[event]!]!
   }

@@ -1,13 +1,12 @@
 /**
- * Lowe's memory: which operations were placed, together with the state that came of it. A search that
- * arrives there again, by another order, turns back.
+ * The cache of the linearizability search (Lowe): pairs of a set of placed operations and the resulting
+ * state. If the search reaches a cached pair by another order, it backtracks.
  *
- * The set of placed operations is kept as bits and remembered as text. Operations that return are placed
- * nearly in the order of their calls, so of their bits only those between the first hole and the last
- * placed one are text: a few words, however long the history is. Those that never return may be placed at
- * any time, so all their bits are.
+ * The set is a bitset, encoded as a string key. Operations that returned are placed almost in call order, so
+ * the key holds only their bits between the first gap and the last set bit: a few words, however long the
+ * history is. Operations that never returned may be placed at any time, so the key holds all their bits.
  *
- * Forgetting costs time and is never wrong, so beyond a limit everything is forgotten at once.
+ * A cache miss costs time but never correctness, so the whole cache is cleared when it exceeds its limit.
  */
 export class Visited {
   private readonly limit: number
@@ -23,7 +22,7 @@ export class Visited {
   private nextStateId = 0
   private used = 0
 
-  /** `limit`: what is remembered before all is forgotten, in units of about two bytes. */
+  /** `limit`: the size at which the cache is cleared, in units of about two bytes. */
   constructor(required: number, optional: number, limit = 1 << 27) {
     this.limit = limit
     this.words = (required + 15) >> 4
@@ -31,12 +30,12 @@ export class Visited {
     this.text = new Uint16Array(this.placed.length + 4)
   }
 
-  /** The bit of the n-th operation that never returns. That of the n-th one that does is n. */
+  /** The bit of the n-th optional operation. The n-th required operation has bit n. */
   optionalBit(n: number): number {
     return (this.words << 4) + n
   }
 
-  /** A number for a state, the same for the same key until all is forgotten, and never used again. */
+  /** Returns an id for a state key, stable until the cache is cleared. Ids are never reused. */
   stateId(key: unknown): number {
     let id = this.stateIds.get(key)
     if (id === undefined) {
@@ -62,13 +61,13 @@ export class Visited {
     while (this.high >= 0 && this.placed[this.high] === 0) this.high--
   }
 
-  /** Remembers what is placed now, with a state. False where it is known. */
+  /** Caches the current set of placed operations with a state. Returns false if the pair is already cached. */
   add(stateId: number): boolean {
     const key = this.key(stateId)
     const before = this.seen.size
     this.seen.add(key)
     if (this.seen.size === before) return false
-    // An entry of the set, the head of its text and the entry of its state cost about 100 bytes.
+    // The set entry, the string header and the entry in `stateIds` cost about 100 bytes.
     this.used += key.length + 50
     if (this.used > this.limit) {
       this.seen.clear()
@@ -88,7 +87,7 @@ export class Visited {
     for (let word = this.low; word <= this.high; word++) text[length++] = placed[word]!
     for (let word = this.words; word < placed.length; word++) text[length++] = placed[word]!
     let key = ""
-    // A call takes only so many arguments.
+    // Convert in chunks, because the number of arguments of a call is limited.
     for (let from = 0; from < length; from += 8192) {
       const part = text.subarray(from, Math.min(length, from + 8192))
       key += String.fromCharCode.apply(null, part as unknown as Array<number>)

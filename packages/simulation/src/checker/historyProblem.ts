@@ -1,11 +1,12 @@
+/** Validates a history before the linearizability check. */
 import type { Operation } from "./Operation.ts"
 
-/** Says why nobody can have seen this history, which is a mistake of who recorded it. */
+/** Returns why the history is malformed, which indicates a bug in the recording code, or undefined. */
 export const historyProblem = (
   history: ReadonlyArray<Operation<unknown, unknown>>
 ): string | undefined => {
   for (const { client, called, returned } of history) {
-    // Written so that NaN is refused too.
+    // The condition is negated so that NaN is rejected too.
     if (!(called > -Infinity && called < Infinity && returned >= called)) {
       return `an operation of client ${client} is called at ${called} and returns at ${returned}`
     }
@@ -19,7 +20,7 @@ export const historyProblem = (
     if (called < until) {
       return `client ${client} calls at ${called}, before its last call returned at ${until}`
     }
-    // A client that gave up is free, though the operation may go on.
+    // A client that gave up may call again, although its operation may still take effect.
     if (returned < Infinity) busyUntil.set(client, returned)
   }
   return undefined

@@ -1,3 +1,5 @@
+/** The public API of the linearizability checker and its built-in models. */
+
 export { type Call, History, HistoryMisuse } from "./History.ts"
 export * as Linearizability from "./Linearizability.ts"
 export { impossible, type Model, type Outcome } from "./Model.ts"

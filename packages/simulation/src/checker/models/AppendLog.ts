@@ -1,8 +1,9 @@
+/** A model of an append-only list, for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 import type { Operation } from "../Operation.ts"
 
 /**
- * What is done to it.
+ * An operation on the log.
  *
  * @category models
  * @since 0.1.0
@@ -12,7 +13,7 @@ export type Input<Token> =
   | { readonly kind: "read" }
 
 /**
- * All tokens in order for a read, anything for an append.
+ * A read returns all tokens in order. The output of an append is ignored.
  *
  * @category models
  * @since 0.1.0
@@ -29,9 +30,9 @@ export interface Log<Token> {
   readonly length: number
   readonly token: Token | undefined
   readonly before: Log<Token> | undefined
-  /** The longest list that anyone reads, the same for all logs of a search. */
+  /** The longest list that any read in the history returned. Shared by all logs of a search. */
   readonly longest: ReadonlyArray<Token>
-  /** The logs that are one token longer, as far as anyone asked. */
+  /** A cache of the logs that extend this log by one token. */
   readonly longer: Map<Token, Log<Token>>
 }
 
@@ -67,12 +68,12 @@ const longestOf = <Token>(
   }, [])
 
 /**
- * A list that grows at its end and is read as a whole: shows what was lost, repeated or reordered.
- * Tokens are told apart by `===`; give each append its own.
+ * A list that grows at its end and is read as a whole. It detects lost, duplicated and reordered appends.
+ * Tokens are compared with `===`; give each append a unique token.
  *
- * A log only grows, so the longest list that was read says where the tokens in it belong, and an append that
- * puts another one there is not possible. The logs of a search form a tree: to append is one look-up, and to
- * compare two logs is nothing.
+ * Because the log only grows, the longest read fixes the position of each of its tokens, and appending a
+ * different token at that position is impossible. The logs of a search form a tree, so an append is one
+ * lookup and logs are compared by identity.
  *
  * @category constructors
  * @since 0.1.0

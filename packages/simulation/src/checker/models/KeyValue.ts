@@ -1,8 +1,9 @@
+/** A model of a key-value store, for the linearizability checker. */
 import type { Model } from "../Model.ts"
 import * as Register from "./Register.ts"
 
 /**
- * What is done to the register of one key. To delete is to write `undefined`.
+ * An operation on the register of one key. A delete is a write of `undefined`.
  *
  * @category models
  * @since 0.1.0
@@ -12,7 +13,7 @@ export type Input<Value extends Register.Primitive> = Register.Input<Value | und
 }
 
 /**
- * As of a register.
+ * The same as the output of a register.
  *
  * @category models
  * @since 0.1.0

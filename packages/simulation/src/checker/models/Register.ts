@@ -1,7 +1,8 @@
+/** A model of a register with read, write and compare-and-set, for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 
 /**
- * What a register may hold: values that are told apart as keys of a `Map` are.
+ * The values that a register may hold. They are compared like the keys of a `Map`.
  *
  * @category models
  * @since 0.1.0
@@ -9,7 +10,7 @@ import { impossible, type Model } from "../Model.ts"
 export type Primitive = string | number | bigint | boolean | null | undefined
 
 /**
- * What is done to it.
+ * An operation on the register.
  *
  * @category models
  * @since 0.1.0
@@ -20,19 +21,19 @@ export type Input<Value extends Primitive> =
   | { readonly kind: "compareAndSet"; readonly expected: Value; readonly value: Value }
 
 /**
- * The value for a read, whether it was done for a compare-and-set, anything for a write.
+ * A read returns the value, and a compare-and-set whether it succeeded. The output of a write is ignored.
  *
  * @category models
  * @since 0.1.0
  */
 export type Output<Value extends Primitive> = Value | boolean | undefined
 
-/** As `Map` compares keys, by which the search knows states again: NaN is NaN, and 0 is -0. */
+/** The equality of `Map` keys, which the search also uses for states: NaN equals NaN, and 0 equals -0. */
 const same = (left: unknown, right: unknown): boolean =>
   left === right || (Number.isNaN(left) && Number.isNaN(right))
 
 /**
- * One register: the last value that was written is read.
+ * One register: a read returns the last value written.
  *
  * @category constructors
  * @since 0.1.0

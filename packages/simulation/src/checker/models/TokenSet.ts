@@ -1,7 +1,8 @@
+/** A model of a set, for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 
 /**
- * What is done to it.
+ * An operation on the set.
  *
  * @category models
  * @since 0.1.0
@@ -11,7 +12,7 @@ export type Input<Token> =
   | { readonly kind: "read" }
 
 /**
- * Whether it is there for a `has`, all tokens in any order for a read, anything for the others.
+ * `has` returns whether the token is present, and `read` all tokens in any order. Other outputs are ignored.
  *
  * @category models
  * @since 0.1.0
@@ -19,9 +20,9 @@ export type Input<Token> =
 export type Output<Token> = boolean | ReadonlyArray<Token> | undefined
 
 /**
- * A set of tokens. A token that is read twice at once is not explained.
+ * A set of tokens. A read that returns the same token twice is a violation.
  *
- * A state is a number with a bit for every token that was ever named: cheap to copy, and to compare.
+ * The state is a bitset with one bit per token seen, so it is cheap to copy and compare.
  *
  * @category constructors
  * @since 0.1.0
