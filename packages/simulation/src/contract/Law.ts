@@ -1,4 +1,4 @@
-/** What the contract of a replicated log is made of: an engine, and laws about what it opens. */
+/** Types and assertions for the contract tests of `ReplicatedLog`. */
 import type { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -6,7 +6,7 @@ import type * as Scope from "effect/Scope"
 type Log = ReplicatedLog["Service"]
 
 /**
- * The same log at two nodes, or at one: `leader` is where entries are decided.
+ * The log under test, as seen from the leader and from another node. Both may be the same node.
  *
  * @category models
  */
@@ -21,16 +21,16 @@ export interface Limits {
 }
 
 /**
- * `R`: what it needs of the test, and keeps from one law to the next.
+ * An implementation of `ReplicatedLog` under test. `R`: the services that it needs, shared between tests.
  *
  * @category models
  */
 export interface Engine<R = never> {
-  /** Starts it empty. */
+  /** Starts an empty log. */
   readonly open: (limits?: Limits) => Effect.Effect<Subject, never, Scope.Scope | R>
-  /** Ends what `open` has started last, all at once, and starts it again with what it has kept. */
+  /** Stops all nodes of the most recently opened log at once, and restarts them with their persisted state. */
   readonly reopen?: Effect.Effect<Subject, never, Scope.Scope | R>
-  /** Sets the clock that gives entries their time, where a test can. */
+  /** Sets the clock that timestamps entries. Omit it if the test cannot control that clock. */
   readonly setTime?: (ms: number) => Effect.Effect<void>
 }
 
@@ -45,7 +45,7 @@ export const law = <R>(
   body: () => Generator<Effect.Effect<unknown, unknown, Scope.Scope | R>, void, never>
 ): Law<R> => ({ name, law: Effect.gen(body as never) })
 
-/** A law does not hold. */
+/** Thrown when an assertion of a contract test fails. */
 class LawBroken extends Error {
   override readonly name = "LawBroken"
 }

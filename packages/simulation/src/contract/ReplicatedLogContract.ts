@@ -1,16 +1,16 @@
 /**
- * The laws of a replicated log (RL1-RL14 and RL16), for any engine: a list of programs that die where a law
- * is broken.
+ * The contract tests that every implementation ("engine") of `ReplicatedLog` must pass (RL1-RL14 and RL16).
+ * Each test is an Effect that dies if the engine violates the rule.
  *
- * A test file opens the engine, and runs each law in a scope of its own:
+ * A test file provides the engine and runs each test in its own scope:
  *
  * ```ts
  * for (const { law, name } of laws({ open }))
  *   it.effect(name, () => Effect.scoped(law))
  * ```
  *
- * An engine may have entries of its own anywhere: the laws look at commands only, and count from
- * where the log stood when it was opened.
+ * An engine may insert internal entries anywhere. The tests look only at commands, and count from the log's
+ * position when it was opened.
  */
 import type { Engine, Law } from "./Law.ts"
 import { ofAppending } from "./laws/appending.ts"
@@ -22,6 +22,8 @@ import { ofTrimming } from "./laws/trimming.ts"
 export type { Engine, Law, Limits, Subject } from "./Law.ts"
 
 /**
+ * Returns all contract tests for `engine`.
+ *
  * @category constructors
  * @since 0.1.0
  */

@@ -1,3 +1,4 @@
+/** Contract tests for appends and read barriers: order, visibility and duplicates. */
 import * as Effect from "effect/Effect"
 import { append, barrier, bytes, distinct, read, surely, words } from "../log.ts"
 import { type Engine, type Law, law, must, same } from "../Law.ts"

@@ -1,3 +1,4 @@
+/** Contract tests for restarting and closing a log, and for interrupted calls. */
 import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

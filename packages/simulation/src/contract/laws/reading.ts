@@ -1,3 +1,4 @@
+/** Contract tests for reading a log: start position, backpressure, timestamps and rejected entries. */
 import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

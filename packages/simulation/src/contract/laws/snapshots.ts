@@ -1,3 +1,4 @@
+/** Contract tests for writing and reading snapshots. */
 import { LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Deferred from "effect/Deferred"
 import * as Bytes from "effect/Bytes"

@@ -1,3 +1,4 @@
+/** Contract tests for log compaction (`trim`). */
 import { Compacted, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -50,7 +51,7 @@ export const ofTrimming = <R>({ open }: Engine<R>): ReadonlyArray<Law<R>> => [
     function* () {
       const { leader } = yield* open({ retainedMaxBytes: 8192 })
       const before = yield* barrier(leader)
-      // A reader that stands still holds nothing back.
+      // A stalled reader must not block compaction.
       yield* Effect.forkChild(
         Stream.runForEach(leader.entries(LogIndex.make(1)), () => Effect.never),
         { startImmediately: true }
