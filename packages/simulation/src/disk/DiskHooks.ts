@@ -1,9 +1,10 @@
+/** Hooks that inject delays and failures into the operations of a simulated disk. */
 import { type Disk, DiskFailed, type DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import type { Life } from "./DiskImage.ts"
 
 /**
- * What a process asks of its disk.
+ * The name of a disk or file operation.
  *
  * @category models
  * @since 0.1.0
@@ -11,19 +12,22 @@ import type { Life } from "./DiskImage.ts"
 export type DiskOperation = keyof Disk["Service"] | keyof DiskFile
 
 /**
- * What a simulation does to the disk of a process.
+ * Callbacks that delay or fail the disk operations of one process.
  *
  * @category models
  * @since 0.1.0
  */
 export interface DiskHooks {
-  /** Before the operation. To crash here, end the processes of the image, and never succeed. */
+  /** Runs before the operation. To simulate a crash here, end the image's processes and never complete. */
   readonly delay?: (operation: DiskOperation, path: string) => Effect.Effect<void>
-  /** Why it fails. What a failed sync should have kept is lost; a failed write wrote nothing. */
+  /**
+   * Returns a reason to fail the operation. A failed sync loses the unsynced data; a failed write writes
+   * nothing.
+   */
   readonly fault?: (operation: DiskOperation, path: string) => DiskFailed["reason"] | undefined
 }
 
-/** One operation, under the hooks. Once the life is over nothing is answered any more (SIM3). */
+/** Runs one operation through the hooks. If the process has ended, the operation never completes (SIM3). */
 export const answer = <A>(
   { hooks, life }: { readonly hooks: DiskHooks; readonly life: Life },
   operation: DiskOperation,

@@ -1,15 +1,14 @@
 /**
- * The disk of one simulated machine. It outlives the processes on it, which see what each other wrote; a
- * crash of the machine keeps what was synced, and a random part of what was not (SIM4).
+ * The contents of one simulated machine's disk. The image outlives the machine's processes, which see each
+ * other's writes. A machine crash keeps all synced data and a random part of the unsynced data (SIM4).
  *
- * What happens to a disk over the years is done to it from outside: a bit turns over, it is full, it is
- * lost, or an old copy takes its place.
+ * Tests can also flip a bit, limit the capacity, lose the disk, or replace it with an old copy.
  */
 import type { Random } from "../random/Random.ts"
 import { SimFile } from "./SimFile.ts"
 import { parentOf, SimNames } from "./SimNames.ts"
 
-/** One process that uses the disk. */
+/** The lifetime of one process that uses the disk. */
 export interface Life {
   isOver: boolean
 }
@@ -28,7 +27,7 @@ export class DiskImage {
   private lives: Array<Life> = []
   private locks = new Map<string, Life>()
 
-  /** All files as programs see them, in order of code units. */
+  /** The paths of all files visible to programs, sorted by code unit. */
   get paths(): ReadonlyArray<string> {
     return this.names.paths()
   }
@@ -43,28 +42,28 @@ export class DiskImage {
     return this.names.get(path)
   }
 
-  /** The power fails: processes end, and so does what they did not sync. Draws how much of it. */
+  /** Simulates a power loss: ends all processes and discards a random part of the unsynced data. */
   crash(random: Random): void {
     this.endProcesses()
     const keepRatio = random.pick([0, 1, random.next()])
     this.names.crash(random, keepRatio)
   }
 
-  /** Processes end, in whatever way: the machine still has what they wrote, but not their locks. */
+  /** Ends all processes while the machine keeps running: their writes remain, and their locks are released. */
   endProcesses(): void {
     for (const life of this.lives) life.isOver = true
     this.lives = []
     this.locks = new Map()
   }
 
-  /** All that was ever synced is gone. */
+  /** Ends all processes and erases the disk, including synced data. */
   lose(): void {
     this.endProcesses()
     this.names = new SimNames()
     this.directories = new Set([""])
   }
 
-  /** What is durable now. To put an old disk back, use its copy instead of this one. */
+  /** Copies the durable contents. To simulate restoring an old backup, use the copy in place of this image. */
   copy(): DiskImage {
     const copy = new DiskImage()
     copy.capacityBytes = this.capacityBytes
@@ -79,7 +78,7 @@ export class DiskImage {
     return life
   }
 
-  /** False: another process has it. */
+  /** Locks a directory. Returns false if it is already locked. */
   lock(directory: string, life: Life): boolean {
     if (this.locks.has(directory)) return false
     this.locks.set(directory, life)

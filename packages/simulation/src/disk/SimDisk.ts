@@ -1,11 +1,11 @@
 /**
- * A disk for one life of a simulated process. What it does takes as long as the hooks say, and fails
- * where they say so; everything else is synchronous.
+ * Implements the `Disk` service for one simulated process. Operations are synchronous, except where the hooks
+ * delay them, and the hooks may also make them fail.
  *
  * **Gotchas**
  *
- * A process that ended is to be dropped, not interrupted: its finalizers would wait for a disk that does
- * not answer any more.
+ * Abandon the fibers of an ended process instead of interrupting them: their finalizers would wait forever
+ * for the disk.
  */
 import type { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
@@ -16,8 +16,8 @@ import * as SimHandle from "./simHandle.ts"
 import { parentOf } from "./SimNames.ts"
 
 /**
- * The disk as one process has it, until the image is told that processes ended: from then on nothing
- * that was asked is ever answered (SIM3).
+ * Creates the `Disk` service of one process. After the image ends its processes, no pending or new operation
+ * completes (SIM3).
  *
  * @category constructors
  * @since 0.1.0
@@ -29,7 +29,7 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
     path: string,
     body: () => Effect.Effect<A, DiskFailed>
   ) => answer(process, operation, path, body)
-  /** Asks something of the file that has the name. */
+  /** Runs an operation on the file at `path`, or fails with `NotFound`. */
   const askFile = <A>(
     operation: DiskOperation,
     path: string,

@@ -1,24 +1,25 @@
 /**
- * The bytes of a file: as programs see them, and as they lie on the disk. Between two syncs the disk may
- * take any sector at any time, or none; a sector is taken as a whole, as one of the writes left it.
+ * A simulated file with two versions of its contents: the cached bytes that programs see, and the durable
+ * bytes. Between two syncs, any written sector may or may not become durable. A sector is persisted
+ * atomically, with the contents that it had after one of the writes.
  */
 import type { Random } from "../random/Random.ts"
 
-/** What a disk writes as a whole or not at all. */
+/** The unit of atomic writes. */
 export const sectorBytes = 512
 
 export class SimFile {
-  /** The name it got last. */
+  /** The path after the latest rename. */
   path: string
-  /** What programs see. */
+  /** The cached contents, which programs see. */
   private live = new Uint8Array(0)
   private liveSize = 0
-  /** What a crash leaves in any case. */
+  /** The synced contents, which survive a crash. */
   private durable = new Uint8Array(0)
   private durableSize = 0
-  /** Sectors that were written since the last sync: what they held before the latest write to them. */
+  /** For each sector written since the last sync: its unsynced versions before the latest write. */
   private waiting = new Map<number, Array<Uint8Array>>()
-  /** The sizes since the last sync. */
+  /** Each size that the file has grown to since the last sync. */
   private waitingSizes: Array<number> = []
 
   constructor(path: string) {
@@ -61,18 +62,18 @@ export class SimFile {
     this.loseWrite(offset, length)
   }
 
-  /** As `loseWaiting`, of one write. */
+  /** Like `loseWaiting`, but only for the sectors of one write. */
   loseWrite(offset: number, length: number): void {
     for (const sector of sectorsOf(offset, length)) this.waiting.delete(sector)
   }
 
-  /** A sync that failed: programs see the bytes still, and no later sync writes them. */
+  /** Simulates a failed sync: programs still see the unsynced bytes, but no later sync persists them. */
   loseWaiting(): void {
     this.waiting = new Map()
     this.waitingSizes = []
   }
 
-  /** What was synced stays; of the rest `keepRatio`, each sector for itself (SIM4). */
+  /** Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
     const isLonger = random.chance(keepRatio) && this.waitingSizes.length > 0
     if (isLonger) this.resize(Math.max(this.durableSize, random.pick(this.waitingSizes)))
@@ -85,14 +86,14 @@ export class SimFile {
     this.loseWaiting()
   }
 
-  /** Turns over one bit, in the cache as well as on the disk: it lay there for a long time. */
+  /** Simulates bit rot in old data: flips one bit in both the cached and the durable contents. */
   flipBit(bit: number): void {
     const at = bit >>> 3
     if (at < this.liveSize) this.live[at]! ^= 1 << (bit & 7)
     if (at < this.durableSize) this.durable[at]! ^= 1 << (bit & 7)
   }
 
-  /** What lies on the disk, as a file of its own. */
+  /** Returns a new file with the durable contents. */
   copy(): SimFile {
     const copy = new SimFile(this.path)
     copy.write(0, this.durable.subarray(0, this.durableSize))
@@ -122,7 +123,7 @@ const sectorsOf = (offset: number, length: number): ReadonlyArray<number> => {
   return Array.from({ length: last - first + 1 }, (_, at) => first + at)
 }
 
-/** With room for `size` bytes, the new ones 0. */
+/** Returns a buffer of at least `size` bytes that starts with `bytes` and is padded with zeros. */
 const grown = (bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBuffer> => {
   if (size <= bytes.length) return bytes
   const larger = new Uint8Array(Math.max(size, 2 * bytes.length))

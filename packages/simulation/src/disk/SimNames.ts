@@ -1,12 +1,12 @@
 /**
- * The names of files: as programs see them, and as they lie on the disk. A change of names is taken as a
- * whole or not at all, at any time until the folder is synced. One that builds on another, since both
- * are about one name, is not taken without it.
+ * The directory entries of a simulated disk, in two versions: the one that programs see, and the durable one.
+ * A create, rename or remove is persisted atomically, at the latest when its directory is synced. A change is
+ * persisted only if all earlier changes to the same path are.
  */
 import type { Random } from "../random/Random.ts"
 import type { SimFile } from "./SimFile.ts"
 
-/** `from` and `to`: both for a rename, one alone for a name that goes or comes. */
+/** A rename has `from` and `to`, a create only `to`, and a remove only `from`. */
 interface Change {
   readonly from: string | undefined
   readonly to: string | undefined
@@ -58,9 +58,9 @@ export class SimNames {
     this.waiting = rest.toReversed()
   }
 
-  /** What was synced stays, of names and bytes; of the rest `keepRatio` (SIM4). */
+  /** Keeps synced entries and data, and each unsynced change with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
-    // A name that was removed may come back, and its bytes with it.
+    // Include removed files: if the removal was not synced, the file may reappear.
     const waiting = this.waiting.map(({ file }) => file)
     const files = new Set([...this.live.values(), ...this.durable.values(), ...waiting])
     for (const file of files) file.crash(random, keepRatio)
@@ -76,7 +76,7 @@ export class SimNames {
     for (const [path, file] of this.live) file.path = path
   }
 
-  /** What lies on the disk. */
+  /** Copies the durable entries and their files. */
   copy(): SimNames {
     const copy = new SimNames()
     const files = new Map<SimFile, SimFile>()

@@ -1,10 +1,11 @@
+/** Implements `DiskFile`, the handle of an open file, on a simulated disk. */
 import type { DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import { answer, type DiskHooks, failed } from "./DiskHooks.ts"
 import type { DiskImage, Life } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 
-/** An open file. It goes on with the bytes when the name is changed or removed. */
+/** Opens `file`. The handle stays valid if the file is renamed or removed. */
 export const open = (
   process: { readonly image: DiskImage; readonly hooks: DiskHooks; readonly life: Life },
   file: SimFile,
@@ -30,7 +31,7 @@ export const open = (
       () => file.sync(),
       () => file.loseWaiting()
     ),
-    // A crash may cut it in the middle, so for the hooks it is two operations.
+    // The hooks see two operations, so that a crash can happen between the write and the sync.
     writeDurably: (offset, bytes) =>
       Effect.andThen(
         writeAt(offset, bytes),
