@@ -1,7 +1,9 @@
+/** The shapes of network partitions, and the links that each shape cuts. Used by both simulators. */
+
 export type PartitionShape =
   /** `nodes` on one side, all others on the other. */
   | "split"
-  /** What `nodes` send to others is lost; what others send to them arrives. */
+  /** Messages from `nodes` to other machines are lost; messages in the opposite direction arrive. */
   | "oneWay"
   /** Each of `nodes` talks only to the one before and the one after it in that list. */
   | "ring"
@@ -11,7 +13,7 @@ export interface Cut {
   readonly nodes: ReadonlyArray<string>
 }
 
-/** Whether a partition cuts the way from one machine to another. */
+/** Whether a partition cuts the link from one machine to another. */
 export const isCut = ({ nodes, shape }: Cut, from: string, to: string): boolean => {
   const fromPlace = nodes.indexOf(from)
   const toPlace = nodes.indexOf(to)

@@ -1,24 +1,26 @@
 /**
- * Makes a failing case small, so that a reader sees what the failure needs and nothing else: delta
- * debugging (Zeller and Hildebrandt 2002) in its greedy form. Parts are taken away in halves, quarters,
- * and so on down to one, and stay away where the case still breaks the same rule.
+ * Shrinks a failing case to the parts that the failure needs, by greedy delta debugging (Zeller and
+ * Hildebrandt 2002). It removes halves, then quarters, and so on down to single items, and keeps each removal
+ * after which the case still violates the same rule.
  *
- * A case shrinks along axes, in the order given: the fault list first, since most faults are noise, then
- * nodes, clients and operations. Rounds over all axes go on until a whole round took nothing away, for one
- * axis may make room in another. **Gotcha**: `breaks` must be a function of the case alone; a case whose
- * parts share one random stream becomes another run when one part is taken away.
+ * A case shrinks along axes, in the given order: first the fault list, because most faults are irrelevant,
+ * then nodes, clients and operations. Shrinking one axis may allow another to shrink, so passes repeat until
+ * one removes nothing.
+ *
+ * **Gotcha**: `breaks` must depend only on the case. If the parts of a case share a random stream, removing
+ * one part changes the whole run.
  */
 
-/** Returns a smaller case that still breaks, or the same object when there is none. */
+/** Returns a smaller case that still fails, or the same object if there is none. */
 export type Axis<Case> = (failing: Case, breaks: (candidate: Case) => boolean) => Case
 
-/** What is left, and how many candidates were run for it. */
+/** The smallest failing case found, and the number of candidates run. */
 export interface Shrunk<Case> {
   readonly smallest: Case
   readonly runs: number
 }
 
-/** Takes items of a list away. */
+/** An axis that removes items from a list. */
 export const items =
   <Case, Item>(
     get: (from: Case) => ReadonlyArray<Item>,
@@ -36,7 +38,7 @@ export const items =
     return smallest
   }
 
-/** Lowers a number towards `least`: at once, then by ever smaller steps. */
+/** An axis that lowers a number: it tries `least` first, then ever smaller steps. */
 export const count =
   <Case>(
     get: (from: Case) => number,
@@ -56,8 +58,8 @@ export const count =
   }
 
 /**
- * Shrinks `failing` along all axes, until without any one part of what is left it would not break. After
- * `runsMax` runs it gives what it has.
+ * Shrinks `failing` until no axis can shrink it further. After `runsMax` runs, returns the smallest case so
+ * far.
  */
 export const shrink = <Case>(
   failing: Case,
