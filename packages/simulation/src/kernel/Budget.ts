@@ -1,4 +1,4 @@
-/** What a run may cost before it is stopped: a run that does not end is a failure with a name. */
+/** Limits on the cost of a run, so that a run that would never end fails with a named error. */
 
 /**
  * @category configuration
@@ -7,7 +7,7 @@
 export interface Budget {
   /** Tasks and timers of the whole run. Default 10,000,000. */
   readonly eventsMax: number
-  /** Tasks at one instant of simulated time. Default 1,000,000: more is a program that loops. */
+  /** Tasks at one instant of simulated time. Default 1,000,000. More is reported as a livelock. */
   readonly instantMax: number
   /** Real milliseconds. Default 60 s. */
   readonly realMs: number

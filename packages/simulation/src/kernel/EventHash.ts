@@ -1,6 +1,6 @@
 /**
- * One number over all that happened, in order: two runs that differ anywhere end with different ones
- * (SIM1). Two lanes of 32 bits, because a multiplication of 64 bits needs a bigint.
+ * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit lanes,
+ * because 64-bit multiplication needs a bigint.
  */
 export class EventHash {
   private low = 0x811c9dc5
@@ -10,7 +10,7 @@ export class EventHash {
     return hexadecimal(this.high) + hexadecimal(this.low)
   }
 
-  /** Takes in the low 32 bits of a whole number. */
+  /** Mixes in the low 32 bits of an integer. */
   mix(bits: number): void {
     this.low = Math.imul(this.low ^ bits, 0x01000193)
     this.high = Math.imul(this.high ^ bits ^ (this.low >>> 15), 0x85ebca6b)

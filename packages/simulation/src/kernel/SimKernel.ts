@@ -1,14 +1,15 @@
 /**
- * Runs ordinary Effect programs under virtual time, in one synchronous loop: all tasks that are ready, then
- * what is due next, and again. No turn of the event loop happens meanwhile, so what a run does depends on its
- * seeds alone (SIM1).
+ * Runs ordinary Effect programs under virtual time, in one synchronous loop: run all ready tasks, advance to
+ * the next timer, repeat. The real event loop never ticks during a run, so the run depends only on its seeds
+ * (SIM1).
  *
- * Of several ready tasks a seeded choice runs next, since order between fibers is no promise of the program.
+ * If several tasks are ready, a seeded random choice picks the next, because programs must not rely on the
+ * order of fibers.
  *
  * **Gotchas**
  *
- * A task may ask for a drain inside of a task (`flush`): the place in the list of ready tasks is a field, so
- * that a nested drain goes on and repeats nothing.
+ * `drain` is re-entrant, because a task may call `flush`. The position in the ready queue is a field, so that
+ * a nested drain continues from there and runs no task twice.
  */
 import type * as Fiber from "effect/Fiber"
 import type { Random } from "../random/Random.ts"
@@ -21,11 +22,11 @@ import { type Timer, TimerHeap } from "./TimerHeap.ts"
 interface Task {
   readonly owner: SimProcess
   readonly run: () => void
-  /** It was due, and may be cancelled by what runs before it. */
+  /** The timer that queued this task. An earlier task may still cancel it. */
   readonly timer?: Timer
 }
 
-/** Why a run stopped before its time. */
+/** Why a run stopped early. */
 export interface Stop {
   readonly rule: "BudgetExceeded" | "Livelock" | "Thrown"
   readonly detail: string
@@ -39,7 +40,7 @@ interface Options {
   readonly realNowMs: () => number
 }
 
-/** After so many events the budget looks at real time: to ask for it costs more than an event. */
+/** The number of events between checks of the real-time budget. Reading the clock costs more than an event. */
 const lookEvery = 4_096
 
 const keptStrays = 20
@@ -64,12 +65,12 @@ export class SimKernel {
     this.startedMs = options.realNowMs()
   }
 
-  /** Operations that something outside of the simulation ran: a promise, a real timer, real I/O (SIM2). */
+  /** Names of "strays": fibers and tasks woken from outside, by a promise, a real timer or real I/O (SIM2). */
   get strays(): ReadonlyArray<string> {
     return [...this.strayNames]
   }
 
-  /** All that touches fibers of the simulation happens in here. */
+  /** Runs `body` as part of the simulation. A fiber that runs outside `enter` is reported as a stray. */
   enter<A>(body: () => A): A {
     const outer = this.isInside
     this.isInside = true
@@ -80,7 +81,7 @@ export class SimKernel {
     }
   }
 
-  /** Called before every operation of every fiber, which makes it the place to notice a stray one. */
+  /** Effect calls this before every operation of every fiber, so it also detects stray fibers. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>, process: SimProcess): boolean {
     if (!this.isInside) this.addStray(`${fiberName(fiber)} of ${process.name}`)
     this.fiber = fiber
@@ -93,7 +94,7 @@ export class SimKernel {
   }
 
   setTimer(owner: SimProcess, delayMs: number, fire: () => void): Timer {
-    // In whole microseconds, so that times that are meant to be equal are.
+    // Round to microseconds, so that floating-point error does not separate equal times.
     const atMs = Math.round((this.nowMs + delayMs) * 1_000) / 1_000
     return this.timers.set(Math.max(this.nowMs, atMs), owner, fire)
   }
@@ -103,7 +104,7 @@ export class SimKernel {
     this.timers.remove(timer)
   }
 
-  /** Whether anything is set to happen to this process. */
+  /** Whether the process has a pending timer. */
   awaits(process: SimProcess): boolean {
     return this.timers.has(process)
   }
@@ -118,7 +119,7 @@ export class SimKernel {
     })
   }
 
-  /** Lets time pass, unless the run is stopped or `isOver` says that it was enough. */
+  /** Advances to `timeMs`. Returns early if the run is stopped or `isOver` returns true. */
   runUntil(timeMs: number, isOver: () => boolean = () => false): void {
     this.drain()
     while (this.timers.nextMs <= timeMs && this.stopped === undefined && !isOver()) {
@@ -131,12 +132,12 @@ export class SimKernel {
     if (this.stopped === undefined && !isOver()) this.nowMs = Math.max(this.nowMs, timeMs)
   }
 
-  /** The first reason counts. */
+  /** Stops the run. Only the first reason is kept. */
   stop(rule: Stop["rule"], detail: string): void {
     this.stopped ??= { rule, detail }
   }
 
-  /** All that is due at this instant: no order of timers is a promise either. */
+  /** Queues all due timers together, so that their order is randomized too. */
   private makeReady(): void {
     while (this.timers.nextMs <= this.nowMs) {
       const timer = this.timers.take()
@@ -163,7 +164,7 @@ export class SimKernel {
     this.run(owner, run)
   }
 
-  /** Fibers keep what their program throws; anything that comes here is a mistake of somebody's callback. */
+  /** Fibers catch their program's exceptions, so an exception here is a bug in a plain callback. */
   private run(owner: SimProcess, what: () => void): void {
     try {
       owner.deliver(what)

@@ -1,6 +1,6 @@
 /**
- * One life of a simulated process: its own Scheduler and Clock, so that it can stop alone. Processes share
- * nothing but the simulated network and disks.
+ * A simulated process, from its start to its exit or crash. It has its own Scheduler and Clock, so that it
+ * can be stopped independently. Processes share only the simulated network and disks.
  *
  * ```
  *   running <--> paused
@@ -10,8 +10,8 @@
  *
  * **Gotchas**
  *
- * A crash is not an interrupt: no finalizer runs, nothing is flushed, no goodbye is sent (SIM3). The fiber
- * that is running goes on until it suspends, so whatever it reaches then asks `isAlive`.
+ * A crash is not an interrupt: no finalizer runs, and nothing is flushed or sent (SIM3). The running fiber
+ * continues until it suspends, so simulated I/O must check `isAlive`.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -24,7 +24,7 @@ import type { SimKernel } from "./SimKernel.ts"
 export class SimProcess {
   readonly kernel: SimKernel
   readonly name: string
-  /** Tells processes apart in the hash of a run. */
+  /** Identifies the process in the hash of a run. */
   readonly number: number
   /** How far the wall clock of the machine is from true time. */
   wallOffsetMs = 0
@@ -41,7 +41,7 @@ export class SimProcess {
     this.number = number
     this.clock = simClock(this)
     const dispatcher: Scheduler.SchedulerDispatcher = {
-      // Without the priority: that one task comes before another is no promise of the program.
+      // The priority is ignored, because programs must not rely on task order.
       scheduleTask: (run) => kernel.schedule(this, run),
       flush: () => kernel.drain()
     }
@@ -64,7 +64,7 @@ export class SimProcess {
     )
   }
 
-  /** Every wake-up of this process comes through here. */
+  /** Runs a task of this process. Buffers the task if the process is paused, and drops it if it has ended. */
   deliver(run: () => void): void {
     if (this.state === "running") {
       run()
@@ -72,7 +72,7 @@ export class SimProcess {
     } else if (this.state === "paused") this.held.push(run)
   }
 
-  /** Nothing of this process runs again, and no finalizer does. */
+  /** Ends the process without running any further task or finalizer. */
   end(): void {
     if (this.state === "ended") return
     this.state = "ended"
@@ -80,13 +80,13 @@ export class SimProcess {
     this.fuse = Infinity
   }
 
-  /** Calls `then` between two tasks, after so many more of them: in the midst of whatever it does. */
+  /** Calls `then` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
   after(tasks: number, then: () => void): void {
     this.fuse = tasks
     this.onFuse = then
   }
 
-  /** Stands still while time goes on for all others. */
+  /** Suspends this process while simulated time continues. */
   pause(): void {
     if (this.state === "running") this.state = "paused"
   }

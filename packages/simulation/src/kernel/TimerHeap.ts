@@ -1,9 +1,9 @@
 /**
- * What is set to happen, in simulated time. Of two timers for one moment the one that was set first fires
- * first, so the order depends on nothing but the calls.
+ * The pending timers of a run, ordered by simulated time. Ties are broken by creation order, so the order is
+ * deterministic.
  *
- * A binary heap in which each timer knows its place: a timer that is cancelled leaves at once, for most
- * timers are time-outs of calls that were answered.
+ * This is a binary heap in which each timer stores its position, so that a cancelled timer is removed at
+ * once. That matters because most timers are timeouts of calls that complete.
  */
 import type { SimProcess } from "./SimProcess.ts"
 
@@ -13,7 +13,7 @@ export interface Timer {
   readonly owner: SimProcess
   readonly fire: () => void
   isCancelled: boolean
-  /** Kept by the heap; -1 outside of it. */
+  /** The index in the heap, or -1 if the timer is not in the heap. */
   place: number
 }
 
@@ -39,7 +39,7 @@ export class TimerHeap {
     return timer
   }
 
-  /** Takes the next timer out. There must be one. */
+  /** Removes and returns the earliest timer. The heap must not be empty. */
   take(): Timer {
     const first = this.items[0]!
     this.remove(first)
@@ -57,7 +57,7 @@ export class TimerHeap {
     else this.sink(last, place)
   }
 
-  /** Whether anything waits that `owner` will be woken by. */
+  /** Whether `owner` has a pending timer. */
   has(owner: SimProcess): boolean {
     return this.items.some((timer) => timer.owner === owner)
   }

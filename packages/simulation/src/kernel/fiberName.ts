@@ -1,8 +1,9 @@
+/** Names fibers in failure reports. */
 import type * as Fiber from "effect/Fiber"
 
 export const unnamed = "a fiber without a name"
 
-/** What a fiber is doing, in words of its program: its span, or the function that `Effect.fn` named. */
+/** Returns the name of the fiber's current span, or else the name given to `Effect.fn`. */
 export const fiberName = ({ cache }: Fiber.Fiber<unknown, unknown>): string => {
   const { span, stackFrame } = cache
   if (span !== undefined && span._tag === "Span") return `"${span.name}"`

@@ -4,10 +4,12 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { SimProcess } from "./SimProcess.ts"
 
-/** When simulated time begins: 2026-01-01. A program that meets a year of 1970 has a bug of its own. */
+/** The wall-clock time at which a run starts: 2026-01-01. A date in 1970 therefore indicates a program bug. */
 export const epochMs = 1_767_225_600_000
 
-/** Remembers the last one: time is read far more often than it passes. */
+/**
+ * Makes a converter to nanoseconds that caches its last result: time is read far more often than it changes.
+ */
 const makeNanos = () => {
   let lastMs = 0
   let last = 0n
@@ -37,7 +39,7 @@ export const simClock = (process: SimProcess): Clock.Clock => {
       const ms = Duration.toMillis(duration)
       if (ms === Infinity) return Effect.never
       return Effect.callback<void>((resume) => {
-        // Some time passes however short the wait is, or who waits for the rest of nothing would loop.
+        // Every sleep advances time. Otherwise a loop that sleeps for a remaining time of 0 would never end.
         const delayMs = ms <= 0 ? 0.001 : Math.max(1, ms)
         const timer = kernel.setTimer(process, delayMs, () => resume(Effect.void))
         return Effect.sync(() => kernel.cancel(timer))

@@ -1,4 +1,4 @@
-/** The random numbers of one process, in the two forms in which Effect gives them to a program. */
+/** Implements Effect's `Random` and `SecureRandom` services on a seeded generator. */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as EffectRandom from "effect/Random"
 import type { Random } from "../random/Random.ts"
@@ -8,7 +8,7 @@ export const simRandom = (random: Random): EffectRandom.Random => ({
   nextIntUnsafe: () => Math.floor((2 * fraction(random) - 1) * Number.MAX_SAFE_INTEGER)
 })
 
-/** Secure in nothing but its name. */
+/** Deterministic, and therefore not cryptographically secure. */
 export const simSecureRandom = (random: Random): SecureRandom.SecureRandom["Service"] =>
   SecureRandom.make((size) => Uint8Array.from({ length: size }, () => random.below(256)))
 
