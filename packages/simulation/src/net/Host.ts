@@ -1,6 +1,6 @@
-/** A machine, as the network knows it. */
+/** A machine on the simulated network. */
 export interface Host {
   readonly name: string
-  /** Lost with all that ran on it: it answers nothing, not even that nobody listens. */
+  /** A machine that is powered off sends nothing, not even a reset or a connection refusal. */
   isDark: boolean
 }

@@ -1,16 +1,16 @@
 /**
- * One direction of the way between two machines: how long packets take on it, and whether it is cut. Each
- * has its own stream of randomness, so what happens on one does not change what happens on another (SIM6).
+ * One direction of the network path between two machines: its latency, its bandwidth, and whether a partition
+ * cuts it. Each link has its own random stream, so traffic on one link does not affect another (SIM6).
  */
 import { Random } from "../random/Random.ts"
 import type { NetProfile } from "./NetProfile.ts"
 
-/** What waits for a way that is cut: TCP sends it again until it arrives. */
+/** A sender that retransmits when a cut link is restored, as TCP does. */
 export interface Resending {
   readonly resend: () => void
 }
 
-/** A sender doubles the time between tries, up to this: so late may it notice that the way is open again. */
+/** The maximum retransmission backoff: a sender may take this long to notice that a link is restored. */
 const backOffMaxMs = 3_000
 
 export class Link {
@@ -40,7 +40,7 @@ export class Link {
     if (this.cuts++ === 0) this.cutSinceMs = nowMs
   }
 
-  /** All cuts have to end before anything passes. */
+  /** Ends one cut. If no other cut remains, waiting senders retransmit after a backoff. */
   mend(nowMs: number): void {
     if (--this.cuts > 0) return
     const waiting = [...this.waiting]
@@ -60,7 +60,7 @@ export class Link {
     this.freeAtMs = nowMs
   }
 
-  /** How long a packet takes that is sent now. Draws the same numbers whatever becomes of it. */
+  /** The delay of a packet sent now. Always draws two random numbers, whether or not the packet is lost. */
   delayMs(nowMs: number, bytes: number): number {
     const { delayMinMs, delayMaxMs, lossRatio, resendMs } = this.profile
     const isLost = this.random.chance(lossRatio)

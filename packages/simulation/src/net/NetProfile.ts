@@ -1,6 +1,6 @@
 /**
- * How good the network of a run is while nothing is wrong with it. Each seed draws its own, so that runs
- * differ in kind.
+ * The quality of a run's network when no fault is active. Each seed draws its own profile, so that runs cover
+ * different conditions.
  */
 import type { Random } from "../random/Random.ts"
 
@@ -9,15 +9,17 @@ import type { Random } from "../random/Random.ts"
  * @since 0.1.0
  */
 export interface NetProfile {
-  /** Each packet takes from `delayMinMs` to `delayMaxMs`, evenly. */
+  /** Packet latency is uniform between `delayMinMs` and `delayMaxMs`. */
   readonly delayMinMs: number
   readonly delayMaxMs: number
-  /** This share of the packets was lost once: it comes later by up to `resendMs`, and what follows waits. */
+  /**
+   * The share of packets that are lost once. Such a packet, and those behind it, are up to `resendMs` late.
+   */
   readonly lossRatio: number
   readonly resendMs: number
-  /** This share of the writes arrives in two pieces, cut anywhere. */
+  /** The share of writes that arrive in two pieces, split at a random byte. */
   readonly splitRatio: number
-  /** A sender whose packets are not answered gives up after a time between these. */
+  /** The range of the timeout after which a sender with unacknowledged packets drops the connection. */
   readonly giveUpMinMs: number
   readonly giveUpMaxMs: number
 }

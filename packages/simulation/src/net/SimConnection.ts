@@ -1,11 +1,11 @@
 /**
- * A connection as the two operating systems keep it: two streams, and what happens to each side when the
- * other closes, dies, or is lost.
+ * A simulated TCP connection: two byte streams, and what each side observes when the other side closes,
+ * crashes or loses power.
  *
  * **Gotchas**
  *
- * One side may be gone while the other does not know (half open): it learns when it sends and the answer is
- * a reset, or never. A reset that meets a cut is lost, as real ones are.
+ * A connection can be half-open: the remaining side notices only if it sends data and receives a reset. A
+ * reset sent over a cut link is lost, as in real TCP.
  */
 import type { Host } from "./Host.ts"
 import type { Link } from "./Link.ts"
@@ -13,7 +13,7 @@ import type { SimProcess } from "../kernel/SimProcess.ts"
 import { broken, refused } from "./socketErrors.ts"
 import { SimStream, type Way } from "./SimStream.ts"
 
-/** Where a connection begins or ends. */
+/** The machine and process at one end of a connection. */
 export interface Place {
   readonly host: Host
   readonly process: SimProcess
@@ -23,9 +23,9 @@ export interface Place {
 export interface Side extends Place {
   readonly incoming: SimStream
   readonly outgoing: SimStream
-  /** This side knows nothing of the connection any more. */
+  /** This side has discarded its state of the connection. */
   isGone: boolean
-  /** It said that nothing more comes, so what the other side says in the end needs no answer. */
+  /** This side has sent its FIN, so it does not answer the other side's FIN with a reset. */
   saidEnd: boolean
 }
 
@@ -59,7 +59,7 @@ export class SimConnection {
     return [this.left, this.right].find((side) => side.process === process && !side.isGone)
   }
 
-  /** The program lets go, or its process ended: what was written still arrives, then the end. */
+  /** Closes a side gracefully: written data arrives, then the end of the stream. With unread data, aborts. */
   close(side: Side): void {
     if (side.isGone) return
     if (side.incoming.hasUnread) return this.abort(side)
@@ -69,29 +69,29 @@ export class SimConnection {
     side.outgoing.finish()
   }
 
-  /** Lets go by force. */
+  /** Drops this side and sends a reset to the other side. */
   abort(side: Side): void {
     if (side.isGone) return
     this.lose(side)
     this.sendReset(side)
   }
 
-  /** This side breaks, and the other one is not told. */
+  /** Drops this side without notifying the other side. */
   lose(side: Side): void {
     if (side.isGone) return
     side.isGone = true
-    // First, or the program that learns of it would still say goodbye.
+    // Stop sending first. Otherwise the program could react to the read error by sending more data.
     side.outgoing.vanish()
     side.incoming.stopReading(broken)
   }
 
-  /** The whole machine of this side is gone. */
+  /** Drops this side because its machine lost power. */
   vanish(side: Side): void {
     side.isGone = true
     side.outgoing.vanish()
   }
 
-  /** Breaks in the midst of what is under way: both sides learn it when they have read what came before. */
+  /** Breaks both sides. A random prefix of the data in flight is delivered before the error. */
   reset(): void {
     for (const side of [this.left, this.right]) {
       side.incoming.tear()
@@ -125,7 +125,7 @@ export class SimConnection {
     })
   }
 
-  /** Tells the other side that here is nothing. */
+  /** Sends a TCP reset to the other side. */
   private sendReset(from: Side): void {
     const other = from === this.left ? this.right : this.left
     const link = from === this.left ? this.links[0] : this.links[1]

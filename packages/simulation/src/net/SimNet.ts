@@ -1,6 +1,6 @@
 /**
- * The network of a run: machines, the ways between them, who listens where, and the connections. Every
- * packet is a timer of the kernel; what goes wrong is told by faults and by nothing else (SIM5).
+ * The network of a run: hosts, links, listeners and connections. Every packet is a kernel timer. The network
+ * fails only through injected faults (SIM5).
  */
 import type * as Address from "@distri/core/transport/Address"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -10,18 +10,18 @@ import { Link } from "./Link.ts"
 import type { NetProfile } from "./NetProfile.ts"
 import { type Place, SimConnection, type Side } from "./SimConnection.ts"
 
-/** Somebody who waits for connections at an address. */
+/** A process that accepts connections at an address. */
 export interface Listening extends Place {
   readonly onConnection: (connection: SimConnection, side: Side) => void
 }
 
 export class SimNet {
-  /** Owns what is under way. */
+  /** A pseudo-process that owns the timers of packets in flight. */
   readonly process: SimProcess
   readonly listening = new Map<Address.Address, Listening>()
   private readonly seed: number
   private readonly profile: NetProfile
-  /** By the part of an address before the port. */
+  /** Keyed by IP address. */
   private readonly hosts = new Map<string, Host>()
   private readonly links = new Map<string, Link>()
   private readonly connections = new Set<SimConnection>()
@@ -43,7 +43,9 @@ export class SimNet {
     return host
   }
 
-  /** From now on `host` has this address, beside those that it had; without one, nothing answers there. */
+  /**
+   * Assigns `ip` to `host`, in addition to its other addresses. Without `host`, packets to `ip` are dropped.
+   */
   settle(ip: string, host: Host = { name: ip, isDark: true }): void {
     this.hosts.set(ip, host)
   }
@@ -77,7 +79,7 @@ export class SimNet {
     return connection
   }
 
-  /** Those between two machines that at least one of them holds open. */
+  /** The connections between two machines that are open on at least one side. */
   between(one: string, other: string): ReadonlyArray<SimConnection> {
     return [...this.connections].filter(({ isOver, left, right }) => {
       const names = [left.host.name, right.host.name]
@@ -85,7 +87,9 @@ export class SimNet {
     })
   }
 
-  /** A process is gone. Its system ends what it left open, unless the machine went with it. */
+  /**
+   * Removes the listeners of an ended process and closes its connections, silently if the machine lost power.
+   */
   end({ host, process }: Place): void {
     for (const [address, { process: owner }] of this.listening) {
       if (owner === process) this.listening.delete(address)

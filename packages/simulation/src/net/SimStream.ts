@@ -1,6 +1,6 @@
 /**
- * One direction of a connection: bytes in order, at the pace of the link, and as many under way as the far
- * end has room for.
+ * One direction of a simulated TCP connection. It delivers bytes in order at the speed of the link, and
+ * blocks the writer while the receive window is full.
  *
  * ```
  *   write --> under way (timers) --> arrived --> read
@@ -16,21 +16,21 @@ import type { Timer } from "../kernel/TimerHeap.ts"
 import type { Link } from "./Link.ts"
 import { broken, ended, refused } from "./socketErrors.ts"
 
-/** What lies between a sender and a receiver. */
+/** The links between a sender and a receiver. */
 export interface Way {
-  /** Belongs to nobody who could crash: what is under way arrives, whoever sent it. */
+  /** The network's pseudo-process. It never crashes, so packets in flight outlive their sender. */
   readonly net: SimProcess
   readonly there: Link
   readonly back: Link
 }
 
-/** Who talks to whom. */
+/** The processes at both ends of the stream, and callbacks to its connection. */
 export interface Ends {
   readonly sender: SimProcess
   readonly receiver: SimProcess
-  /** Says whether somebody is there to take what arrives. */
+  /** Called when a packet arrives. Returns whether the receiving side is still open. */
   readonly takes: (isEnd: boolean) => boolean
-  /** The sender sent what nobody can answer now. */
+  /** Called when a packet is sent that cannot be acknowledged, because a link is cut. */
   readonly onStuck: () => void
 }
 
@@ -89,7 +89,7 @@ export class SimStream {
     })
   }
 
-  /** The sender says no more. What it said before still arrives. */
+  /** Ends the stream. Data written earlier still arrives. */
   finish(): void {
     if (this.sendOver !== undefined) return
     this.stopSending(refused)
@@ -102,7 +102,7 @@ export class SimStream {
     this.wakeWriter(Effect.fail(refused))
   }
 
-  /** Whoever reads learns it, and what it has not read is gone. */
+  /** Discards unread data and fails the reader with `error`. */
   stopReading(error: Socket.SocketError): void {
     if (this.readOver !== undefined && this.readOver !== ended) return
     this.arrived = []
@@ -110,7 +110,7 @@ export class SimStream {
     this.ends.receiver.deliver(() => this.wakeReader())
   }
 
-  /** Of all that is under way a part arrives now, cut at any byte, and the rest never. */
+  /** Delivers a random prefix of the bytes in flight now, and drops the rest. */
   tear(): void {
     let bytes = this.way.there.random.below(
       1 + this.underWay.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
@@ -123,7 +123,7 @@ export class SimStream {
     }
   }
 
-  /** The machine of the sender is lost: what still waits there to be sent is gone. */
+  /** Fails the writer and drops the packets that have not left the sender's machine. */
   vanish(): void {
     this.stopSending(broken)
     const sent = this.underWay.filter(({ timer }) => timer !== undefined)
@@ -192,7 +192,10 @@ export class SimStream {
     }
   }
 
-  /** A writer that waits hears of it by the way back. */
+  /**
+   * Frees window space for bytes that were read. If the window was full, notifies the writer over the reverse
+   * link.
+   */
   private makeRoom(taken: ReadonlyArray<Uint8Array>): void {
     const wasFull = this.unreadBytes > windowBytes
     for (const { length } of taken) this.unreadBytes -= length

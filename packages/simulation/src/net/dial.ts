@@ -1,6 +1,6 @@
 /**
- * Opens a connection as TCP does: a packet there, a packet back, and both again after 1, 3 and 7 s while
- * none came. A machine that runs but has no listener refuses; a lost one says nothing.
+ * Simulates the TCP handshake: one packet in each direction, retried with exponential backoff until a reply
+ * arrives. A running machine without a listener refuses the connection; a powered-off machine does not reply.
  */
 import * as Address from "@distri/core/transport/Address"
 import { DialFailed } from "@distri/core/transport/Transport"
@@ -12,7 +12,7 @@ import { simSocket } from "./simSocket.ts"
 
 const triesAtMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
 
-/** Waits for ever where nobody answers. */
+/** Never completes if no reply arrives, so the caller must add a timeout. */
 export const dial = (
   net: SimNet,
   from: Place,

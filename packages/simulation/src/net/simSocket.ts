@@ -1,4 +1,4 @@
-/** What a program has of a connection: one side of it, as a socket of Effect. */
+/** Wraps one side of a simulated connection as an Effect `Socket`. */
 import * as Effect from "effect/Effect"
 import * as Socket from "effect/socket/Socket"
 import type { SimConnection, Side } from "./SimConnection.ts"
@@ -25,7 +25,7 @@ export const simSocket = (connection: SimConnection, side: Side): Socket.Socket 
   })
 }
 
-/** A copy: the two sides never share memory. */
+/** Concatenates chunks into a new buffer, so that the two sides never share memory. */
 const joined = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array => {
   const parts = chunks.map((chunk) =>
     typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk

@@ -4,10 +4,10 @@ import * as Socket from "effect/socket/Socket"
 const closeError = (code: number) =>
   new Socket.SocketError({ reason: new Socket.SocketCloseError({ code }) })
 
-/** The other side said that it has nothing more to say. */
+/** The other side ended the stream normally. */
 export const ended = closeError(1000)
 
-/** A reset. */
+/** The connection was reset. */
 export const broken = closeError(1006)
 
 export const refused = new Socket.SocketError({
