@@ -11,8 +11,8 @@
  * hardware: Sim.disks
  * ```
  *
- * In the place of a certificate, the first frame in each direction says what is proved of its sender. So
- * every process of the run needs one of these layers. The keys of a peer follow from its name.
+ * Instead of a certificate, the first frame in each direction carries the sender's identity (`Proof`). Every
+ * process of the run therefore needs one of these layers. A peer's keys are derived from its name.
  */
 import { Client } from "@distri/core/client/Client"
 import type { Disk } from "@distri/core/log/storage/Disk"
@@ -49,7 +49,7 @@ type Keyed = Transport | Exclude<Cryptography, SecureRandom>
 const secretOf = (text: string) => Redacted.make(new Uint8Array(hash("sha256", text, "buffer")))
 
 /**
- * What a process with the cloud key has.
+ * Provides the transport, keys and cryptography of a process that holds the cloud key.
  *
  * @category layers
  * @since 0.1.0
@@ -68,7 +68,7 @@ export const layerNode: Layer.Layer<Keyed, never, Transport | SecureRandom> = La
 )
 
 /**
- * What a process with the keys of the peer `name` has: enough for `Client.layer` and `Peer.layer`.
+ * Provides the transport, keys and cryptography of the peer `name`, for `Client.layer` and `Peer.layer`.
  *
  * @category layers
  * @since 0.1.0
@@ -100,7 +100,7 @@ export const layerKeys = (
   ).pipe(Layer.provideMerge(SimCryptography.layer))
 
 /**
- * The peer `name`, and its `Client`. Built again on the same machine, it is the same peer after a restart.
+ * Provides the peer `name` and its `Client`. Building the layer again on the same machine restarts that peer.
  *
  * @category layers
  * @since 0.1.0
@@ -135,7 +135,10 @@ const proving = ({ dial, listen }: Transport["Service"], proof: Proof) =>
       }))
   })
 
-/** The caller speaks first, as it does afterwards, so no other frame comes together with a proof. */
+/**
+ * Exchanges proofs. The caller sends first, as in the protocol that follows, so a proof is always received
+ * alone.
+ */
 const exchange = (connection: Connection, ours: Proof, side: "caller" | "callee") => {
   const send = connection.send(new TextEncoder().encode(JSON.stringify(ours)))
   const receive = Effect.map(connection.receive, ([theirs]): Connection => ({

@@ -1,8 +1,9 @@
 /**
  * The cryptography of peers, on the synchronous functions of `node:crypto`.
  *
- * Effect's own layers run on promises, which simulated time never runs. Only the algorithms that peers use
- * are here: Ed25519, X25519, HKDF and AES-256-GCM. Keys come from `SecureRandom`, so the seed fixes them.
+ * Effect's own layers use promises, which never resolve during a simulated run. This module has only the
+ * algorithms that peers use: Ed25519, X25519, HKDF and AES-256-GCM. Keys come from `SecureRandom`, so the
+ * seed determines them.
  */
 import type { Cryptography } from "@distri/core/peer/PeerPlatform"
 import * as Context from "effect/Context"
