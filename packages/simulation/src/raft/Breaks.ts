@@ -1,28 +1,29 @@
 /**
- * Rules that the simulated shell breaks on purpose; those of the core are in `RaftConfig.breaks`. A switch
- * that no seed finds would mean that the simulator does not look there.
+ * Deliberate bugs for mutation testing of the simulator. The flags here affect the simulated shell (the I/O
+ * code around the Raft core); those of the core are in `RaftConfig.breaks`. If no seed detects a bug, the
+ * simulator has a blind spot.
  */
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 
 type CoreBreaks = NonNullable<RaftConfig["breaks"]>
 
-/** What a shell around the core can do wrong. */
+/** Bugs in the I/O code around the Raft core. */
 export interface ShellBreaks {
   /** RA8: the vote is not read back after a restart. */
   readonly forgetVoteOnRestart?: boolean
   /** RA4: a node that lost its disk comes back under its old id. */
   readonly memoryKeepsId?: boolean
-  /** RA11: sends what promises durability before the batch is synced. */
+  /** RA11: sends the `afterPersist` messages before their batch is synced. */
   readonly answerBeforeSync?: boolean
-  /** RA9: says `Persisted` when the batch is written, not when it is synced. */
+  /** RA9: reports `Persisted` when the batch is written, not when it is synced. */
   readonly persistedBeforeSync?: boolean
   /** RA18: ticks that a paused process missed are caught up all at once. */
   readonly catchUpMissedTicks?: boolean
-  /** RA3: writes the entries of a batch without forgetting what they replace. */
+  /** RA3: writes the entries of a batch without truncating the log first. */
   readonly losesTruncation?: boolean
-  /** RA16: a batch that was torn by a crash is read as far as it goes. */
+  /** RA16: recovery accepts a partly written batch. */
   readonly acceptTornBatch?: boolean
-  /** RA12: acknowledges a command when it stands in the leader's log. */
+  /** RA12: acknowledges a command as soon as the leader has appended it. */
   readonly acknowledgeBeforeCommit?: boolean
   /** RA14: a snapshot leaves out the sessions. */
   readonly snapshotWithoutSessions?: boolean
@@ -32,7 +33,7 @@ export interface ShellBreaks {
 
 export type Breaks = CoreBreaks & ShellBreaks
 
-/** All switches, each with the rule that it breaks. */
+/** Maps each flag to the SPEC rule that it violates. */
 export const brokenRules: Record<keyof Breaks, string> = {
   commitEarlierTerms: "RA6",
   voteTwice: "RA8",

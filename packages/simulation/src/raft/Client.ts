@@ -1,7 +1,7 @@
 /**
- * A client that writes and reads registers, one operation at a time. An operation without an answer is sent
- * again, to another node and with the same sequence number: the sessions of the machine make one effect of
- * it (RA12). After ten attempts it is given up, and its outcome stays unknown.
+ * A simulated client that writes and reads registers, one operation at a time. After a timeout or a rejection
+ * it retries with the same sequence number, possibly on another node; the state machine's sessions
+ * deduplicate the retries (RA12). After ten attempts the client gives up, and the outcome stays unknown.
  */
 import { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
@@ -20,7 +20,7 @@ export class Client {
   private operation: Operation | undefined = undefined
   private lastKind: Operation["kind"] = "read"
   private seq = 0
-  /** Counts over all operations: an answer to an older attempt must not start a retry. */
+  /** Increases across operations, so that a reply to an older attempt does not trigger a retry. */
   private attempt = 0
   private attemptsLeft = 0
   private believedLeader: Process | undefined = undefined
@@ -58,7 +58,7 @@ export class Client {
       seq: isRead ? 0 : ++this.seq,
       kind: isRead ? "read" : isSet ? "compareAndSet" : "write",
       key: random.below(registersMax),
-      // Values are told apart over the whole run, so that a read names the write it saw.
+      // Values are unique within a run, so that a read identifies the write that it saw.
       value: isRead ? 0 : 1_000 * this.seq + number + 1,
       expected: this.lastSeen()
     })
@@ -81,9 +81,9 @@ export class Client {
     const attempt = ++this.attempt
     const prefersLeader = random.chance(operation.kind === "read" ? 0.4 : 0.9)
     const anyone = random.pick(cloud.nodes)
-    // When all is well again the question is whether writes commit, not whether clients find the leader.
+    // The liveness phase tests whether writes commit, not leader discovery, so clients are given the leader.
     const leader = cloud.isFaulty ? this.believedLeader : leaderOf(cloud)
-    // Who still talks to a deposed leader is the one that can be told the past.
+    // Send some reads to a deposed leader, which is the node most likely to return stale data.
     const deposed =
       operation.kind === "read" && random.chance(0.2) ? oldestLeader(cloud) : undefined
     const target = deposed ?? (prefersLeader ? leader : undefined) ?? anyone

@@ -1,7 +1,6 @@
 /**
- * All machines of a run, the network between them, and the list of what happened: every event passes
- * through `emit`, which counts it, mixes it into the hash, keeps the last ones for a report, and shows it to
- * the rules.
+ * The simulated Raft cluster: its nodes, network and clock. Every event passes through `emit` to the journal,
+ * which counts it, hashes it, keeps it for the report and checks the invariants.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Message, Snap } from "@distri/raft/Message"
@@ -20,7 +19,7 @@ import type { Journal } from "./Journal.ts"
 
 export interface CloudOptions {
   readonly seed: number
-  /** Founding voters, and spare machines beside them. */
+  /** The number of initial voters, and of spare machines that may join later. */
   readonly founders: number
   readonly spares: number
   readonly profile: Profile
@@ -38,15 +37,15 @@ export class Cloud implements World {
   readonly history = new History()
   readonly network: Network<Message>
   readonly nodes: ReadonlyArray<Process>
-  /** What a founder's disk holds at the start. */
+  /** The initial disk contents of each initial voter. */
   readonly founding: Restored
   nowMs = 0
   isFaulty = true
-  /** Whose core took an event last: the one to blame when it throws. */
+  /** The node whose Raft core ran last. An exception is attributed to this node. */
   stepping: Process | undefined = undefined
   private readonly journal: Journal
   private readonly byId = new Map<IncarnationId, Process>()
-  /** From each machine to each: what is drawn for the snapshots and the failures on the way. */
+  /** Random streams for snapshot transfers and for send failures, indexed by sender and receiver. */
   private readonly transfers: ReadonlyArray<ReadonlyArray<Random>>
   private readonly failures: ReadonlyArray<ReadonlyArray<Random>>
   private tokens = 0
@@ -82,7 +81,7 @@ export class Cloud implements World {
     return this.nodes.find((node) => node.name === name)
   }
 
-  /** `old` is nobody's id any more. */
+  /** Registers the process under its current id, and unregisters the id `old`. */
   rename(process: Process, old: IncarnationId | undefined): void {
     if (old !== undefined) this.byId.delete(old)
     this.byId.set(process.id, process)
@@ -113,8 +112,9 @@ export class Cloud implements World {
   }
 
   /**
-   * The bytes of a snapshot travel on their own, and the message is given to the core when they are there.
-   * Both ends must be up and connected at the end. The sender may hear of a failure that was none.
+   * Simulates an out-of-band snapshot transfer: the receiver's core gets the message after the data has
+   * arrived. Both nodes must be up and connected at that time. A successful transfer is sometimes reported to
+   * the sender as failed.
    */
   private transfer(from: Process, to: Process | undefined, message: Snap): void {
     const { transferMinMs, transferMaxMs, transferFailRatio } = this.profile
@@ -145,5 +145,5 @@ export class Cloud implements World {
   }
 }
 
-/** Of the machine that has or had this id: "n3/2" is the second life of the third. */
+/** The zero-based machine number in an id: "n3/2", the second incarnation of n3, gives 2. */
 const numberOf = (id: IncarnationId): number => Number(id.slice(1, id.indexOf("/"))) - 1

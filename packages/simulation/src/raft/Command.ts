@@ -1,6 +1,6 @@
 /**
- * What is put into the log: six numbers, and padding that makes entries differ in size. Clients write;
- * `noise` changes no register and nobody waits for it.
+ * Encodes the commands in the simulated log: six numbers, plus padding that varies the entry size. A `noise`
+ * command only adds load: it changes no register, and no client waits for it.
  */
 import type { Operation } from "./History.ts"
 
@@ -42,7 +42,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
   }
 }
 
-/** Of a session that no client has. `seq` is higher than that of all noise before. */
+/** Noise uses session 0, which no client has. `seq` must exceed that of all earlier noise. */
 export const encodeNoise = (seq: number): Uint8Array => {
   const numbers = new Uint32Array(headBytes / 4)
   numbers[0] = 3

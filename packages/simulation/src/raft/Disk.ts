@@ -1,10 +1,9 @@
 /**
- * The disk of one machine, as a write-ahead log of atomic batches. What is written waits until it is
- * synced; a crash keeps all that was, and of the rest the first batches, as many as the fault says (SIM4),
- * and perhaps a part of the next. Each batch says how long it is, so recovery drops the torn one as if it had
- * not been written.
+ * The disk of a simulated Raft node: a write-ahead log of atomic batches. A crash keeps all synced batches, a
+ * prefix of the unsynced ones whose length the fault determines (SIM4), and possibly part of the next batch.
+ * Each batch records its length, so recovery detects and drops a torn batch.
  *
- * As a `DiskImage` it shows what is synced, and that alone.
+ * The `DiskImage` interface exposes only synced data.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { HardState } from "@distri/raft/HardState"
@@ -16,13 +15,13 @@ import type { ShellBreaks } from "./Breaks.ts"
 import type { DiskImage } from "./Invariant.ts"
 import type { MachineImage } from "./Machine.ts"
 
-/** What a crash makes of the batches that are not synced. */
+/** How much of the unsynced data survives a crash. */
 interface CrashOutcome {
   readonly keepRatio: number
   readonly isTorn: boolean
 }
 
-/** A batch as it stands on the disk: its entries, of which there should be `length`, and an end mark. */
+/** A batch as found after a crash. It is complete if it has `length` entries and an end marker. */
 interface Written {
   readonly batch: Batch
   readonly length: number
@@ -74,16 +73,16 @@ export class Disk implements DiskImage {
     this.unsynced.push(batch)
   }
 
-  /** The oldest batch that waits is durable from now on. */
+  /** Makes the oldest unsynced batch durable. */
   syncOne(): Batch {
     const batch = this.unsynced.shift()!
     this.take(batch)
     return batch
   }
 
-  /** Keeps the bytes of a snapshot, complete and synced. Older ones make room, unless they are in use. */
+  /** Stores a snapshot durably. Above `snapshotsKept`, evicts the oldest snapshots that are not in use. */
   store(snapshot: SnapshotMeta, image: MachineImage): void {
-    // One that comes again is the newest, or it would be the first to go.
+    // Delete first, so that a snapshot that is stored again moves to the end of the eviction order.
     this.images.delete(snapshot.reference)
     this.images.set(snapshot.reference, image)
     for (const reference of this.images.keys()) {
@@ -99,7 +98,7 @@ export class Disk implements DiskImage {
     return this.images.get(reference)
   }
 
-  /** An own snapshot takes the place of the entries before `keepFrom`. */
+  /** Replaces the entries before `keepFrom` with a snapshot that this node took. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     this.snapshot = snapshot
     if (keepFrom <= this.firstIndex) return
@@ -122,7 +121,7 @@ export class Disk implements DiskImage {
     this.recover(written)
   }
 
-  /** What a node begins with that starts on this disk. */
+  /** The state that a node restores when it starts from this disk. */
   restored(): Restored {
     const { hardState, snapshot, entries, breaks } = this
     return {
@@ -133,7 +132,7 @@ export class Disk implements DiskImage {
     }
   }
 
-  /** Reads what a crash left behind what was synced, up to the first batch that is not whole. */
+  /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
   private recover(written: ReadonlyArray<Written>): void {
     for (const { batch, length, hasEnd } of written) {
       const isWhole = hasEnd && batch.entries.length === length

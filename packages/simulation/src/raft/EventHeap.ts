@@ -1,8 +1,8 @@
 /**
- * What is still to happen, in simulated time. Of two tasks for the same moment the one that was set first
- * runs first, so the order depends on nothing but the calls.
+ * The scheduled tasks of a Raft simulation, ordered by simulated time. Ties are broken by insertion order, so
+ * the order is deterministic.
  *
- * A binary heap in three arrays: comparing touches numbers only.
+ * The binary heap uses three parallel arrays, so that comparisons read only numbers.
  */
 export type Task = () => void
 
@@ -42,7 +42,7 @@ export class EventHeap {
     tasks[place] = task
   }
 
-  /** Takes the next task out. There must be one. */
+  /** Removes and returns the earliest task. The heap must not be empty. */
   take(): Task {
     const first = this.tasks[0]!
     const time = this.times.pop()!

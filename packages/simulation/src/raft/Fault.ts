@@ -1,17 +1,19 @@
 /**
- * What goes wrong, and when. A run has an explicit list of faults: all numbers of a fault are drawn before
- * the run, so taking one out of the list leaves the others as they were (SIM6).
+ * The faults that the Raft simulator can inject. A run has an explicit list of faults whose parameters are
+ * drawn beforehand, so removing one fault leaves the others unchanged (SIM6).
  */
 import type { PartitionShape } from "../fault/isCut.ts"
 
-/** Where a process dies: at once, or the next time it passes this point (at the latest after a second). */
+/**
+ * Where a process crashes: immediately, or when it next reaches this point (after one second at the latest).
+ */
 export type CrashPoint =
   | "now"
-  /** A batch was taken from the core, nothing of it is written. */
+  /** Output was taken from the Raft core, but its batch is not written yet. */
   | "beforeWrite"
   /** Written, not synced. */
   | "beforeSync"
-  /** Synced, and nothing that waited for it is sent. */
+  /** Synced, but the messages that waited for the sync are not sent yet. */
   | "afterSync"
   /** Some messages of an output are sent, the others are not. */
   | "betweenSends"
@@ -30,16 +32,16 @@ interface Lasting extends At {
 export interface Partition extends Lasting {
   readonly kind: "partition"
   readonly shape: PartitionShape
-  /** Names. One node alone on its side is the partition of one node from all. */
+  /** Node names. A `split` with a single name isolates that node. */
   readonly nodes: ReadonlyArray<string>
 }
 
-/** A bad time of the whole network: more loss, more repeats, more delay, more reordering. */
+/** Degrades the whole network: more loss, duplication, delay and reordering. */
 export interface Storm extends Lasting {
   readonly kind: "storm"
   readonly lossRatio: number
   readonly duplicateRatio: number
-  /** Each message takes up to this much longer: more than the time between messages reorders them. */
+  /** The maximum extra delay per message. If it exceeds the gap between messages, they are reordered. */
   readonly extraMs: number
 }
 
@@ -52,14 +54,14 @@ export interface SlowLink extends Lasting {
 
 export interface Crash extends At {
   readonly kind: "crash"
-  /** If it is down already, the next one that runs. */
+  /** If this node is already down, the next running node crashes instead. */
   readonly node: string
   readonly point: CrashPoint
   /** The node starts again after this time. */
   readonly downMs: number
   /** The share of unsynced batches that survives, in [0, 1]: always the first ones. */
   readonly keepRatio: number
-  /** The next batch is on the disk in part. */
+  /** Whether the first lost batch is partly written. */
   readonly isTorn: boolean
   /** The disk is gone; the node comes back empty, under another id, and has to be added again. */
   readonly losesDisk: boolean
@@ -82,11 +84,11 @@ export interface SlowApply extends Lasting {
   readonly applyMs: number
 }
 
-/** One event given to one node: a leadership transfer is asked of `node`, whether it leads or not. */
+/** Injects one event into the Raft core of `node`, whether or not that node is the leader. */
 export interface Nudge extends At {
   readonly kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"
   readonly node: string
-  /** To whom the leadership shall go; who is unreachable. */
+  /** The target of a `transfer`, or the node that is reported as `unreachable`. */
   readonly peer: string
 }
 
@@ -97,15 +99,15 @@ export interface TakeSnapshot extends At {
   readonly keep: number
 }
 
-/** Every node that leads by its own account is asked for so many entries at once, a deposed one too. */
+/** Proposes `entries` entries at once on every node in the leader role, including a deposed leader. */
 export interface Flood extends At {
   readonly kind: "flood"
   readonly entries: number
 }
 
 /**
- * A wish of the operator, carried out in several changes. `replace` is `remove` of `node` and `add` of
- * `peer`; `jointReplace` does it at once, and `jointDemote` keeps `node` as a learner.
+ * A membership change that `Operator` carries out in several steps. `replace` removes `node` and makes `peer`
+ * a voter. `jointReplace` does both in one joint change, and `jointDemote` also keeps `node` as a learner.
  */
 export interface Membership extends At {
   readonly kind:

@@ -1,4 +1,4 @@
-/** Carries out the faults of a list at their times, and ends them all when the run heals. */
+/** Injects each fault at its scheduled time, and ends all faults when the liveness phase begins. */
 import type { Cloud } from "./Cloud.ts"
 import type { Fault, Flood, Nudge } from "./Fault.ts"
 import { isNetworkFault, type NetworkFault } from "./Network.ts"
@@ -17,7 +17,7 @@ export class Faults {
     for (const fault of faults) cloud.heap.set(fault.at, () => this.begin(fault))
   }
 
-  /** Everything works from here on (RA18): nothing is slow, cut off, paused or down. */
+  /** Ends all faults and restarts crashed nodes, for the liveness phase (RA18). */
   heal(): void {
     for (const fault of this.lasting) this.end(fault)
     this.isOver = true
@@ -68,7 +68,7 @@ export class Faults {
     }
   }
 
-  /** Who crashes: the node itself or, when it is down already, the next one that runs. */
+  /** The node to crash: the given node or, if it is already down, the next running node. */
   private victim({ number }: Process): Process | undefined {
     const { nodes } = this.cloud
     return [...nodes.slice(number), ...nodes.slice(0, number)].find(({ isUp }) => isUp)

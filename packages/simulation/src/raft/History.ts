@@ -1,6 +1,6 @@
 /**
- * What clients asked and what they were told: the input of the judges. A retry with the same session and
- * sequence number is the same operation, from its first call to its last answer.
+ * Records client requests and their results, as input for the invariants. Retries with the same session and
+ * sequence number are one operation, from the first call to the last reply.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 
@@ -10,24 +10,24 @@ import type { LogIndex } from "@distri/raft/LogIndex"
  */
 export interface Operation {
   readonly client: number
-  /** One session for each client; counts 1, 2, 3, ... over its writes. 0 for reads. */
+  /** Each client has one session. `seq` numbers its writes from 1, and is 0 for reads. */
   readonly session: number
   readonly seq: number
   readonly kind: "write" | "compareAndSet" | "read"
   readonly key: number
   readonly value: number
   readonly expected: number
-  /** Places in the order of all calls and answers of the run: no two are the same. */
+  /** A logical timestamp, unique among all calls and replies of the run. */
   readonly calledAt: number
   /** Undefined: no answer yet, or never. The operation may then take effect at any time, or not at all. */
   answeredAt: number | undefined
-  /** What a read found; for compareAndSet 1 if it set the register and 0 if not; for a write 1. */
+  /** For a read, the value. For a compareAndSet, 1 on success and 0 otherwise. For a write, 1. */
   result: number | undefined
-  /** Where the write stands in the log, or the index at which a read was served. */
+  /** The log index of a write, or the index at which a read was served. */
   index: LogIndex | undefined
 }
 
-/** Records operations. Calls and answers are numbered, so real time never has two of them at once. */
+/** Records operations. Calls and replies are numbered consecutively, so no two are simultaneous. */
 export class History {
   readonly operations: Array<Operation> = []
   acknowledged: LogIndex = 0

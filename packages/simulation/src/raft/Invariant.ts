@@ -1,9 +1,9 @@
 /**
- * What a rule sees of a simulated cloud, and how it says that it is broken.
+ * The interface of an invariant, and the read-only view of the simulated cluster that it checks.
  *
- * A check is made once for a run, keeps what it needs in its own closure, and is called after every event
- * whose tag it names in `on`. All it is given is live state, read it at once: hold on to numbers, ids,
- * entries and messages (they never change), not to views.
+ * A check is created once per run, keeps its state in a closure, and is called after every event listed in
+ * `on`. The views that it receives are live and change later. A check may retain numbers, ids, entries and
+ * messages, which are immutable, but must not retain views.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
@@ -18,16 +18,16 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { Fault } from "./Fault.ts"
 import type { Operation } from "./History.ts"
 
-/** What a crash at this moment would surely leave: all that is synced, and nothing else. */
+/** The synced contents of a disk, which are guaranteed to survive a crash. */
 export interface DiskImage {
   readonly hardState: HardState
-  /** Stands for the log up to its index. At the start: the founding snapshot of the cloud. */
+  /** Replaces the log up to its index. Initially the cluster's bootstrap snapshot. */
   readonly snapshot: SnapshotMeta
-  /** The first entry still there; the last one, or the index of the snapshot where there is none. */
+  /** The range of retained entries. If there are none, `lastIndex` is the snapshot's index. */
   readonly firstIndex: LogIndex
   readonly lastIndex: LogIndex
   readonly entry: (index: LogIndex) => Entry | undefined
-  /** Of an entry that is there, or of the snapshot. */
+  /** The term of a retained entry or of the snapshot. */
   readonly term: (index: LogIndex) => Term | undefined
 }
 
@@ -36,13 +36,13 @@ export interface MachineView {
   readonly applied: LogIndex
   /** Rolling digest of all that was applied: the same at the same index on every node (RA5). */
   readonly digest: number
-  /** Known from where this life of the process began, or its last snapshot was installed. */
+  /** Available for indexes since the process last started or installed a snapshot. */
   readonly digestAt: (index: LogIndex) => number | undefined
-  /** The last command of a session that took effect, and how many did. */
+  /** The sequence number of the session's last effective command, and the number of effective commands. */
   readonly session: (id: number) => { readonly seq: number; readonly effects: number } | undefined
 }
 
-/** A machine with its present disk. After a lost disk it goes on under the same name and another id. */
+/** A simulated node. After losing its disk, it keeps its name but gets a new id. */
 export interface SimNode {
   readonly name: string
   /** 0, 1, 2, ... in the order of `World.nodes`. */
@@ -53,7 +53,7 @@ export interface SimNode {
   readonly disk: DiskImage
   readonly machine: MachineView
   readonly limits: RaftConfig
-  /** All of the state of the core, in its canonical form. */
+  /** The complete state of the Raft core, in its canonical encoding. */
   readonly encoded: () => Uint8Array | undefined
 }
 
@@ -61,28 +61,32 @@ export interface World {
   readonly nowMs: number
   /** All machines, up or down, spare ones too. */
   readonly nodes: ReadonlyArray<SimNode>
-  /** Whose id this is at present; undefined for an id whose disk is lost. */
+  /** The node that currently has this id; undefined if the disk of that id was lost. */
   readonly node: (id: IncarnationId) => SimNode | undefined
   readonly history: {
     readonly operations: ReadonlyArray<Operation>
     /** The highest index of a write that was acknowledged to its client. */
     readonly acknowledged: LogIndex
   }
-  /** False from the moment on at which all faults stopped. */
+  /** True until the liveness phase ends all faults. */
   readonly isFaulty: boolean
 }
 
 /**
- * What just happened.
+ * An event of the simulation.
  *
- * - `Stepped`: the node took an event. `Took`: its output was taken, nothing of it is carried out yet.
- * - `Sent`: the message leaves the process, now.
- * - `Synced`: `batch` is in `node.disk` from now on; messages of `afterPersist` follow.
- * - `Applied`: one entry went into the machine; `tookEffect` is false for all but first copies of commands.
- * - `SnapshotStored`: an own snapshot is on the disk. `SnapshotInstalled`: the machine now stands at a received one.
- * - `DiskLost`: what `id` held is gone for ever; `node` has its next id already.
- * - `ReadIndexed`: a read of a client got its index; `acknowledged` was true when the node was asked.
- * - `Healed`: all faults are over. `Ended`: the run is, look at the final state.
+ * - `Stepped`: the Raft core processed an event.
+ * - `Took`: output was taken from the core, but not executed yet.
+ * - `Sent`: the message is leaving the process.
+ * - `Synced`: `batch` is now in `node.disk`; its `afterPersist` messages follow.
+ * - `Applied`: the state machine applied an entry. `tookEffect` is true only for the first copy of a command.
+ * - `SnapshotStored`: a snapshot that the node took is on disk.
+ * - `SnapshotInstalled`: the state machine was restored from a received snapshot.
+ * - `DiskLost`: the disk of `id` is lost permanently; `node` already has its new id.
+ * - `ReadIndexed`: a read got its index. `acknowledged` is the highest acknowledged index when the read
+ *   arrived.
+ * - `Healed`: all faults have ended.
+ * - `Ended`: the run has ended, and the final state can be checked.
  */
 export type WorldEvent =
   | { readonly _tag: "Stepped"; readonly node: SimNode; readonly event: Event }
@@ -117,15 +121,15 @@ export type WorldEvent =
   | { readonly _tag: "Healed" }
   | { readonly _tag: "Ended" }
 
-/** A sentence when the rule is broken. Costs O(1), at most O(nodes), for each event. */
+/** Returns a description of the violation, or undefined. Should cost O(1) per event, at most O(nodes). */
 export type Check = (world: World, event: WorldEvent) => string | undefined
 
 export interface Invariant {
-  /** "RA1" */
+  /** The id in SPEC.md, such as "RA1". */
   readonly rule: string
   /** The name of the rule: "ElectionSafety". */
   readonly title: string
-  /** The events that can break it. The fewer, the faster the run. */
+  /** The events after which the check runs. Fewer events make the run faster. */
   readonly on: ReadonlyArray<WorldEvent["_tag"]>
   readonly make: () => Check
 }

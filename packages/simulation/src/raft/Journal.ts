@@ -1,7 +1,7 @@
 /**
- * The list of what happened in a run: its length, its hash, and its last events. The hash takes in what
- * tells one event from another, and where the node stands after it, so that two runs that differ anywhere
- * soon differ here (RA17, SIM1).
+ * Receives every event of a run: checks the invariants, updates the statistics and the hash, and keeps the
+ * last events for the report. The hash covers each event's key fields and the node's resulting state, so runs
+ * that diverge get different hashes (RA17, SIM1).
  */
 import type { Message } from "@distri/raft/Message"
 import type { Broken, RunStats } from "./Report.ts"
@@ -13,13 +13,13 @@ interface Watch {
   readonly check: Check
 }
 
-/** An event, and when it was. */
+/** An event with its simulated time. */
 export interface Noted {
   readonly atMs: number
   readonly event: WorldEvent
 }
 
-/** Thrown when a run does not come to an end by itself. */
+/** Thrown when a run exceeds `eventsMax`. */
 export class BudgetExceeded extends Error {
   override readonly name = "BudgetExceeded"
 }
@@ -82,7 +82,7 @@ export class Journal {
   }
 
   add(world: World, event: WorldEvent): void {
-    // The first broken rule is the one to look at; what follows it proves nothing.
+    // Only the first violation matters; later ones may be its consequences.
     if (this.broken !== undefined) return
     const place = this.events++ % keptEvents
     this.ring[place] = event
@@ -100,7 +100,7 @@ export class Journal {
     if (this.events > this.eventsMax) throw new BudgetExceeded(`${this.events} events`)
   }
 
-  /** What is wrong with a cloud that had all it needs. */
+  /** Records `problem`, if defined, as a liveness violation (RA18). */
   judge(problem: string | undefined, atMs: number): void {
     if (problem !== undefined) this.breakRule("RA18", problem, atMs)
   }
@@ -191,7 +191,10 @@ export class Journal {
     } else if (message._tag === "AppResp") this.mix(message.index)
   }
 
-  /** Too slow for each step, and what differs in a core at one step still does so some steps later. */
+  /**
+   * Hashes the whole Raft state. This is too slow for every step, but sampling is enough: differences
+   * persist.
+   */
   private mixState(node: SimNode): void {
     const bytes = node.encoded() ?? nothing
     for (let at = 0; at < bytes.length; at++) this.mix(bytes[at]!)

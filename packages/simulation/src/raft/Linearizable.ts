@@ -1,6 +1,6 @@
 /**
- * Judges what the clients saw, at the end of a run: can it have happened one operation after another on one
- * copy of the registers? It trusts nothing of the cloud.
+ * Checks at the end of a run that the clients' operations on the registers are linearizable. It uses only
+ * what the clients observed, and no node state.
  */
 import { Linearizability, Register } from "../checker/index.ts"
 import type { Model } from "../checker/Model.ts"
@@ -28,7 +28,7 @@ export const linearizable: Invariant = {
   }
 }
 
-/** A read without an answer says nothing. */
+/** Converts an operation for the checker. Unanswered reads are dropped, because they constrain nothing. */
 const judged = (operation: Operation): ReadonlyArray<Judged<Input, Output>> => {
   const { client, kind, key, value, expected, calledAt, answeredAt, result } = operation
   if (kind === "read" && answeredAt === undefined) return []

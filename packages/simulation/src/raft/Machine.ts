@@ -1,8 +1,10 @@
 /**
- * The state machine that every node feeds with its log: some registers, and sessions that make a command
- * take effect once however often it stands in the log (Ongaro §6.3). A digest makes two machines comparable
- * at every index: of all entries and results so far, rolling, and of the registers as they are now. The last
- * is made anew from each snapshot, so one that lost registers does not pass for the machine it was taken of.
+ * The replicated state machine of the Raft simulator: a few registers, and client sessions that deduplicate
+ * commands (Ongaro §6.3).
+ *
+ * A digest makes state machines comparable at every index. It combines a rolling hash of all entries and
+ * results with the current registers. The register part is recomputed when a snapshot is installed, so a
+ * snapshot with wrong registers yields a different digest.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -15,16 +17,16 @@ interface Session {
   readonly result: number
 }
 
-/** A copy of a machine at an index: the bytes of a snapshot. */
+/** The contents of a snapshot: a copy of the state machine at an index. */
 export interface MachineImage {
   readonly applied: LogIndex
-  /** Of all entries and results up to here. */
+  /** The rolling hash of all entries and results up to `applied`. */
   readonly history: number
   readonly registers: ReadonlyArray<number>
   readonly sessions: ReadonlyMap<number, Session>
 }
 
-/** What a command came to. `result` is undefined for a command behind the last one of its session. */
+/** The outcome of applying an entry. `result` is undefined for a command older than its session's latest. */
 export interface Applied {
   readonly tookEffect: boolean
   readonly result: number | undefined
@@ -32,7 +34,7 @@ export interface Applied {
 
 export const registersMax = 4
 
-/** A machine that has applied nothing, or is said to have applied all up to `index`. */
+/** An empty state machine whose applied index is `index`. */
 export const emptyImage = (index: LogIndex): MachineImage => ({
   applied: index,
   history: index,
@@ -113,7 +115,7 @@ export class Machine implements MachineView {
 
 const kinds: Record<Entry["kind"], number> = { command: 1, confChange: 2, noop: 3 }
 
-/** FNV-1a, a byte at a time for the head of the data (padding is all zeros), a number at a time for the rest. */
+/** Adds an entry to the FNV-1a hash. Only the first 24 data bytes are hashed, because padding is all zeros. */
 const withEntry = (before: number, entry: Entry, { tookEffect, result }: Applied): number => {
   const { data } = entry
   let digest = mix(mix(before, entry.index), entry.term)

@@ -1,8 +1,8 @@
 /**
- * Carries messages between machines: late, twice, out of order, or not at all. Each direction of each link
- * has its own stream of randomness, so what happens on one does not change what happens on another.
+ * The network of the Raft simulator. It delays, duplicates, reorders and drops messages. Each direction of
+ * each link has its own random stream, so traffic on one link does not affect another.
  *
- * A message that is under way when a partition begins still arrives: what is cut off is what is sent.
+ * Partitions apply at send time: a message that is in flight when a partition begins still arrives.
  */
 import { isCut } from "../fault/isCut.ts"
 import { Random } from "../random/Random.ts"
@@ -12,7 +12,7 @@ import type { Profile } from "./Profile.ts"
 
 interface Link {
   readonly random: Random
-  /** How many faults cut it now. */
+  /** The number of active partitions that cut this link. */
   cuts: number
   extraMs: number
 }
@@ -59,7 +59,7 @@ export class Network<Message> {
     )
   }
 
-  /** Draws the same numbers for every message, whatever becomes of it. */
+  /** Draws the same count of random numbers for every message, even a dropped one. */
   send(nowMs: number, from: number, to: number, message: Message): void {
     const link = this.links[from]![to]!
     const { random } = link
@@ -73,7 +73,7 @@ export class Network<Message> {
     else this.carry(nowMs + delayMs, to, message)
   }
 
-  /** Whether what `from` sends to `to` can arrive. */
+  /** Whether no partition cuts the link from `from` to `to`. */
   isOpen(from: number, to: number): boolean {
     return this.links[from]![to]!.cuts === 0
   }
@@ -86,7 +86,7 @@ export class Network<Message> {
     this.change(fault, -1)
   }
 
-  /** From here on nothing is lost and nothing comes twice (SIM5). All faults have ended. */
+  /** Stops losing and duplicating messages (SIM5). Call it after all faults have ended. */
   heal(): void {
     this.lossRatio = 0
     this.duplicateRatio = 0

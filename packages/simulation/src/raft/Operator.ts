@@ -1,7 +1,8 @@
 /**
- * Changes the membership as an operator would: one wish at a time, step by step, through whoever leads, and
- * again until it is done or given up. A memory that is lost for ever is replaced first. It never wishes for
- * what would leave the living in a minority: no design survives that.
+ * Simulates a human operator who changes the cluster's membership. It works on one plan at a time, proposing
+ * steps to the current leader until the plan is complete or times out. Members that lost their disks are
+ * replaced first. It skips changes that would leave no quorum of intact voters, because no protocol survives
+ * that.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChange, ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -14,7 +15,7 @@ import { canDecide, leaderOf } from "./quorums.ts"
 
 type Place = "voter" | "learner" | "nowhere"
 
-/** A node, and where it shall be. Both at once for a joint change. */
+/** The target role of one node, or of two nodes in a joint change, with a deadline. */
 interface Wish {
   readonly goals: ReadonlyArray<{ readonly node: Process; readonly place: Place }>
   readonly untilMs: number
@@ -27,7 +28,7 @@ export class Operator {
   private readonly cloud: Cloud
   private readonly random: Random
   private wishes: Array<Wish> = []
-  /** Where the voters and learners of lost memories were: their machines shall be there again. */
+  /** In the liveness phase no plan runs, but members that lost their disks are still removed. */
   private isHealing = false
 
   constructor(cloud: Cloud) {
@@ -66,7 +67,7 @@ export class Operator {
     }
   }
 
-  /** No more wishes; what is under way in the log still ends. */
+  /** Drops all plans. Changes that are already in the log still complete. */
   heal(): void {
     this.wishes = []
     this.isHealing = true
@@ -91,7 +92,8 @@ export class Operator {
     if (leader === undefined) return
     const { configuration } = leader.raft!
     if (configuration.votersOutgoing.length > 0) {
-      // One that leaves by itself needs no help, and sometimes gets it.
+      // Leave the joint configuration. With `autoLeave` the proposal is redundant, but is sometimes made
+      // anyway.
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
     }
@@ -113,7 +115,7 @@ export class Operator {
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
       : "Auto"
     this.propose(leader, transition, steps)
-    // A second wish right behind the first has to be refused, or to wait.
+    // Sometimes propose a second change immediately, which Raft must reject or defer.
     if (this.random.chance(0.1)) this.propose(leader, "Auto", steps)
   }
 
@@ -133,7 +135,7 @@ export class Operator {
     )
   }
 
-  /** Remove the old id, add the new one as a learner, promote it when it has caught up. */
+  /** Removes the id of a lost disk. If it was a voter, plans to add the new id as a learner and promote it. */
   private replaceMemory(leader: Process, configuration: Configuration, lost: IncarnationId): void {
     const node = this.cloud.named(lost.split("/")[0]!)!
     if (configuration.voters.includes(lost)) this.wishAgain(node)
@@ -152,7 +154,7 @@ export class Operator {
     return [...voters, ...learners].find((id) => this.cloud.node(id) === undefined)
   }
 
-  /** Voters that are down come back; those whose memory is lost do not. */
+  /** Whether a quorum remains after `steps`. Crashed voters count, unless they lost their disks. */
   private isSurvivable(
     configuration: Configuration,
     steps: ReadonlyArray<ConfChangeStep>
@@ -165,7 +167,7 @@ export class Operator {
     return voters.length > 0 && canDecide({ ...configuration, voters }, isAlive)
   }
 
-  /** Whether a learner is to vote that is far behind. It usually has to catch up first. */
+  /** Whether to postpone promoting a learner that lags far behind. One call in ten ignores the lag. */
   private isBehind(leader: Process, steps: ReadonlyArray<ConfChangeStep>): boolean {
     const { progress, log } = leader.raft!
     const isPatient = this.random.chance(0.9)
@@ -179,7 +181,7 @@ export class Operator {
   }
 }
 
-/** What is still to be done for `id` to be in its place. */
+/** The step that gives `id` its target role, or no step if it has that role. */
 const stepTo = (
   configuration: Configuration,
   id: IncarnationId,
@@ -193,7 +195,7 @@ const stepTo = (
   return [{ kind, node: id }]
 }
 
-/** A spare machine is switched on when it is needed. */
+/** Starts a spare machine the first time it is needed. */
 const found = (node: Process): void => {
   if (node.isFounded) return
   node.isFounded = true

@@ -1,8 +1,10 @@
 /**
- * One machine with the shell of a node in small: it feeds the core with events, and carries out what comes
- * of them in the order a real shell would. A crash ends a life: whatever that life had set to happen is
- * void (SIM3), and the next life begins with what the disk holds. A paused process runs nothing; what comes
- * meanwhile waits, and of the ticks it missed it takes one, after the messages.
+ * A simulated Raft node: it passes events to the Raft core and executes the output in the same order as a
+ * real node.
+ *
+ * `life` increases at every start and crash. Tasks scheduled under an earlier value are dropped (SIM3), and a
+ * restart restores only what is on disk. A paused process buffers incoming work. When it resumes, it runs
+ * that work first, then one tick in place of all missed ticks.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -37,11 +39,11 @@ export class Process implements SimNode {
   machine: Machine
   limits: RaftConfig
   life = 0
-  /** A spare machine that was never part of the cloud does not run. */
+  /** False for a spare machine that has never been added to the cluster, and so does not run. */
   isFounded: boolean
   applier: Applier
   requests: Requests
-  /** Of the life before, while this node is down. */
+  /** The configuration at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
   readonly pace: Pace
 
@@ -49,7 +51,7 @@ export class Process implements SimNode {
   private core: Raft | undefined = undefined
   private writer: Writer
   private armed: Crash | undefined = undefined
-  /** What pauses it now: it runs again when all of them have ended. */
+  /** The active pause faults. The process resumes when all have ended. */
   private readonly pauses = new Set<Fault | undefined>()
   private held: Array<Task> = []
   private missedTicks = 0
@@ -109,7 +111,7 @@ export class Process implements SimNode {
     this.pump()
   }
 
-  /** What this life had set to happen is void from now on. */
+  /** Crashes the process, invalidates its scheduled tasks, and schedules its restart. */
   crash(fault: Crash): void {
     if (this.core === undefined) return
     this.life++
@@ -124,7 +126,7 @@ export class Process implements SimNode {
     this.cloud.heap.set(this.cloud.nowMs + fault.downMs, () => this.start())
   }
 
-  /** To crash at the next passing of a point, or in a second. */
+  /** Schedules a crash for when the process next reaches `fault.point`, or after one second at the latest. */
   arm(fault: Crash): void {
     if (fault.point === "now") return this.crash(fault)
     this.armed = fault
@@ -133,7 +135,7 @@ export class Process implements SimNode {
     })
   }
 
-  /** Crashes here if a fault says so. Whoever calls it does nothing more then. */
+  /** Crashes the process if a crash is armed for `point`. If this returns true, the caller must stop. */
   passes(point: CrashPoint): boolean {
     if (this.armed?.point !== point) return false
     this.crash(this.armed)
@@ -148,7 +150,7 @@ export class Process implements SimNode {
     if (this.core !== undefined) this.pauses.add(by)
   }
 
-  /** A pause of an earlier life has ended with that life. */
+  /** Ends one pause. Does nothing if a restart has already cleared that pause. */
   resume(by?: Fault): void {
     if (!this.pauses.delete(by) || this.pauses.size > 0) return
     const { held, life } = this
@@ -161,7 +163,7 @@ export class Process implements SimNode {
     if (missed > 0 && !catchesUp && life === this.life) this.step({ _tag: "Ticked" })
   }
 
-  /** Runs the task in this life of the process, and not while it is paused. */
+  /** Schedules a task. A crash cancels the task, and a pause defers it. */
   after(ms: number, task: Task): void {
     const { life } = this
     this.cloud.heap.set(this.cloud.nowMs + ms, () => {
@@ -175,14 +177,14 @@ export class Process implements SimNode {
     else this.step({ _tag: "Received", message })
   }
 
-  /** Does what a process does when a call from outside reaches it; nothing when it is down. */
+  /** Runs a task now. Buffers the task if the process is paused, and drops it if the process is down. */
   run(task: Task): void {
     if (this.core === undefined) return
     if (this.pauses.size > 0) this.held.push(task)
     else task()
   }
 
-  /** Gives the core an event, and carries out what comes of it. Says whether the process still lives. */
+  /** Passes an event to the Raft core and processes the output. Returns whether the process is still up. */
   step(event: Event): boolean {
     const { core, cloud, life } = this
     if (core === undefined) return false
@@ -193,7 +195,7 @@ export class Process implements SimNode {
     return life === this.life
   }
 
-  /** Says whether the process still lives. */
+  /** Returns false if the process crashed between two messages. */
   sendAll(messages: ReadonlyArray<Message>): boolean {
     for (let at = 0; at < messages.length; at++) {
       if (at > 0 && this.passes("betweenSends")) return false

@@ -1,6 +1,6 @@
 /**
- * How fast and how roomy the cloud of one run is. Each run draws its own, so that runs differ in kind: one
- * has a quick disk and a slow network, the next small windows and many snapshots.
+ * The timings and limits of a simulated Raft cluster. Each seed draws its own profile, so that runs cover
+ * different conditions: one has a fast disk and a slow network, another small windows and frequent snapshots.
  */
 import { defaults, type RaftConfig } from "@distri/raft/RaftConfig"
 import { Random } from "../random/Random.ts"
@@ -15,17 +15,19 @@ export interface Profile {
   readonly delayMaxMs: number
   readonly lossRatio: number
   readonly duplicateRatio: number
-  /** This share of the messages takes up to `stragglerMs`: terms after they were sent. */
+  /** The share of messages that take up to `stragglerMs`, and so may arrive several terms late. */
   readonly stragglerRatio: number
   readonly stragglerMs: number
   readonly syncMinMs: number
   readonly syncMaxMs: number
   readonly applyMaxMs: number
-  /** Time from an apply until the core hears of it. */
+  /** The maximum delay between applying entries and reporting `Applied` to the Raft core. */
   readonly reportMaxMs: number
-  /** Time in which events pile up before the output is taken; 0 takes it after each event. */
+  /**
+   * How long events may accumulate before the core's output is taken. With 0, it is taken after each event.
+   */
   readonly turnMaxMs: number
-  /** Says `Persisted` once for all batches of one sync, instead of for each. */
+  /** Reports `Persisted` once per sync instead of once per batch. */
   readonly mergesBatches: boolean
   readonly snapshotEvery: number
   readonly snapshotKeep: number
@@ -33,7 +35,7 @@ export interface Profile {
   readonly transferMinMs: number
   readonly transferMaxMs: number
   readonly transferFailRatio: number
-  /** Where the founders' log begins. Above 0, a node that joins needs a snapshot. */
+  /** The index of the bootstrap snapshot. If it is above 0, a joining node needs a snapshot. */
   readonly foundedAt: number
   readonly clients: number
   readonly thinkMaxMs: number
@@ -81,7 +83,10 @@ export const drawProfile = (seed: number): Profile => {
   }
 }
 
-/** Half of the runs have windows so small that they fill; a few go without what only helps to heal. */
+/**
+ * Half of the runs get windows small enough to fill. A few disable pre-vote or check-quorum, which only
+ * liveness needs.
+ */
 const drawConfig = (random: Random): NodeConfig => {
   const config = {
     ...defaults,

@@ -1,4 +1,4 @@
-/** What a run is asked for and what it tells. */
+/** The options and the result of one run of the Raft simulator. */
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { Breaks } from "./Breaks.ts"
 import type { Fault } from "./Fault.ts"
@@ -6,18 +6,20 @@ import type { Invariant } from "./Invariant.ts"
 
 export interface RunOptions {
   readonly seed: number
-  /** Founding voters. */
+  /** The number of initial voters. */
   readonly nodes: 1 | 3 | 5 | 7
-  /** Simulated time with faults. Default 60,000. The healing after it comes on top. */
+  /** The simulated duration of the fault phase. Default 60,000. The liveness phase follows it. */
   readonly durationMs?: number
-  /** Default: a swarm drawn from the seed. Names are "n1", "n2", ...; spare machines follow the founders. */
+  /**
+   * Default: drawn from the seed. Nodes are named "n1", "n2", ...: first the initial voters, then the spares.
+   */
   readonly faults?: ReadonlyArray<Fault>
   readonly breaks?: Breaks
-  /** Over the defaults of raft, and over what the seed draws of them. */
+  /** Overrides Raft's defaults and the values drawn from the seed. */
   readonly config?: Partial<Omit<RaftConfig, "id" | "breaks">>
   /** Default: all. */
   readonly invariants?: ReadonlyArray<Invariant>
-  /** The kind of runs that these options were drawn from. It does nothing but say how to draw them again. */
+  /** The schedule that generated these options. Used only to print the replay command. */
   readonly schedule?: "swarm" | "duels" | "isolations"
   /** Stops a run that does not end by itself. Default 10,000,000. */
   readonly eventsMax?: number
@@ -26,7 +28,7 @@ export interface RunOptions {
 }
 
 export interface Broken {
-  /** "RA4" */
+  /** The id in SPEC.md, such as "RA4". */
   readonly rule: string
   readonly detail: string
   readonly atMs: number
@@ -43,13 +45,13 @@ export interface RunStats {
   readonly crashes: number
   readonly disksLost: number
   readonly confChanges: number
-  /** 1 when the end was judged by RA18. */
+  /** 1 if liveness (RA18) was checked. */
   readonly healed: number
-  /** 1 when a majority had to go on without the others, with all else well. */
+  /** 1 if the liveness phase cut off a minority. */
   readonly minoritiesCut: number
   /** How often ten election timeouts were not enough, because votes were split. */
   readonly lateElections: number
-  /** 1 when a majority of the voters lost their disks, so that nothing could be asked of the end. */
+  /** 1 if liveness could not be required, for example because a majority of the voters lost their disks. */
   readonly quorumLost: number
   readonly messages: number
   readonly dropped: number
@@ -58,7 +60,7 @@ export interface RunStats {
 export interface Report {
   readonly seed: number
   readonly nodes: number
-  /** Over all events, in order. Two runs with the same hash are taken for the same run. */
+  /** The hash of all events, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
   readonly events: number
   readonly simulatedMs: number

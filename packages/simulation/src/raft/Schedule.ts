@@ -1,6 +1,6 @@
 /**
- * Kinds of runs. The swarm draws a little of everything; the others do one thing over and over, for what
- * goes wrong only where two events nearly meet is rare in the swarm.
+ * Generates the options of a run from its seed. `swarm` mixes all kinds of faults. The other schedules repeat
+ * one scenario, to find races that `swarm` rarely hits.
  */
 import type { Fault } from "./Fault.ts"
 import type { RunOptions } from "./Report.ts"
@@ -10,16 +10,16 @@ export type Schedule = (seed: number) => RunOptions
 
 const sizes = [3, 5, 7] as const
 
-/** What the seed alone draws. */
+/** Leaves the faults to `Swarm.ts`, which draws them from the seed. */
 export const swarm: Schedule = (seed) => ({ seed, nodes: sizes[seed % 3]! })
 
 const namesOf = (nodes: number): ReadonlyArray<string> =>
   Array.from({ length: nodes }, (_, number) => `n${number + 1}`)
 
 /**
- * Somebody campaigns every few moments, and processes die and come back at once: a vote is given again after
- * a restart, a term returns, an entry of an earlier term is committed and replaced. Nobody is asked before
- * an election, and a live leader is no reason to refuse a vote.
+ * Frequent competing elections, with crashes and fast restarts. This provokes double votes after a restart,
+ * reused terms, and committed entries of earlier terms being overwritten. Pre-vote and check-quorum are off,
+ * so a live leader does not prevent an election.
  */
 export const duels: Schedule = (seed) => {
   const random = new Random(seed, "duels")
@@ -60,8 +60,8 @@ const duel = (random: Random, at: number, names: ReadonlyArray<string>): Fault =
 }
 
 /**
- * One or two nodes are cut off again and again, often the leader: it goes on leading for those who talk to
- * it, while the others elect the next one.
+ * Repeatedly cuts off one or two nodes, often including the leader. The old leader still receives client
+ * requests while the other nodes elect a new one.
  */
 export const isolations: Schedule = (seed) => {
   const random = new Random(seed, "isolations")
@@ -82,7 +82,7 @@ export const isolations: Schedule = (seed) => {
   return { schedule: "isolations", seed, nodes, durationMs, faults, config }
 }
 
-/** By the names that `--schedule` takes. */
+/** Keyed by the values of `--schedule`. */
 export const schedules = { swarm, duels, isolations } as const
 
 export type ScheduleName = keyof typeof schedules

@@ -1,7 +1,6 @@
 /**
- * Runs one simulated cloud from its founding to its end: a time with faults and clients, then the healing
- * (RA18), short stalls, and a comparison of final states. A run is a function of its options: the same
- * options give the same events, whatever else the process does (SIM1).
+ * Runs one Raft simulation: a fault phase under client load, the liveness phase (RA18) with short stalls, and
+ * a comparison of the final states. The same options always produce the same events (SIM1).
  */
 import { InvariantViolation } from "@distri/raft/invariant"
 import { Client } from "./Client.ts"
@@ -24,13 +23,13 @@ import { drawFaults } from "./Swarm.ts"
 
 const spares = 2
 const settleMs = 3_000
-/** How often ten election timeouts may pass again before RA18 is broken; most runs need none of it. */
+/** How many extra waits of ten election timeouts RA18 allows after split votes. Most runs need none. */
 const splitVotesRounds = 2
 
-/** What every run is checked against, beside RA17 and RA18. */
+/** The invariants checked by default, in addition to RA17 and RA18. */
 export const allInvariants: ReadonlyArray<Invariant> = [...invariants, linearizable]
 
-/** The faults of a run that is not told its faults. */
+/** Draws the faults of a run whose options list none. */
 export const faultsOf = ({
   seed,
   nodes,
@@ -84,8 +83,8 @@ export const run = (options: RunOptions): Report => {
 }
 
 /**
- * As `run`; one seed of twenty is run again and has to end with the same hash (RA17). What differs then came
- * from outside of the simulation.
+ * Like `run`, but runs every twentieth seed twice and requires equal hashes (RA17). A difference means that
+ * something outside the simulation influenced the run.
  */
 export const runTwice = (options: RunOptions): Report => {
   const report = run(options)
@@ -109,13 +108,13 @@ const live = (
   for (const node of cloud.nodes) if (node.isFounded) node.start()
   advance(cloud, journal, durationMs)
   faults.heal()
-  // What is lost for good is not asked to heal; what was promised before is still judged.
+  // If the cluster cannot recover, skip the liveness checks. The safety invariants still apply.
   const heals = canHeal(cloud)
   if (heals) heal(cloud, journal, clientCount > 0)
   for (const client of clients) client.stop()
   advance(cloud, journal, settleMs)
   if (heals) {
-    // A follower with a window of one message takes its time, but it may not stand still.
+    // A follower with a window of one message catches up slowly, so wait as long as there is progress.
     for (let before = -1; notEqual(cloud) !== undefined && applied(cloud) > before;) {
       before = applied(cloud)
       advance(cloud, journal, settleMs)
@@ -125,7 +124,7 @@ const live = (
   if (journal.broken === undefined) cloud.emit({ _tag: "Ended" })
 }
 
-/** RA18: in six of ten runs a minority stays away for a while, and comes back to a majority that goes on. */
+/** Checks RA18. In six of ten runs, a minority is cut off first, and the majority must continue without it. */
 const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
@@ -135,8 +134,8 @@ const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
     const problem = () => notLed() ?? (hasClients ? notCommitting(cloud, acknowledged) : undefined)
     let term = highestTerm(cloud)
     advance(cloud, journal, ms)
-    // Votes are split by chance, most of all where each voter is needed and nobody asks before it campaigns. Where
-    // no term began, none were.
+    // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
+    // no new term began, a split vote is not the cause.
     for (let more = 0; more < splitVotesRounds && problem() !== undefined; more++) {
       if (highestTerm(cloud) === term) break
       term = highestTerm(cloud)
@@ -145,11 +144,11 @@ const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
     }
     judge(problem())
   }
-  // A change that was on its way may leave a configuration whose majority lost its disks before.
+  // Check `canHeal` again: a pending change may have produced a configuration whose majority lost its disks.
   const judge = (problem: string | undefined): void => {
     if (problem !== undefined && canHeal(cloud)) journal.judge(problem, cloud.nowMs)
   }
-  // Without both a removed node that does not know of it, or one that was cut off, may depose a leader.
+  // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
   const isCalm = config.preVote && config.checkQuorum
   const isCut = random.chance(0.6)
   if (isCut) advance(cloud, journal, random.between(0, 2_000))
@@ -174,11 +173,11 @@ const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
 const highestTerm = ({ nodes }: Cloud): number =>
   Math.max(...nodes.map(({ raft }) => raft?.term ?? 0))
 
-/** By all nodes together: it only grows while nothing crashes. */
+/** The sum of all applied indexes. Without crashes it never decreases, so it measures progress. */
 const applied = (cloud: Cloud): number =>
   cloud.nodes.reduce((sum, { machine }) => sum + machine.applied, 0)
 
-/** Lets so much time pass, or less if a rule breaks. */
+/** Advances simulated time by `ms`, stopping early at a violation. */
 const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   const untilMs = cloud.nowMs + ms
   const { heap } = cloud
@@ -189,7 +188,9 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   if (journal.broken === undefined) cloud.nowMs = untilMs
 }
 
-/** A node that stops because of a broken rule breaks that rule; anything else thrown is a bug as well. */
+/**
+ * Records an exception as a violation: of the rule that an `InvariantViolation` names, or else as "Thrown".
+ */
 const blame = (cloud: Cloud, journal: Journal, cause: unknown): void => {
   const message = cause instanceof Error ? cause.message : String(cause)
   if (cause instanceof BudgetExceeded) return journal.breakRule(cause.name, message, cloud.nowMs)

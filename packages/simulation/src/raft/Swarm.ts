@@ -1,7 +1,7 @@
 /**
- * Draws the faults of a run: a random subset of the kinds with random weights, so that runs differ in kind
- * (Groce et al., "Swarm testing", 2012). A network that only delays finds other bugs than one on which
- * everything goes wrong at once.
+ * Draws the faults of a run from a random subset of the fault kinds, with random weights (Groce et al.,
+ * "Swarm testing", 2012). A run that has only delays finds different bugs from a run with every fault at
+ * once.
  */
 import { Random } from "../random/Random.ts"
 import type { CrashPoint, Fault } from "./Fault.ts"
@@ -13,7 +13,7 @@ interface Names {
   readonly founders: ReadonlyArray<string>
 }
 
-/** Mostly a founder: a spare machine is often not even running. */
+/** Prefers the initial voters, because a spare machine is often not running. */
 const someone = (random: Random, { all, founders }: Names): string =>
   random.pick(random.chance(0.7) ? founders : all)
 
@@ -86,7 +86,7 @@ const crash =
     losesDisk
   })
 
-/** The power goes, for all or for most: what is left is what was synced. */
+/** A power loss on all machines or on a majority. Only synced data is guaranteed to survive. */
 const blackout: Draw = (random, at, { all }) => {
   const count = random.chance(0.5) ? all.length : 1 + (all.length >> 1)
   return random.some(all, count).map((node) => ({
@@ -182,7 +182,7 @@ const draws: ReadonlyArray<Draw> = [
   membership
 ]
 
-/** `all` are the names of founders and spares; faults lie before `durationMs`. */
+/** Draws faults that begin before `durationMs`. `names.all` includes the spare machines. */
 export const drawFaults = (
   seed: number,
   names: Names,
@@ -198,7 +198,7 @@ export const drawFaults = (
   for (let at = random.next() * 1_000; at < durationMs; at += 2 * everyMs * random.next()) {
     let place = random.next() * total
     const kind = weights.findIndex((weight) => (place -= weight) < 0)
-    // A stream of its own for each draw: how many numbers one kind takes is no matter to the next.
+    // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const own = new Random(seed, `faults/${drawn++}`)
     faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())
   }

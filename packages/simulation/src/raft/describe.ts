@@ -1,4 +1,4 @@
-/** Events, faults and failures as lines for a reader. */
+/** Formats the events, faults and failures of the Raft simulator as text. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"
@@ -98,7 +98,7 @@ const operationText = (operation: Operation): string => {
 const describeFault = ({ at, kind, ...rest }: Fault): string =>
   `${String(at).padStart(7)} ms  ${kind} ${JSON.stringify(rest)}`
 
-/** One line: when, who, what. */
+/** Formats an event as one line: time, node, description. */
 export const describeEvent = ({ atMs, event }: Noted): string => {
   const time = atMs.toFixed(3).padStart(11)
   const line = (who: string, what: string) => `${time}  ${who.padEnd(3)} ${what}`
@@ -159,8 +159,8 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
 }
 
 /**
- * The line that repeats a run. Faults that are not those of the seed are read from `faultsFile`; a `config`
- * that is not the schedule's cannot be told on a line.
+ * The command that replays a run. Faults that the seed does not generate are read from `faultsFile`. The
+ * command cannot express a `config` that differs from the schedule's.
  */
 export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => {
   const { seed, nodes, durationMs, clients, faults, breaks = {}, schedule = "swarm" } = options
@@ -179,7 +179,7 @@ export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => 
   return `npx -y pnpm@12 simulate raft ${words.join(" ")}`
 }
 
-/** What a reader needs to know of a run that broke a rule: how to repeat it first. */
+/** Formats a failed run: the replay command, the violation, the last events and the faults. */
 export const describeFailure = (
   options: RunOptions,
   report: Report,

@@ -1,7 +1,7 @@
-/** Judges a list of faults that came from outside, as `--faults` reads it, before a run is given it. */
+/** Validates user-supplied faults, such as those read by `--faults`, before a run starts. */
 import type { Fault } from "./Fault.ts"
 
-/** What is wrong with a value, as the end of a sentence; undefined when it is right. */
+/** Returns the end of an error message if the value is invalid, otherwise undefined. */
 type Check = (value: unknown, names: ReadonlyArray<string>) => string | undefined
 
 const amount: Check = (value) =>
@@ -64,11 +64,11 @@ const fields: Readonly<Record<Fault["kind"], Readonly<Record<string, Check>>>> =
   jointDemote: pair
 }
 
-/** The machines of a run: its founders and two spare ones. */
+/** The machine names of a run: the initial voters and two spares. */
 export const machineNames = (founders: number): ReadonlyArray<string> =>
   Array.from({ length: founders + 2 }, (_, number) => `n${number + 1}`)
 
-/** A sentence that names what is wrong with a fault for a cloud of these machines. */
+/** Returns an error message if `fault` is invalid for a cluster with these machine names. */
 export const faultProblem = (fault: unknown, names: ReadonlyArray<string>): string | undefined => {
   if (typeof fault !== "object" || fault === null) return "a fault has to be an object"
   const record = fault as Readonly<Record<string, unknown>>

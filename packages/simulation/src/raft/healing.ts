@@ -1,6 +1,7 @@
 /**
- * What must be true again when all faults are over (RA18): one leader whom all members follow, proposals
- * that commit, a leader that stays through short stalls, and in the end the same state everywhere.
+ * The checks of the liveness phase, which begins when all faults have ended (RA18): all members follow one
+ * leader, proposals commit, the leader survives short stalls, and all members reach the same state. Each
+ * check returns a description of the violation, or undefined.
  */
 import { type Configuration, isVoter, members } from "@distri/raft/membership/Configuration"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -9,7 +10,7 @@ import type { Cloud } from "./Cloud.ts"
 import type { Process } from "./Process.ts"
 import { canDecide, latestConfiguration, leaderOf } from "./quorums.ts"
 
-/** Members of the leader's configuration, itself among them. */
+/** The members of the leader's configuration, including the leader. */
 const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
   const { voters, votersOutgoing, learners } = leader.raft!.configuration
   return cloud.nodes.filter(({ id }) =>
@@ -17,7 +18,9 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
   )
 }
 
-/** False when so many memories are lost that no cloud could go on, or when somebody disturbs it for ever. */
+/**
+ * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts forever.
+ */
 export const canHeal = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
@@ -28,8 +31,8 @@ export const canHeal = (cloud: Cloud): boolean => {
 }
 
 /**
- * A removed node that does not know of it raises the term again and again. Pre-vote or check-quorum keep the
- * others from listening; without both, Raft has nothing against it (Ongaro §4.2.3).
+ * A node that is unaware of its removal keeps raising the term. With pre-vote or check-quorum the other nodes
+ * ignore it; with neither, Raft has no defence (Ongaro §4.2.3).
  */
 const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
   if (cloud.config.preVote || cloud.config.checkQuorum) return false
@@ -39,7 +42,7 @@ const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
   )
 }
 
-/** After ten election timeouts: a sentence if not all members follow one leader. */
+/** Checks that all members follow one leader. Called after ten election timeouts. */
 export const notLed = (cloud: Cloud): string | undefined => {
   const leaders = cloud.nodes.filter(({ raft }) => raft?.role === "leader")
   const [leader] = leaders
@@ -53,16 +56,16 @@ export const notLed = (cloud: Cloud): string | undefined => {
   return undefined
 }
 
-/** After ten election timeouts: a sentence if no proposal was acknowledged since `acknowledged`. */
+/** Checks that a write after index `acknowledged` was acknowledged. Called after ten election timeouts. */
 export const notCommitting = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
   cloud.history.acknowledged > acknowledged ? undefined : "no proposal commits"
 
-/** Time for each node to stall, one after the other. */
+/** The time slot for one node's stalls. */
 const stallEveryMs = 2_200
 
 /**
- * Stalls of the event loop that are shorter than an election timeout, of each node in turn. Says how long it
- * takes until all is over.
+ * Schedules event loop stalls on each node in turn, each shorter than an election timeout. Returns how many
+ * milliseconds to wait for all of them.
  */
 export const stall = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs
@@ -79,8 +82,8 @@ export const stall = (cloud: Cloud): number => {
 }
 
 /**
- * Asks for votes in the next term as a node would that has heard nothing for long and knows of no pre-vote.
- * Under a leader that is alive nobody listens (Ongaro §4.2.3).
+ * Sends vote requests for the next term, like a node that timed out and skips pre-vote. Voters that have a
+ * live leader must ignore them (Ongaro §4.2.3).
  */
 export const disturb = (cloud: Cloud, random: Random): void => {
   const leader = leaderOf(cloud)
@@ -106,7 +109,7 @@ export const disturb = (cloud: Cloud, random: Random): void => {
   }
 }
 
-/** After the disturbance and the stalls: nobody may have been elected. */
+/** Checks that the leader of `term` still leads, for example after the vote requests and stalls. */
 export const notCalm = (cloud: Cloud, term: Term): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "a leader stepped down although all followed it"
@@ -115,7 +118,7 @@ export const notCalm = (cloud: Cloud, term: Term): string | undefined => {
     : `term ${term} had a leader whom all followed, and now it is term ${leader.raft!.term}`
 }
 
-/** At the end: all members have applied the same. */
+/** Checks that all members have applied the leader's whole log and have the same state. */
 export const notEqual = (cloud: Cloud): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "there is no leader at the end"

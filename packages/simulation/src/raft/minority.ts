@@ -1,6 +1,6 @@
 /**
- * A cut that lasts: a minority of the voters cannot talk, or not be heard, or not hear. RA18 promises that
- * the others go on as if nothing were wrong (Ongaro §4.2.3, §6.2, §9.6).
+ * Cuts off a minority of the voters during the liveness phase, in one or both directions. RA18 requires the
+ * majority to keep working (Ongaro §4.2.3, §6.2, §9.6).
  */
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
@@ -13,10 +13,10 @@ export interface Minority {
   readonly partition: Partition
 }
 
-/** The leader is among them in half of the cases. Undefined where every voter is needed. */
+/** Picks the minority, which includes the leader half of the time. Undefined if no voter can be spared. */
 export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined => {
   const configuration = latestConfiguration(cloud)
-  // Who has not applied a change may still need those who are cut off.
+  // A node with an unapplied membership change may still need the minority for its quorum.
   if (configuration === undefined || !cloud.nodes.every(hasAppliedChanges)) return undefined
   const leader = leaderOf(cloud)
   const takesLeader = random.chance(0.5)
@@ -38,8 +38,9 @@ export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined
 }
 
 /**
- * What only half works needs check-quorum, else a leader that hears nobody leads on, and nothing commits; and
- * pre-vote, else a candidate that hears nobody raises the term against every other candidate.
+ * Draws a one-way partition only if check-quorum and pre-vote are both on. Without check-quorum, a leader
+ * that receives nothing stays leader, and nothing commits. Without pre-vote, a candidate that receives
+ * nothing keeps raising the term and disrupts every election.
  */
 const drawPartition = (
   cloud: Cloud,
@@ -59,7 +60,7 @@ const drawPartition = (
   }
 }
 
-/** After ten election timeouts: a sentence if those that are left do not follow one leader of their own. */
+/** Checks that the majority follows one leader outside the minority. Called after ten election timeouts. */
 export const notLedWithout = (cloud: Cloud, { nodes }: Minority): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "the majority has no leader"

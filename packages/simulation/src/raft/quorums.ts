@@ -1,4 +1,7 @@
-/** Which losses a cloud survives. A fault that no design survives teaches nothing, so it is left out. */
+/**
+ * Queries about the simulated cluster's leader, configuration and quorum. The simulator uses them to skip
+ * faults that no protocol could survive.
+ */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import type { Cloud } from "./Cloud.ts"
@@ -7,14 +10,14 @@ import type { Process } from "./Process.ts"
 const hasMajority = (ids: ReadonlyArray<IncarnationId>, isAlive: (id: IncarnationId) => boolean) =>
   ids.length === 0 || 2 * ids.filter(isAlive).length > ids.length
 
-/** Whether the memories that are alive, on machines up or down, can decide. */
+/** Whether the voters that satisfy `isAlive` form a quorum, in both halves of a joint configuration. */
 export const canDecide = (
   configuration: Configuration,
   isAlive: (id: IncarnationId) => boolean
 ): boolean =>
   hasMajority(configuration.voters, isAlive) && hasMajority(configuration.votersOutgoing, isAlive)
 
-/** The node that leads by its own account, in the highest term. */
+/** The node in the leader role with the highest term. */
 export const leaderOf = (cloud: Cloud): Process | undefined => {
   let leader: Process | undefined
   for (const node of cloud.nodes) {
@@ -24,7 +27,7 @@ export const leaderOf = (cloud: Cloud): Process | undefined => {
   return leader
 }
 
-/** The node that leads by its own account in the lowest term: where there are two, the deposed one. */
+/** The node in the leader role with the lowest term. If there are two leaders, this is the deposed one. */
 export const oldestLeader = (cloud: Cloud): Process | undefined => {
   let oldest: Process | undefined
   for (const node of cloud.nodes) {
@@ -34,7 +37,7 @@ export const oldestLeader = (cloud: Cloud): Process | undefined => {
   return oldest
 }
 
-/** The configuration of the node that has applied most, up or down. */
+/** The configuration of the node with the highest applied index, whether that node is up or down. */
 export const latestConfiguration = (cloud: Cloud): Configuration | undefined => {
   let latest: Process | undefined
   for (const node of cloud.nodes) {
@@ -43,7 +46,10 @@ export const latestConfiguration = (cloud: Cloud): Configuration | undefined => 
   return latest?.raft?.configuration ?? latest?.lastConfiguration
 }
 
-/** Only while no change of membership is in anybody's log and not applied, so that nothing shifts under it. */
+/**
+ * Whether a quorum survives the loss of this disk. False while a pending membership change could alter the
+ * quorum.
+ */
 export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
@@ -62,7 +68,7 @@ const isUnchanging = (node: Process): boolean => {
   return hasAppliedChanges(node)
 }
 
-/** No change of membership is in the log of this process and not applied. */
+/** Whether the process has applied every membership change in its log. */
 export const hasAppliedChanges = ({ raft }: Process): boolean => {
   if (raft === undefined) return true
   for (let index = raft.log.applied + 1; index <= raft.log.lastIndex; index++) {

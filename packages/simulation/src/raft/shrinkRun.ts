@@ -1,4 +1,4 @@
-/** Makes a failing run small: fewer faults, fewer clients, fewer machines, while the same rule breaks. */
+/** Shrinks a failing Raft run to fewer faults, clients and nodes that still violate the same rule. */
 import type { Fault } from "./Fault.ts"
 import { faultProblem, machineNames } from "./faultProblem.ts"
 import type { Report, RunOptions } from "./Report.ts"
@@ -19,7 +19,7 @@ const nodes: Axis<Failing> = (failing, breaks) => {
   return failing
 }
 
-/** The smallest run found that breaks the rule that `options` break, and what came of it. */
+/** Returns the smallest run found that violates the same rule as `options`, with its report. */
 export const shrinkRun = (
   options: RunOptions,
   clients: number,

@@ -1,9 +1,9 @@
-/** Tags as numbers, for the hash of a run: two of the same length are told apart. */
+/** Maps event and message tags to distinct numbers, for the hash of a run. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { WorldEvent } from "./Invariant.ts"
 
-/** The place of a name in a list, from 1. */
+/** Numbers the keys in order, starting at 1. */
 const numbered = <Name extends string>(names: Record<Name, true>): Record<Name, number> => {
   const numbers = Object.keys(names).map((name, at) => [name, at + 1] as const)
   return Object.fromEntries(numbers) as Record<Name, number>

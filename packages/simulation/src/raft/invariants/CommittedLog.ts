@@ -1,7 +1,7 @@
 /**
- * The one history that the cloud agreed on: at each index the term of the entry that was committed first,
- * by whichever node, and the term of that node then. Where logs match (RA3), a term stands for an entry
- * and for all before it.
+ * Tracks the cluster's committed log for the invariants. For each index it stores the term of the first entry
+ * that any node committed there, and that node's term at the time. By log matching (RA3), an index and a term
+ * identify an entry and all entries before it.
  */
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { SimNode } from "../Invariant.ts"
@@ -18,11 +18,11 @@ export class CommittedLog {
     return this.#terms[index]
   }
 
-  /** Learns what `node` has committed. Says whether that was news. */
+  /** Records the entries that the node has committed. Returns whether any were new. */
   learn({ raft }: SimNode): boolean {
     if (raft === undefined || raft.log.commit <= this.last) return false
     const { log } = raft
-    // A founding snapshot above 0, or a broken build, may commit what nobody's log holds.
+    // With a bootstrap snapshot or an injected bug, a committed index may have no entry in the log.
     for (let index = this.last + 1; index <= log.commit; index++) {
       this.#terms.push(log.term(index) ?? this.#terms.at(-1)!)
       this.#committedIn.push(raft.term)

@@ -1,9 +1,9 @@
 /**
- * RA16, second half: entries and the commit index that came with them are one write. Else a node could come
- * back with two committed changes of membership in its log, know of neither, and ask the voters before both.
+ * Checks RA16, second half: entries and their accompanying commit index are written atomically. Otherwise a
+ * node could restart with two committed membership changes in its log, consider neither committed, and
+ * request votes from an outdated configuration.
  *
- * A batch carries the commit index of the moment it is taken, and whatever a crash leaves of a disk is the
- * state after some batch, never one in between.
+ * Each batch must carry the current commit index, and after a crash the disk must be at a batch boundary.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -26,7 +26,7 @@ export const atomicBatches: Invariant = {
   title: "AtomicBatches",
   on: ["Took", "Synced", "Started", "DiskLost"],
   make: () => {
-    // Per node, the state that is synced and those that later batches will make of it.
+    // Per node: the synced state, followed by the state after each unsynced batch.
     const borders: Array<Array<Border>> = []
     return (_, event) => {
       if (!("node" in event)) return undefined
@@ -44,7 +44,7 @@ export const atomicBatches: Invariant = {
         while (possible.length > 0 && possible[0]!.batch < event.batch.batch) possible.shift()
         return undefined
       }
-      // An empty disk has nothing of what was written to the old one.
+      // After a disk loss, the new disk need not match any batch.
       const known =
         event._tag === "DiskLost" ||
         possible.length === 0 ||

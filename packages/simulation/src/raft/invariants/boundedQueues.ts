@@ -1,6 +1,7 @@
 /**
- * RA15: what a leader has under way to its followers, and what it has taken and not applied, stays within
- * its limits. Only the last message of a window, and a single entry in a message, may be as long as they are.
+ * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied, stay
+ * within their limits. Only the last message of a window, or a message with a single entry, may exceed a byte
+ * limit.
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { App } from "@distri/raft/Message"
@@ -42,11 +43,12 @@ const overfull = (raft: RaftView, limits: RaftConfig): string | undefined => {
       return `${inflights.bytes} bytes under way to ${id}`
     }
   }
-  // The no-op of a leader, and its changes of membership on the way out of a joint configuration, are not refused.
+  // Allow for two entries that are never rejected: the leader's no-op, and the change that leaves a joint
+  // configuration.
   return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * headMaxBytes
     ? `${raft.uncommittedBytes} bytes are uncommitted`
     : undefined
 }
 
-/** Above the head of any entry without data. */
+/** An upper bound on the size of an entry without data. */
 const headMaxBytes = 64

@@ -1,6 +1,6 @@
 /**
- * RA6, Raft §5.4.2 and figure 8: a leader moves its commit index by counting, and only to an entry of its
- * own term. What it knows as committed when it is elected it learned from others.
+ * Checks RA6 (Raft §5.4.2, figure 8): by counting replicas, a leader advances its commit index only to an
+ * entry of its own term. The commit index that it had before its election is exempt.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"

@@ -1,12 +1,12 @@
 /**
- * RA9, Raft §5.3: when an entry is committed, a quorum of the configuration in force has it on synced disks.
- * From then on those that lack it never form a quorum, whatever disks do: that would elect a leader without
- * it. A single disk may lose it, where it held an entry before that was committed by others.
+ * Checks RA9 (Raft §5.3): when an entry is committed, a quorum of the current configuration has synced it.
+ * Afterwards, the nodes that lack the entry must never form a quorum, or they could elect a leader without
+ * it. A single disk may still lose an entry that was committed through other nodes.
  *
- * All of it rests on what each node believes of its own disk, so that is compared with the disk as well.
+ * Commits rely on each node's `durable` index, so that index is compared with the disk too.
  *
- * **Gotcha**: a voter whose disk was lost keeps its place in the configuration, and no process has its id.
- * What it promised was true, and it never votes again, so it counts as a holder of what that disk held.
+ * **Gotcha**: a voter that lost its disk stays in the configuration, although no process has its id. Its
+ * acknowledgements were valid and it never votes again, so the lost disk still counts towards the quorum.
  */
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import { emptyConfiguration } from "@distri/raft/membership/Configuration"
@@ -21,7 +21,7 @@ export const committedIsDurable: Invariant = {
   on: ["Stepped", "Synced", "Started", "DiskLost"],
   make: () => {
     const committed = new CommittedLog()
-    // A lost disk never changes again, so it can be held on to.
+    // A lost disk never changes again, so its view can be retained.
     const lost = new Map<IncarnationId, DiskImage>()
     let inForce = emptyConfiguration
     return (world, event) => {
@@ -63,7 +63,7 @@ const mistaken = ({ name, raft, disk }: SimNode): string | undefined => {
     : `${name} takes entry ${durable} of term ${log.term(durable)} for durable, and its disk has ${disk.term(durable)} there`
 }
 
-/** Where logs match, the last entry stands for all before it. */
+/** Whether the disk has all committed entries. By log matching, checking the last one is enough. */
 const isOn = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
   disk !== undefined &&
   (disk.snapshot.index >= committed.last ||

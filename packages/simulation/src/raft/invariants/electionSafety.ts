@@ -1,4 +1,4 @@
-/** RA1, Raft §5.2: whoever was seen as leader of a term stays its only one, also after it died. */
+/** Checks RA1 (Raft §5.2): each term has at most one leader, even after that leader has crashed. */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Term } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"

@@ -1,6 +1,6 @@
 /**
- * RA12, Ongaro §6.3: what a client was told to be done is in the log for good, and however often the command
- * stands there it took effect once, at the same index on every node.
+ * Checks RA12 (Ongaro §6.3): an acknowledged command is never lost. Even if it appears in the log several
+ * times, it takes effect once, at the same index on every node.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "../Command.ts"

@@ -1,6 +1,6 @@
 /**
- * The rules that one event can break, RA1 to RA16. Where it breaks several, the first of them is reported.
- * RA17 is seen by running a run again, RA18 when it heals.
+ * Lists the invariants that are checked after events, RA1 to RA16. If an event violates several, the first in
+ * this list is reported. RA17 is checked by repeating a run, and RA18 in the liveness phase.
  */
 import type { Invariant } from "../Invariant.ts"
 import { atomicBatches } from "./atomicBatches.ts"

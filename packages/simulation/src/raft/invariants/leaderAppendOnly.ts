@@ -1,6 +1,6 @@
 /**
- * RA2, Raft §5.3: while a node leads, its log only grows at the end. A log changes by cutting off its end
- * and appending, so it suffices to find the last entry again that was there at the event before.
+ * Checks RA2 (Raft §5.3): a leader only appends to its log. A log changes only by truncating its end and
+ * appending, so it is enough to check that the previous last entry is still present.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"

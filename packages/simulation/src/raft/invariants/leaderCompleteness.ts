@@ -1,8 +1,8 @@
 /**
- * RA4, Raft §5.4: a leader has every entry that was committed in an earlier term. What a later term
- * committed does not count: the last vote for a leader may arrive when that leader is long replaced.
+ * Checks RA4 (Raft §5.4): a leader has every entry that was committed in an earlier term. Commits of later
+ * terms are exempt, because a delayed vote can elect a leader whose term is already outdated.
  *
- * A leader may be elected before anybody knows of the commit, so those that lead are looked at again then.
+ * A leader may be elected before any node knows of a commit, so each new commit rechecks the current leaders.
  */
 import type { Term } from "@distri/raft/LogIndex"
 import type { Invariant, SimNode, World } from "../Invariant.ts"
@@ -29,7 +29,7 @@ export const leaderCompleteness: Invariant = {
   }
 }
 
-/** What became known in `term` was committed in it or before. */
+/** Checks the leaders of terms after `term`. A commit observed in `term` happened in that term or earlier. */
 const lackingLeader = (world: World, committed: CommittedLog, term: Term): string | undefined => {
   for (const node of world.nodes) {
     const { raft } = node

@@ -1,9 +1,9 @@
 /**
- * RA3, Raft §5.3: an index and a term name one entry in all logs, and with it all entries before.
+ * Checks RA3 (Raft §5.3): if two logs have an entry with the same index and term, they are identical up to
+ * that index.
  *
- * For each (index, term) that a log ever held, its entry and the term before it are remembered. If every
- * log agrees with that at each of its places, then two logs that meet at one place agree below it, by
- * induction; so only places that are new in a log are looked at.
+ * For each (index, term) seen in any log, the check records the entry and the preceding entry's term. If
+ * every log agrees with these records, RA3 follows by induction, so only new entries need checking.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -16,7 +16,7 @@ interface Place {
   readonly termBefore: Term | undefined
 }
 
-/** What a log held at the event before, by index. What lies below its first entry is out of date. */
+/** A copy of a node's log at the previous event. Entries below the log's first index are stale. */
 interface Mirror {
   last: LogIndex
   readonly entries: Map<LogIndex, Entry>
@@ -51,7 +51,7 @@ export const logMatching: Invariant = {
   }
 }
 
-/** Logs change at their end only: back from there, the first entry that was there before ends the news. */
+/** The first index that changed since the previous event. Logs change only at the end, so scan backwards. */
 const firstNew = (mirror: Mirror, log: LogView): LogIndex => {
   if (log.lastIndex < log.firstIndex) return log.lastIndex + 1
   let index = Math.min(mirror.last, log.lastIndex)

@@ -1,7 +1,8 @@
 /**
- * RA10, Ongaro §4.1: every majority before a change of membership meets every majority after it. So voters
- * change by one, or through a joint configuration, and a leader has one change at a time in its log that
- * it has not applied. Those it found there when it was elected are another's, and were made one at a time.
+ * Checks RA10 (Ongaro §4.1): every majority before a membership change overlaps every majority after it.
+ * Voters must therefore change one at a time or through a joint configuration, and a leader must not append a
+ * change while another is unapplied. Changes inherited from earlier leaders were checked when they were
+ * appended.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Configuration } from "@distri/raft/membership/Configuration"
@@ -45,7 +46,7 @@ export const membershipSafety: Invariant = {
   }
 }
 
-/** How many changes the last event applied: a snapshot stands for any number and shows none. */
+/** Counts the membership changes that the last event applied. Changes inside a snapshot are not counted. */
 const changes = (log: LogView, appliedBefore: LogIndex): number => {
   let count = 0
   for (let index = appliedBefore + 1; index <= log.applied; index++) {
@@ -54,7 +55,7 @@ const changes = (log: LogView, appliedBefore: LogIndex): number => {
   return count
 }
 
-/** Looks only at what this leader appended just now, and from there back over what is not applied. */
+/** Checks that no newly appended membership change follows an unapplied one. */
 const twoPending = ({ log }: RaftView, lastBefore: LogIndex): string | undefined => {
   for (let index = log.lastIndex; index > lastBefore; index--) {
     if (log.entry(index)?.kind !== "confChange") continue
@@ -72,14 +73,14 @@ const tooFar = (old: Configuration, now: Configuration): string | undefined => {
   if (now.voters.length === 0) return "the last voter is gone"
   const oldHalves = [old.voters, old.votersOutgoing]
   const nowHalves = [now.voters, now.votersOutgoing]
-  // A decision takes majorities of both halves, so one half that meets is enough.
+  // A joint quorum needs a majority of both halves, so one overlapping pair of halves is enough.
   const meets = oldHalves.some((left) => nowHalves.some((right) => alwaysMeet(left, right)))
   return meets
     ? undefined
     : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} need not meet`
 }
 
-/** Two majorities are disjoint only if both find room in the union. */
+/** Two majorities must overlap if their sizes add up to more than the union of the voters. */
 const alwaysMeet = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
   if (left.length === 0 || right.length === 0) return false
   const union = left.length + right.filter((id) => !left.includes(id)).length

@@ -1,6 +1,7 @@
 /**
- * RA7, Raft figure 2: in one life of a process term, commit and applied index never go back, nor does a
- * vote change inside a term, and they keep their order. A new life begins at what the disk holds.
+ * Checks RA7 (Raft figure 2): while a process runs, its term, commit index and applied index never decrease,
+ * its vote does not change within a term, and applied <= commit <= last. After a restart, the process resumes
+ * from the state on disk.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -52,7 +53,7 @@ const remember = (before: Before, { term, vote, log }: RaftView): void => {
 
 const outOfOrder = ({ log }: RaftView): string | undefined => {
   const { firstIndex, applied, commit, lastIndex } = log
-  // A received snapshot stands for what is not there, until it is on the disk and so applied.
+  // A received snapshot covers the missing entries until it is persisted and counts as applied.
   const isRetained = firstIndex - 1 <= Math.max(applied, log.snapshot.index)
   return isRetained && applied <= commit && commit <= lastIndex
     ? undefined

@@ -1,7 +1,7 @@
 /**
- * RA16, first half: a node with a committed change of membership that it has not applied does not campaign,
- * since it would ask the voters of an older configuration. It may ask again when it won a pre-vote, so
- * every step up counts: a role that is new, or an own vote in a new term.
+ * Checks RA16, first half: a node with a committed but unapplied membership change does not campaign, because
+ * it would request votes from an outdated configuration. Winning a pre-vote starts another round of requests,
+ * so the check runs whenever a non-follower has a new role or term.
  */
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Role } from "@distri/raft/Output"

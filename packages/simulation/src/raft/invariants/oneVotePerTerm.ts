@@ -1,6 +1,6 @@
 /**
- * RA8, Raft §5.2: a voter gives one vote in a term, whatever happens to its process. Votes count when they
- * are on a disk or in a message; one that was only in memory when the process died was never given.
+ * Checks RA8 (Raft §5.2): a voter casts at most one vote per term, even across restarts. A vote counts once
+ * it is on disk or in a sent message. A vote that was only in memory at a crash does not count.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Term } from "@distri/raft/LogIndex"

@@ -1,12 +1,12 @@
 /**
- * RA11, Raft figure 2: what a node tells others about its term, vote and log is on its disk when the message
- * leaves. A pre-vote, asked for or granted, promises nothing.
+ * Checks RA11 (Raft figure 2): a node persists its term, vote and log before it sends a message that depends
+ * on them. Requesting or granting a pre-vote is exempt.
  *
- * A candidate's request claims its term and the end of its log. If a crash could forget them, an answer to
- * the former life might elect the next one in the same term, with less in its log.
+ * A vote request states the candidate's term and last entry. If a crash could lose them, a delayed vote might
+ * elect the restarted node in the same term with a shorter log.
  *
- * An acknowledged index is compared within one term only: a later batch, durable by now as well, may hold
- * another leader's entries.
+ * An acknowledged index is checked only if the disk has the message's term, because a later durable batch may
+ * hold another leader's entries.
  */
 import type { Message } from "@distri/raft/Message"
 import type { Invariant, SimNode } from "../Invariant.ts"
@@ -45,7 +45,7 @@ const broken = (message: Message, { disk, raft }: SimNode): string | undefined =
         : undefined
     case "Vote": {
       if (hardState.term < message.term) return `its disk has term ${hardState.term}`
-      // Who lost meanwhile may have replaced the entries; its request can no longer do harm.
+      // A node that is no longer a candidate may have replaced its entries, and its request is harmless.
       const isAsking = raft?.role === "candidate" && raft.term === message.term
       const isThere =
         disk.snapshot.index >= message.lastIndex ||

@@ -1,6 +1,6 @@
 /**
- * RA13, Ongaro §6.4: a read sees every write that was acknowledged before it began. First at the node that
- * asked for an index, then at the client, who gets what the state machine held at some index.
+ * Checks RA13 (Ongaro §6.4): a read sees every write that was acknowledged before the read began. The index
+ * is checked twice: when the node obtains the read index, and when the client receives the result.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Operation } from "../History.ts"

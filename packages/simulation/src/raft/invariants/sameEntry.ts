@@ -1,6 +1,7 @@
+/** Compares log entries for the invariants. */
 import type { Entry } from "@distri/raft/Entry"
 
-/** Whether two entries are the same to the last byte. Nodes of a simulation mostly share the object. */
+/** Whether two entries are equal byte for byte. Simulated nodes usually share the same object. */
 export const sameEntry = (left: Entry, right: Entry): boolean =>
   left === right ||
   (left.term === right.term &&

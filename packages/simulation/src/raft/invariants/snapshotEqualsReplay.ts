@@ -1,12 +1,12 @@
 /**
- * RA14, Raft §7: a machine that stands at a snapshot is the one that applied all entries up to there: the
- * same digest, and the same last command of each session. It is compared with nodes that did apply them.
+ * Checks RA14 (Raft §7): a state machine restored from a snapshot equals one that applied every entry up to
+ * the snapshot's index. Both must have the same digest and the same last command in each session.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { decodeCommand } from "../Command.ts"
 import type { Invariant, MachineView } from "../Invariant.ts"
 
-/** Where a session's commands took effect, in order. */
+/** The log indexes and sequence numbers of a session's effective commands, in order. */
 interface Effects {
   readonly indexes: Array<LogIndex>
   readonly seqs: Array<number>
@@ -53,7 +53,7 @@ const remember = (
   effects.seqs.push(seq)
 }
 
-/** Snapshots are young, so the place is looked for from the end. */
+/** Describes the first session that differs. Searches backwards, because snapshots are usually recent. */
 const otherSession = (
   sessions: ReadonlyMap<number, Effects>,
   machine: MachineView

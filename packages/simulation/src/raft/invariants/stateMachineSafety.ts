@@ -1,6 +1,6 @@
 /**
- * RA5, Raft §5.4.3: state machines that applied the same index are in the same state. The digest rolls over
- * all that was applied, so comparing it at each index compares all histories. Entries come without gaps.
+ * Checks RA5 (Raft §5.4.3): state machines at the same applied index have the same state, and apply entries
+ * without gaps. The digest covers all applied entries, so equal digests imply equal histories.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"

@@ -1,4 +1,4 @@
-/** Feeds the state machine with committed entries, at its own speed, and takes snapshots of it. */
+/** Applies committed entries to a simulated node's state machine after a random delay, and takes snapshots. */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -21,7 +21,7 @@ export class Applier {
     this.set()
   }
 
-  /** A received snapshot takes the place of everything before it. */
+  /** Restores the state machine from a received snapshot, and drops the queued entries. */
   install(snapshot: SnapshotMeta): void {
     const { process } = this
     this.queue = []
@@ -30,14 +30,16 @@ export class Applier {
     process.requests.onInstalled()
   }
 
-  /** Of the machine as it is now, unless one is being taken. */
+  /**
+   * Snapshots the state machine, unless a snapshot is in progress. The log retains `keep` entries before it.
+   */
   takeSnapshot(keep: number): void {
     const { process } = this
     const { machine, disk } = process
     const log = process.raft!.log
     const index = log.applied
     if (this.isTaking || index <= disk.snapshot.index || index !== machine.applied) return
-    // A received one is on its way to the disk, and the entries behind this one are gone already.
+    // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
     const image = imageToTake(process)
     const snapshot: SnapshotMeta = {
@@ -90,7 +92,7 @@ export class Applier {
     this.set()
   }
 
-  /** The core may hear of it late: after the next apply, or after a snapshot took the place of it all. */
+  /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */
   private report(index: LogIndex): void {
     const { process } = this
     if (index < this.reported) return
@@ -103,7 +105,7 @@ export class Applier {
   }
 }
 
-/** The bytes of a snapshot that the disk holds. */
+/** Reads the contents of a snapshot from the disk. */
 const imageOf = (process: Process, snapshot: SnapshotMeta): MachineImage => {
   const image = process.disk.image(snapshot.reference)
   if (image === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)

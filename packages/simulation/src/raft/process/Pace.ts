@@ -1,9 +1,9 @@
-/** How fast one machine is: its disk, its state machine, its loop, its clock. Faults make it slower. */
+/** Draws the timings of one simulated node: ticks, disk syncs, applies and clock skew. Faults add delays. */
 import { Random } from "../../random/Random.ts"
 import type { Profile } from "../Profile.ts"
 
 export class Pace {
-  /** Set by faults: how much longer a sync takes, and an apply. */
+  /** The extra delay per sync and per apply, set by faults. */
   slowSyncMs = 0
   slowApplyMs = 0
   private readonly random: Random
@@ -41,12 +41,12 @@ export class Pace {
     return this.slowApplyMs + this.random.next() * this.profile.applyMaxMs
   }
 
-  /** How many of the entries that wait are applied at once. */
+  /** How many of the queued entries to apply in one batch. */
   applyCount(waiting: number): number {
     return this.random.chance(0.8) ? waiting : 1 + this.random.below(waiting)
   }
 
-  /** Until the core hears of an apply. */
+  /** The delay before an apply is reported to the Raft core. */
   reportMs(): number {
     return this.random.next() * this.profile.reportMaxMs
   }

@@ -1,6 +1,7 @@
 /**
- * What clients asked this node, in this life of its process. A write is answered when the entry with the
- * index and the term it was given is applied; another term there means that it is gone.
+ * Tracks the pending client requests of a simulated node; a crash discards them. A write succeeds when the
+ * entry with its assigned index and term is applied. A different term at that index means that the write was
+ * overwritten.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -11,7 +12,7 @@ import type { Process } from "../Process.ts"
 
 export type Answer =
   | { readonly _tag: "Done"; readonly result: number; readonly index: LogIndex }
-  /** Not in the log, and never will be by this attempt. `leader`: the name of who may know. */
+  /** This attempt is not in the log and never will be. `leader`: the name of the node to try next. */
   | { readonly _tag: "Refused"; readonly leader: string | undefined }
 
 export interface Request {
@@ -22,7 +23,7 @@ export interface Request {
 
 interface Read {
   readonly request: Request
-  /** The highest acknowledged index when this node was asked. */
+  /** The highest acknowledged index when the read arrived. */
   readonly acknowledged: LogIndex
 }
 
@@ -43,7 +44,7 @@ export class Requests {
     this.process = process
   }
 
-  /** Writes that come within one turn become one proposal. */
+  /** Accepts a request. Writes that arrive within one event loop tick are batched into one proposal. */
   add(request: Request): void {
     if (request.operation.kind === "read") return this.ask(request)
     this.proposals.push(request)
@@ -52,7 +53,7 @@ export class Requests {
     }
   }
 
-  /** Entries that nobody waits for, in one proposal. */
+  /** Proposes `count` filler entries that no client waits for. */
   addNoise(count: number): void {
     const { cloud } = this.process
     const token = cloud.nextToken()
@@ -90,7 +91,7 @@ export class Requests {
     this.serve()
   }
 
-  /** What waited for an index that the snapshot skipped is never answered: nobody knows. */
+  /** Drops the writes that an installed snapshot skipped. Their outcome is unknown, so they get no reply. */
   onInstalled(): void {
     for (const index of this.waiters.keys()) {
       if (index <= this.process.machine.applied) this.waiters.delete(index)

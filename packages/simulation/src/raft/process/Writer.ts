@@ -1,14 +1,14 @@
 /**
- * Brings batches to the disk, as the shell of a node does: what comes during one sync goes out with the
- * next, and nothing that promises durability leaves before it is there (RA11). A batch that need not be
- * synced is as durable as those before it.
+ * Persists the batches of a simulated node with group commit: batches that arrive during a sync wait for the
+ * next sync. A batch's `afterPersist` messages are sent only once it is durable (RA11). A batch without
+ * `mustSync` is confirmed at once if all earlier batches are confirmed.
  */
 import type { Batch } from "@distri/raft/Output"
 import type { Process } from "../Process.ts"
 
 export class Writer {
   private isSyncing = false
-  /** The last batch written, and the last one that the core was told to be durable. */
+  /** The number of the last batch written, and of the last batch reported to the Raft core as durable. */
   private written = 0
   private confirmed = 0
   private readonly process: Process
@@ -52,14 +52,14 @@ export class Writer {
     if (this.written > this.confirmed) this.startSync()
   }
 
-  /** One `Persisted` stands for all batches before it too. */
+  /** Reports only the last batch, because `Persisted` covers all earlier batches. */
   private confirmAll(batches: ReadonlyArray<Batch>): void {
     for (const batch of batches) if (!this.release(batch)) return
     const last = batches.at(-1)
     if (last !== undefined) this.process.step({ _tag: "Persisted", batch: last.batch })
   }
 
-  /** Says whether the process still lives. */
+  /** Returns whether the process is still up. */
   private confirm(batch: Batch): boolean {
     if (!this.release(batch)) return false
     return this.process.step({ _tag: "Persisted", batch: batch.batch })
