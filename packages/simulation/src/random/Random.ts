@@ -1,9 +1,10 @@
 /**
- * Streams of random numbers, one for each concern of a run. A stream depends on the seed and its own name
- * only, so that leaving out a fault, or a client, does not reshuffle what all others draw (SIM6).
+ * A seeded random stream. Each component of a run has its own stream, which depends only on the seed and the
+ * stream's name. Removing a fault or a client therefore does not change the other streams (SIM6).
  *
- * The generator is sfc32 (Doty-Humphrey, PractRand): 128 bits of state of which 32 count, so no cycle is
- * shorter than 2^32. The name is hashed by FNV-1a and spread over the state by the finalizer of MurmurHash3.
+ * The generator is sfc32 (Doty-Humphrey, PractRand). Its 128-bit state includes a 32-bit counter, so no cycle
+ * is shorter than 2^32. The name is hashed with FNV-1a and spread over the state by the MurmurHash3
+ * finalizer.
  */
 export class Random {
   private a: number
@@ -22,7 +23,7 @@ export class Random {
     for (let round = 0; round < 12; round++) this.uint32()
   }
 
-  /** All 32 bits, from 0 on. */
+  /** An unsigned 32-bit integer. */
   uint32(): number {
     const sum = (this.a + this.b + this.counter) | 0
     this.counter = (this.counter + 1) | 0
@@ -52,17 +53,17 @@ export class Random {
     return low + this.below(high - low)
   }
 
-  /** True this often. Draws in any case, so that a ratio of 0 leaves the later draws as they are. */
+  /** True with probability `ratio`. Always consumes one number, so a ratio of 0 does not shift later draws. */
   chance(ratio: number): boolean {
     return this.next() < ratio
   }
 
-  /** One of a list that is not empty. */
+  /** A random element of a non-empty list. */
   pick<A>(list: ReadonlyArray<A>): A {
     return list[this.below(list.length)] as A
   }
 
-  /** Some number of different ones of the list, in random order. */
+  /** Samples up to `count` elements without replacement, in random order. */
   some<A>(list: ReadonlyArray<A>, count: number): Array<A> {
     const rest = [...list]
     const picked: Array<A> = []
