@@ -1,3 +1,7 @@
+/**
+ * The public API: the simulator, the linearizability checker, simulated disks and the log's contract tests.
+ */
+
 export * from "./checker/index.ts"
 export * as ReplicatedLogContract from "./contract/ReplicatedLogContract.ts"
 export type { DiskHooks, DiskOperation } from "./disk/DiskHooks.ts"

@@ -1,10 +1,18 @@
-/** What a run is judged by, beside what is always looked at: programs that fail, strays, budgets. */
+/**
+ * The checks that can be passed to `Sim.run`. Failed programs, wake-ups from outside the simulation and
+ * exceeded budgets are always reported, and need no check.
+ */
 import * as Result from "effect/Result"
 import * as Linearizability from "../checker/Linearizability.ts"
 import type { Model } from "../checker/Model.ts"
 import type { Operation } from "../checker/Operation.ts"
 
-/** What a node says of its state, or why it says nothing. @category models @since 0.1.0 */
+/**
+ * The digest of a node's state, or the reason why none is available.
+ *
+ * @category models
+ * @since 0.1.0
+ */
 export type Digest = Result.Result<string, string>
 
 /**
@@ -17,11 +25,11 @@ export interface World<Input, Output> {
   readonly nowMs: number
   /** What the clients recorded so far. */
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
-  /** Nodes and clients that stood still in the end, each as a sentence. */
+  /** A description of each node or client that was stalled at the end. */
   readonly stalled: ReadonlyArray<string>
-  /** By node, all of them: what `digest` gave in the end, or why it gave nothing. */
+  /** The final result of `digest` for every node, by node name. */
   readonly digests: ReadonlyMap<string, Digest>
-  /** What programs logged as errors or worse, each with who logged it. */
+  /** Messages logged at level Error or Fatal, each with the machine's name. */
   readonly errors: ReadonlyArray<string>
 }
 
@@ -30,17 +38,17 @@ export interface World<Input, Output> {
  * @since 0.1.0
  */
 export interface Check<in Input, in Output> {
-  /** Names it in reports; two failures of one rule are taken for the same one. */
+  /** The name in reports. Shrinking treats failures with the same name as the same failure. */
   readonly rule: string
-  /** A sentence that says what is wrong, or nothing. */
+  /** Returns a description of the violation, or undefined. */
   readonly problem: (world: World<Input, Output>) => string | undefined
   /** `always`: also every 100 ms while the run goes on. Default: at the end. */
   readonly when?: "always" | "end"
 }
 
 /**
- * A call that was made is answered, by success or failure; a client that is asked to end ends; and every node
- * is built once nothing is broken any more.
+ * Checks that, after the faults end, every call succeeds or fails, every client stops when asked, and every
+ * node finishes building its layer.
  *
  * @category checks
  * @since 0.1.0
@@ -51,7 +59,7 @@ export const noStalls: Check<unknown, unknown> = {
 }
 
 /**
- * No program logs anything as an error, or worse.
+ * Checks that no program logs at level Error or Fatal.
  *
  * @category checks
  * @since 0.1.0
@@ -63,7 +71,7 @@ export const noErrors: Check<unknown, unknown> = {
 }
 
 /**
- * What the clients saw can have happened one operation after another, on one copy of what `model` describes.
+ * Checks that the clients' recorded operations are linearizable with respect to `model`.
  *
  * @category checks
  * @since 0.1.0
@@ -80,7 +88,7 @@ export const linearizable = <State, Input, Output>(
 })
 
 /**
- * All nodes have the same state in the end, by the `digest` of the program.
+ * Checks that the program's `digest` returns the same value on all nodes at the end.
  *
  * @category checks
  * @since 0.1.0
@@ -103,7 +111,7 @@ export const stateMachinesAgree: Check<unknown, unknown> = {
 }
 
 /**
- * A rule of the program.
+ * Defines a custom check. By default it runs every 100 simulated ms and at the end.
  *
  * @category checks
  * @since 0.1.0

@@ -1,6 +1,6 @@
 /**
- * What goes wrong, and when: data, so that a list can be printed, read back, and made smaller. All numbers
- * of a fault are in it, so taking one out leaves the others as they were (SIM6).
+ * The faults that `Sim.run` can inject. Faults are plain data, so a list can be printed, parsed and shrunk.
+ * Each fault holds all its parameters, so removing one leaves the others unchanged (SIM6).
  */
 import * as Schema from "effect/Schema"
 
@@ -12,8 +12,8 @@ const at = { at: ms }
 const lasting = { ...at, forMs: ms }
 
 /**
- * Cuts ways between machines, nodes and clients alike. A connection over a cut way stays open until somebody
- * gives up; what was sent arrives when the cut ends.
+ * Cuts links between machines, both nodes and clients. A connection over a cut link stays open until one side
+ * times out. Otherwise, the data sent meanwhile arrives when the partition ends.
  *
  * - `split`: `nodes` on one side, all others on the other.
  * - `oneWay`: what `nodes` send to others does not arrive; what others send to them does.
@@ -32,7 +32,8 @@ export const Partition = Schema.Struct({
 export type Partition = typeof Partition.Type
 
 /**
- * One direction is slow: each packet takes up to `extraMs` longer, and `bytesPerSecond` fit through.
+ * Slows one direction of a link: each packet takes up to `extraMs` longer, and `bytesPerSecond` limits the
+ * bandwidth.
  *
  * @category schemas
  * @since 0.1.0
@@ -48,14 +49,19 @@ export const SlowLink = Schema.Struct({
 /** @category models */
 export type SlowLink = typeof SlowLink.Type
 
-/** Every way is slow. @category schemas @since 0.1.0 */
+/**
+ * Delays packets on every link by up to `extraMs`.
+ *
+ * @category schemas
+ * @since 0.1.0
+ */
 export const Storm = Schema.Struct({ kind: Schema.Literal("storm"), ...lasting, extraMs: ms })
 /** @category models */
 export type Storm = typeof Storm.Type
 
 /**
- * All connections between two machines break, with what was under way cut at any byte. `isHalf`: only `from`
- * knows; `to` learns it when it sends, or never.
+ * Resets all connections between two machines, truncating data in flight at a random byte. With `isHalf`,
+ * only `from` sees the reset; `to` notices only if it sends.
  *
  * @category schemas
  * @since 0.1.0
@@ -71,10 +77,10 @@ export const Reset = Schema.Struct({
 export type Reset = typeof Reset.Type
 
 /**
- * The process dies without a word, `afterTasks` of its tasks after `at`, and starts again `downMs` later.
+ * Kills the process once it has run `afterTasks` more tasks after time `at`, and restarts it `downMs` later.
  *
- * - `isSilent`: the machine is lost with it: its connections hang, instead of being closed.
- * - `losesDisk`: it comes back with an empty one.
+ * - `isSilent`: the machine loses power too, so its connections hang instead of being closed.
+ * - `losesDisk`: the node restarts with an empty disk.
  *
  * @category schemas
  * @since 0.1.0
@@ -91,7 +97,12 @@ export const Crash = Schema.Struct({
 /** @category models */
 export type Crash = typeof Crash.Type
 
-/** A polite end, as by SIGTERM, and a new start `downMs` later. @category schemas @since 0.1.0 */
+/**
+ * Shuts the process down gracefully, as SIGTERM does, and restarts it `downMs` later.
+ *
+ * @category schemas
+ * @since 0.1.0
+ */
 export const Restart = Schema.Struct({
   kind: Schema.Literal("restart"),
   ...at,
@@ -102,10 +113,11 @@ export const Restart = Schema.Struct({
 export type Restart = typeof Restart.Type
 
 /**
- * Nodes get other addresses, for good. There are twice as many addresses as nodes, and each of `nodes` goes
- * `by` of them on; nothing happens where one of those is not free. All start again after `downMs`.
+ * Moves nodes to new addresses permanently, and restarts them after `downMs`. The address pool has twice as
+ * many addresses as there are nodes, and each of `nodes` advances `by` positions in it. If a target address
+ * is in use, the fault is skipped.
  *
- * - `isKilled`: the power of their machines goes. Else they are asked to end.
+ * - `isKilled`: the machines lose power. Otherwise the nodes shut down gracefully.
  *
  * @category schemas
  * @since 0.1.0
@@ -121,12 +133,22 @@ export const Move = Schema.Struct({
 /** @category models */
 export type Move = typeof Move.Type
 
-/** The process stands still. @category schemas @since 0.1.0 */
+/**
+ * Suspends the process, as SIGSTOP does.
+ *
+ * @category schemas
+ * @since 0.1.0
+ */
 export const Pause = Schema.Struct({ kind: Schema.Literal("pause"), ...lasting, node: name })
 /** @category models */
 export type Pause = typeof Pause.Type
 
-/** The wall clock of a machine jumps, for good. @category schemas @since 0.1.0 */
+/**
+ * Shifts the wall clock of a machine permanently.
+ *
+ * @category schemas
+ * @since 0.1.0
+ */
 export const ClockJump = Schema.Struct({
   kind: Schema.Literal("clockJump"),
   ...at,

@@ -1,38 +1,40 @@
 /**
- * Draws the faults of a run: of the kinds that a plan allows a random subset, with random weights, so that
- * runs differ in kind (Groce et al., "Swarm testing", 2012). A network that only delays finds other bugs
- * than one on which everything goes wrong at once.
+ * Draws the faults of a run from a random subset of the kinds that a plan allows, with random weights (Groce
+ * et al., "Swarm testing", 2012). A run that has only delays finds different bugs from a run with every fault
+ * at once.
  */
 import { Random } from "../random/Random.ts"
 import type { Fault } from "./Fault.ts"
 
 /**
- * Which kinds of faults a run may have. Default of each: none.
+ * The kinds of faults that a run may have. Each is off by default.
  *
  * @category configuration
  * @since 0.1.0
  */
 export interface FaultPlan {
-  /** Split, one way, one machine from all, ring; clients may be cut off too. */
+  /** Two-way, one-way and ring partitions, and isolated nodes. Clients may be cut off too. */
   readonly partitions?: boolean
   /** Slow links in one direction, and times in which everything is slow. */
   readonly slowness?: boolean
-  /** Connections that break in the midst of a message, for both sides or for one. */
+  /** Connection resets in the middle of a message, seen by one or both sides. */
   readonly resets?: boolean
-  /** Of one node; its process alone, or the machine with it. What a program cannot bear, it says by `canLose`. */
+  /**
+   * Crashes of one node's process or machine. Use `canLose` to exclude those that the program cannot survive.
+   */
   readonly crashes?: boolean
-  /** Of all machines at once, or of most. */
+  /** Simultaneous power loss on all nodes or on a majority. */
   readonly blackouts?: boolean
   /** Crashes may lose the disk. */
   readonly lostDisks?: boolean
-  /** Polite restarts, one node after the other. */
+  /** Graceful restarts, of one node or of all nodes in turn. */
   readonly restarts?: boolean
-  /** Nodes come back at other addresses: one, or, where `blackouts` are allowed, all at once. */
+  /** One node restarts at a new address. With `blackouts`, all nodes may also move at once. */
   readonly moves?: boolean
   readonly pauses?: boolean
   /** Wall clocks that jump, forward and back. */
   readonly clocks?: boolean
-  /** No fault before this time, in which the programs start. Default 0. */
+  /** No fault begins before this time, which lets the programs start. Default 0. */
   readonly fromMs?: number
 }
 
@@ -119,7 +121,7 @@ const crash =
     losesDisk
   })
 
-/** The power goes, for all or for most. */
+/** A power loss on all nodes or on a majority. */
 const blackout: Draw = (random, at, { nodes }) => {
   const count = random.chance(0.5) ? nodes.length : 1 + (nodes.length >> 1)
   const downMs = random.whole(10, random.pick([200, 3_000]))
@@ -160,7 +162,7 @@ const move: Draw = (random, at, { nodes }) => ({
   isKilled: random.chance(0.3)
 })
 
-/** All at once: to addresses that are new, or that others of them had. */
+/** Moves all nodes at once, to unused addresses or to each other's former addresses. */
 const moveAll: Draw = (random, at, { nodes }) => {
   const [first, ...rest] = nodes
   return {
@@ -200,7 +202,7 @@ const allowed = (plan: FaultPlan, nodes: number): ReadonlyArray<Draw> => [
   ...(plan.moves === true ? [move, ...(plan.blackouts === true ? [moveAll] : [])] : [])
 ]
 
-/** Faults from the plan's beginning to the end. The same seed gives the same list for the same names. */
+/** Draws faults between `plan.fromMs` and `durationMs`. The same arguments give the same list. */
 export const drawFaults = (
   seed: number,
   plan: FaultPlan,
@@ -227,7 +229,7 @@ export const drawFaults = (
   ) {
     let place = random.next() * total
     const kind = weights.findIndex((weight) => (place -= weight) < 0)
-    // A stream of its own for each draw: how many numbers one kind takes is no matter to the next.
+    // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const own = new Random(seed, `faults/${drawn++}`)
     faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())
   }

@@ -1,4 +1,4 @@
-/** Carries out the faults of a list at their times, and ends them all when the run heals. */
+/** Injects each fault at its scheduled time, and ends all faults when the liveness phase begins. */
 import type * as Context from "effect/Context"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 import type { SimNet } from "../net/SimNet.ts"
@@ -44,7 +44,7 @@ export class Faults {
     return this.net.kernel
   }
 
-  /** Everything works from here on: nothing is slow, cut off, paused or down. */
+  /** Ends all faults and restarts the machines that are down. */
   heal(): void {
     for (const fault of this.lasting) this.end(fault)
     this.isOver = true

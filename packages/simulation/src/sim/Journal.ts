@@ -1,4 +1,4 @@
-/** The last things that happened in a run, as lines for a reader, and the errors that its programs logged. */
+/** Keeps the last events of a run as text for the report, and the errors that its programs logged. */
 import * as Cause from "effect/Cause"
 import * as Logger from "effect/Logger"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -6,7 +6,7 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 const kept = 50
 
 export class Journal {
-  /** What was logged as an error or worse. */
+  /** Messages logged at level Error or Fatal. */
   readonly errors: Array<string> = []
   private readonly kernel: SimKernel
   private readonly ring: Array<string> = []
@@ -27,7 +27,7 @@ export class Journal {
     this.note(who, what)
   }
 
-  /** Of what one process logs. Not part of the hash: a trace in it says where files are. */
+  /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
   logger(who: string): Logger.Logger<unknown, void> {
     return Logger.make(({ logLevel, message, cause }) => {
       const words = Array.isArray(message) ? message : [message]
@@ -44,7 +44,7 @@ export class Journal {
   }
 }
 
-/** Short, and for anything: a journal does not fail. */
+/** Formats any value for the journal, including values that JSON cannot represent. */
 export const textOf = (value: unknown): string => {
   if (typeof value === "string") return value
   if (value instanceof Error && value.message !== "") return `${value.name}: ${value.message}`

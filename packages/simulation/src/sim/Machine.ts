@@ -1,4 +1,7 @@
-/** A machine of the simulation, and the lives of the process on it. */
+/**
+ * A simulated machine that starts, pauses, crashes and restarts the process of one node or client. Each start
+ * begins a new "life", numbered from 1.
+ */
 import { Load } from "@distri/core/cloud/Load"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -24,29 +27,29 @@ interface Options {
   readonly net: SimNet
   readonly journal: Journal
   readonly host: Host
-  /** Tells machines apart. */
+  /** Unique among the machines of a run. */
   readonly number: number
   readonly hardware: Hardware<never> | undefined
-  /** What runs in each life of its process. */
+  /** The program to run at each start. */
   readonly program: (machine: Machine) => Effect.Effect<unknown, unknown, any>
-  /** Its program ended by itself. */
+  /** Called if the program ends without having been stopped or crashed. */
   readonly onExit: (machine: Machine, exit: Exit.Exit<unknown, unknown>) => void
 }
 
-/** How a process dies. */
+/** The parameters of a crash. */
 type End = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
 
-/** More lives than any machine has. */
+/** An upper bound on the starts per machine, used to give each process a unique number. */
 const livesMax = 10_000
 
 export class Machine {
   life = 0
   process: SimProcess | undefined = undefined
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
-  /** What the program of this life built. */
+  /** The services of the running node, once its layer is built. */
   services: Context.Context<any> | undefined = undefined
   private readonly options: Options
-  /** This life is about to end: a crash is due after some tasks, or it was asked to end. */
+  /** Whether a crash is pending or a graceful shutdown has begun. */
   isDoomed = false
   private wallOffsetMs = 0
   private startsAgainMs: number | undefined = undefined
@@ -64,7 +67,7 @@ export class Machine {
     return this.host.name
   }
 
-  /** Its program has run to its end, or will not run again. */
+  /** Whether the process has ended and no restart is scheduled. */
   get isDone(): boolean {
     return this.life > 0 && this.process === undefined && this.startsAgainMs === undefined
   }
@@ -91,7 +94,7 @@ export class Machine {
     })
   }
 
-  /** Runs something more in the process of this life, as a program of its own. */
+  /** Forks an additional program in the running process. Returns undefined if the process is down. */
   more<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
@@ -118,7 +121,7 @@ export class Machine {
     this.process?.pause()
   }
 
-  /** It runs again when all that paused it has ended. */
+  /** Ends one pause. The process resumes when all pauses have ended. */
   resume(by: object): void {
     if (this.pauses.delete(by) && this.pauses.size === 0) this.process?.resume()
   }
@@ -128,7 +131,7 @@ export class Machine {
     if (this.process !== undefined) this.process.wallOffsetMs = this.wallOffsetMs
   }
 
-  /** Nothing is wrong with it from here on. */
+  /** Cancels a pending crash, ends all pauses, and starts the process if it is waiting to restart. */
   heal(): void {
     this.process?.after(Infinity, () => {})
     this.isDoomed = this.startsAgainMs !== undefined
@@ -168,7 +171,7 @@ export class Machine {
     hardware?.onEnd?.(fault.losesDisk ? "diskLost" : fault.isSilent ? "powerLoss" : "kill")
   }
 
-  /** Nothing of this life runs again. */
+  /** Ends the process, releases its sockets, and schedules the restart, if any. */
   private gone(process: SimProcess, why: string): void {
     const { net, host, journal } = this.options
     this.process = undefined

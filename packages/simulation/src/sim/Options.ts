@@ -1,4 +1,4 @@
-/** What a run is asked for, and what is wrong with it. */
+/** The options of `Sim.run`, with their defaults and validation. */
 import * as Duration from "effect/Duration"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -19,27 +19,27 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   Output,
   Extra
 > {
-  /** Fixes the network, the faults, and all random numbers of the programs. */
+  /** Determines the network, the faults, and all random numbers of the programs. */
   readonly seed: number
-  /** Fixes which of several ready tasks runs next. Default: the seed. */
+  /** The seed that determines which of several ready tasks runs next. Default: `seed`. */
   readonly interleave?: number
   readonly nodes: number
   readonly clients: number
   /** Simulated time with faults. Default 60 s. It ends sooner when all clients have ended. */
   readonly duration?: Duration.Input
   /**
-   * Simulated time without faults after it, until the programs are well again. Clients that are asked to end
-   * and nodes that are not built have up to twice as long. Default 20 s.
+   * The simulated duration of the liveness phase, in which the programs recover without faults. Afterwards,
+   * clients get up to twice this time to stop, and nodes to finish starting. Default 20 s.
    */
   readonly healing?: Duration.Input
-  /** What may go wrong, or a list of what does. Default: nothing. */
+  /** The kinds of faults to draw, or an explicit list. Default: no faults. */
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
-  /** Rounds of `untilEnd` of each client. Default: as many as fit. */
+  /** The maximum number of `untilEnd` rounds per client. Default: unlimited. */
   readonly rounds?: number
   /** Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
   readonly budget?: Partial<Budget>
-  /** In place of what the seed draws. */
+  /** Overrides the values drawn from the seed. */
   readonly network?: Partial<NetProfile>
 }
 
@@ -49,7 +49,7 @@ export interface AnyOptions extends Omit<Options<any, any, any>, "hardware"> {
 }
 
 /**
- * A run that cannot be: nothing was run.
+ * The options are invalid, so nothing was run.
  *
  * @category errors
  * @since 0.1.0
@@ -65,7 +65,7 @@ export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
 export const numbered = (letter: string, count: number): ReadonlyArray<string> =>
   Array.from({ length: count }, (_, number) => `${letter}${number + 1}`)
 
-/** The names of all machines: nodes, clients, and the client that verifies. */
+/** The names of the nodes, and of all nodes and clients together. */
 export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients">) => ({
   nodes: numbered("n", nodes),
   all: [...numbered("n", nodes), ...numbered("c", clients)]
@@ -80,13 +80,13 @@ export const healingMs = ({ healing = "20 seconds" }: Pick<AnyOptions, "healing"
 const isList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
   Array.isArray(faults)
 
-/** The list of a run, drawn where only a plan is given. */
+/** Returns the explicit fault list, or draws one from the plan. */
 export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
   const { faults = [], seed } = options
   return isList(faults) ? faults : drawFaults(seed, faults, namesOf(options), durationMs(options))
 }
 
-/** A sentence that says why these options make no run. */
+/** Returns an error message if the options are invalid. */
 export const problemOf = (options: AnyOptions): string | undefined => {
   const { seed, interleave = seed, nodes, clients, faults, rounds = Infinity } = options
   const whole = { seed, interleave, clients }
@@ -116,7 +116,7 @@ const startedAgain = (fault: Fault): ReadonlyArray<string> =>
 
 const decodeFault = Schema.decodeUnknownResult(Fault)
 
-/** What is wrong with the first bad fault of a list that came from outside. */
+/** Returns an error message for the first invalid fault in a user-supplied list. */
 export const faultsProblem = (
   faults: ReadonlyArray<unknown>,
   names: ReadonlyArray<string>

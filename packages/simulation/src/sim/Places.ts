@@ -1,4 +1,7 @@
-/** Where the nodes of a run are: at first n1 at the first address, and so on. Half of the addresses are free. */
+/**
+ * Assigns addresses to nodes. Initially n1 has the first address, n2 the second, and so on. The pool has
+ * twice as many addresses as nodes, so that the `move` fault finds free ones.
+ */
 import { type Address, parse } from "@distri/core/transport/Address"
 import * as Result from "effect/Result"
 import type { Host } from "../net/Host.ts"
@@ -6,13 +9,13 @@ import type { SimNet } from "../net/SimNet.ts"
 
 const port = 7400
 
-/** Clients live in a subnet of their own. */
+/** The initial IP address of a machine. Clients have a separate subnet. */
 export const ipOf = (name: string): string =>
   `127.0.${name.startsWith("n") ? 0 : 1}.${Number(name.slice(1))}`
 
 export class Places {
   private readonly net: SimNet
-  /** By node, the number of its address. */
+  /** Maps each node name to the index of its address in the pool. */
   private readonly numbers: Map<string, number>
 
   constructor(net: SimNet, nodes: ReadonlyArray<string>) {
@@ -20,7 +23,7 @@ export class Places {
     this.numbers = new Map(nodes.map((name, number) => [name, number]))
   }
 
-  /** All that nodes may have. */
+  /** All addresses of the pool. */
   get all(): ReadonlyArray<string> {
     return Array.from({ length: 2 * this.numbers.size }, (_, number) => addressAt(number))
   }
@@ -29,12 +32,15 @@ export class Places {
     return addressAt(this.numbers.get(node)!)
   }
 
-  /** Where all but `node` are, or will be. */
+  /** The addresses assigned to all nodes except `node`. */
   others(node: string): ReadonlyArray<string> {
     return [...this.numbers.keys()].filter((name) => name !== node).map((name) => this.of(name))
   }
 
-  /** Gives nodes other addresses, if these are free. `isKilled`: nothing answers where they were. */
+  /**
+   * Advances each node `by` positions in the pool. Returns false, and moves none, if a target address is in
+   * use. With `isKilled`, packets to the vacated addresses are dropped.
+   */
   move(nodes: ReadonlyMap<string, Host>, by: number, isKilled: boolean): boolean {
     const { net, numbers } = this
     const staying = [...numbers.keys()].filter((name) => !nodes.has(name))

@@ -1,6 +1,6 @@
 /**
- * What is simulated: the user's nodes and clients. They are ordinary programs, and need no change if they
- * take time, randomness and I/O from Effect.
+ * Describes the program under test: the user's nodes and clients. They are ordinary programs, and need no
+ * change if they take time, randomness and I/O from Effect.
  */
 import type { Load } from "@distri/core/cloud/Load"
 import type { Transport } from "@distri/core/transport/Transport"
@@ -13,7 +13,8 @@ import type { Operation } from "../checker/Operation.ts"
 import type { Random } from "../random/Random.ts"
 
 /**
- * What the simulator gives to every process, beside its own `Clock`, `Random` and loggers.
+ * The services that the simulator provides to every process, in addition to its `Clock`, `Random` and
+ * loggers.
  *
  * @category services
  * @since 0.1.0
@@ -21,7 +22,7 @@ import type { Random } from "../random/Random.ts"
 export type Services = Transport | Load | SecureRandom.SecureRandom
 
 /**
- * One life of a node: its first, or the one after a crash or a restart.
+ * Passed to `Program.node` each time a node starts or restarts.
  *
  * @category models
  * @since 0.1.0
@@ -29,11 +30,11 @@ export type Services = Transport | Load | SecureRandom.SecureRandom
 export interface SimNode {
   /** n1, n2, ... */
   readonly name: string
-  /** Where it listens: the same in every life, but for the fault `move`. */
+  /** The address to listen on. Only the `move` fault changes it between restarts. */
   readonly address: string
   /** The addresses of the other nodes. */
   readonly others: ReadonlyArray<string>
-  /** 1, 2, ... */
+  /** 1 at the first start, incremented at each restart. */
   readonly life: number
 }
 
@@ -51,30 +52,34 @@ export interface SimClient<in out Input, in out Output> {
   /** What all clients recorded so far. */
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
   /**
-   * Runs an operation and records it for the checks: its call, and its answer. After a failure its outcome is
-   * unknown, unless `isRefused` says that it surely did nothing and never will. One at a time.
+   * Runs an operation and records its call and result for the checks. A failure is recorded as an unknown
+   * outcome, unless `isRefused` returns true, meaning that the operation had no effect and never will. Each
+   * client may run one call at a time.
    */
   readonly call: <A extends Output, E, R>(
     input: Input,
     operation: Effect.Effect<A, E, R>,
     isRefused?: (error: E) => boolean
   ) => Effect.Effect<A, E, R>
-  /** Repeats a round until the run asks clients to end. A round without a pause in it is a program that loops. */
+  /**
+   * Repeats `round` until the run asks clients to stop. A round must take simulated time, or the run
+   * livelocks.
+   */
   readonly untilEnd: <A, E, R>(round: Effect.Effect<A, E, R>) => Effect.Effect<void, E, R>
 }
 
 /**
- * What a machine has beside a network: a disk, for example. It outlives the processes on it.
+ * Additional devices of a machine, such as a disk. They outlive the machine's processes.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Hardware<Extra> {
-  /** The services for one life. */
+  /** Provides the services at each start of the process. */
   readonly services: (life: number) => Layer.Layer<Extra>
   /**
-   * Its process has ended: by itself (`exit`), killed while the machine runs on (`kill`), with the power of
-   * the machine (`powerLoss`), or with all that the machine remembered (`diskLost`).
+   * Called when the process ends: normally (`exit`), killed while the machine keeps running (`kill`), by a
+   * power loss (`powerLoss`), or with the loss of the disk (`diskLost`).
    */
   readonly onEnd?: (how: "exit" | "kill" | "powerLoss" | "diskLost") => void
 }
@@ -84,22 +89,27 @@ export interface Hardware<Extra> {
  * @since 0.1.0
  */
 export interface Program<in out Input, in out Output, Extra = never> {
-  /** A node: it is built, and runs until it is told to end or dies. If it fails, the run fails. */
+  /** The layer of a node, which runs until it is stopped or crashed. If the layer fails, the run fails. */
   readonly node: (node: SimNode) => Layer.Layer<never, unknown, Services | Extra>
-  /** What a client does. If it fails, the run fails: handle what may happen. */
+  /** The program of a client. If it fails, the run fails, so handle expected errors. */
   readonly client: (
     client: SimClient<Input, Output>
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
-  /** One more client, at the end: all others have ended, and the nodes are well. If it fails, the run fails. */
+  /**
+   * A final client that runs after the liveness phase, once all others have ended. If it fails, the run
+   * fails.
+   */
   readonly verify?: (
     client: SimClient<Input, Output>
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
-  /** Of the state of a node, for `stateMachinesAgree`: asked at the end, in each node, with its services. */
+  /**
+   * Computes a digest of a node's state for `stateMachinesAgree`. Runs at the end, with each node's services.
+   */
   readonly digest?: Effect.Effect<string, unknown, any>
   /**
-   * Asked before a crash or a restart. False: it does not happen, since the program promises nothing where so
-   * much is lost. `running`: by name, what the nodes have built that run now. `ended`: how many crashes and restarts
-   * there were before. Default: whatever may be lost.
+   * Called before a crash, restart or move of `node`. Return false to skip a fault that the program is not
+   * designed to survive. `running`: the services of each running node, by name. `ended`: the number of
+   * earlier crashes and restarts. Default: no fault is skipped.
    */
   readonly canLose?: (
     node: string,
@@ -107,8 +117,8 @@ export interface Program<in out Input, in out Output, Extra = never> {
     ended: number
   ) => boolean
   /**
-   * Made once for each machine, of nodes and clients. `random` is its own; `ofRun` gives every machine the
-   * same numbers, for what they have in common.
+   * Called once per machine, for nodes and clients. `random` is specific to the machine. `ofRun` yields the
+   * same numbers on every machine, for properties that all machines share.
    */
   readonly hardware?: (name: string, random: Random, ofRun: Random) => Hardware<Extra>
 }

@@ -1,6 +1,6 @@
 /**
- * Gives each client its hands: it records calls and answers for the judges, and knows which calls are still
- * open, so that one that stands still is named (SIM2).
+ * Implements `SimClient`. It records calls and results for the checks, and tracks pending calls so that the
+ * report can name a stalled one (SIM2).
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -9,7 +9,7 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 import { type Journal, textOf } from "./Journal.ts"
 import type { SimClient } from "./Program.ts"
 
-/** What a client is in the midst of. */
+/** A client's call or round that is in progress. */
 export interface Open {
   readonly client: string
   readonly what: string
@@ -19,13 +19,13 @@ export interface Open {
 export class Recorder<Input, Output> {
   readonly history = new History<Input, Output>()
   readonly open = new Set<Open>()
-  /** Clients are asked to end. */
+  /** When true, `untilEnd` starts no further round. */
   isEnding = false
-  /** The most that one client began. */
+  /** The highest number of rounds that any client has begun. */
   roundsBegun = 0
   private readonly kernel: SimKernel
   private readonly journal: Journal
-  /** Rounds of `untilEnd` of one client. */
+  /** The maximum number of `untilEnd` rounds per client. */
   private readonly roundsMax: number
 
   constructor(kernel: SimKernel, journal: Journal, roundsMax: number) {

@@ -1,4 +1,4 @@
-/** What a run tells. */
+/** The result of `Sim.run`. */
 import type { Operation } from "../checker/Operation.ts"
 import type { Fault } from "./Fault.ts"
 
@@ -24,15 +24,15 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly interleave: number
   readonly nodes: number
   readonly clients: number
-  /** Empty when all is well. */
+  /** The violations. Empty if the run passed. */
   readonly broken: ReadonlyArray<Broken>
-  /** Over all events, in order. Two runs with the same hash are taken for the same run. */
+  /** The hash of all events, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
   readonly events: number
   readonly simulatedMs: number
   /** The most rounds of `untilEnd` that one client began. */
   readonly rounds: number
-  /** The last 50 that a reader wants, as lines. */
+  /** The last 50 lines of the journal: calls, faults, process starts and ends, and log messages. */
   readonly lastEvents: ReadonlyArray<string>
   /** What the clients recorded. */
   readonly history: ReadonlyArray<Operation<Input, Output>>

@@ -1,6 +1,6 @@
 /**
- * Runs your program, as it is, in a simulated world: network, clocks, disks and scheduling are seeded, and
- * everything happens in one synchronous loop. What one seed finds, the same seed finds again.
+ * Runs your unmodified program in a deterministic simulation. The network, clocks, disks and scheduling are
+ * seeded, and everything runs in one synchronous loop, so a seed always reproduces its failure.
  *
  * ```ts
  * const report = yield* Sim.run({
@@ -14,8 +14,8 @@
  *
  * **Gotchas**
  *
- * A library that insists on real promises, timers or sockets stands still in here, and the report names the
- * fiber. Give a Layer in its place.
+ * A library that uses real promises, timers or sockets stalls in the simulation, and the report names the
+ * stalled fiber. Replace such a library with a Layer.
  */
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
@@ -41,7 +41,7 @@ export { disks, disksThatSyncWithin } from "./disks.ts"
 export { InvalidRun } from "./Options.ts"
 
 /**
- * The kinds of faults that a run may have; which it has, and when, its seed draws. Or the very list.
+ * Declares the faults of a run: either the kinds that the seed may draw from, or an explicit list.
  *
  * @category constructors
  * @since 0.1.0
@@ -49,8 +49,8 @@ export { InvalidRun } from "./Options.ts"
 export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(of: Faults): Faults => of
 
 /**
- * Seeds to run: those that found something once, and `fresh` others, from `from` (default 1) on. They are
- * the same each time; another `from` looks elsewhere.
+ * Lists the seeds to run: the `pinned` regression seeds, then `fresh` consecutive seeds starting at `from`
+ * (default 1). The list is deterministic; change `from` to explore other seeds.
  *
  * @category constructors
  * @since 0.1.0
@@ -65,9 +65,9 @@ export const seeds = (of: {
 }
 
 /**
- * Runs one seed. The report says which rules broke; a run that breaks one does not fail.
+ * Runs one seed. Violations are listed in the report and do not fail the Effect.
  *
- * `InvalidRun`: the options make no run, as when a fault names a node that there is not.
+ * `InvalidRun`: the options are invalid, for example because a fault names an unknown node.
  *
  * @category constructors
  * @since 0.1.0
@@ -79,7 +79,8 @@ export const run = <Input, Output, Extra = never>(
     const problem = problemOf(options)
     if (problem !== undefined) return yield* new InvalidRun({ problem })
     const { report, strays } = yield* Effect.sync(() => simulate(options))
-    // What waits for a promise or for I/O that is done goes on in these turns of the event loop, and is seen.
+    // Let the real event loop tick, so that fibers waiting for a settled promise or finished I/O wake up and
+    // are detected as strays.
     yield* Effect.repeat(Effect.yieldNow, { times: 3 })
     return withStrays(report, strays())
   })
@@ -92,7 +93,7 @@ const withStrays = (report: Report<any, any>, strays: ReadonlyArray<string>): Re
 }
 
 /**
- * A failure, and the smallest run that has it too: none where it came from outside of the simulation.
+ * A failed run and its shrunk version. `smallest` is undefined if the cause was outside the simulation.
  *
  * @category models
  * @since 0.1.0
@@ -100,7 +101,7 @@ const withStrays = (report: Report<any, any>, strays: ReadonlyArray<string>): Re
 export interface Failure<Input, Output> {
   readonly report: Report<Input, Output>
   readonly smallest: Smallest | undefined
-  /** For a reader; its first line repeats the failure. */
+  /** A readable description. Its first line is the command that reproduces the failure. */
   readonly text: string
 }
 
@@ -112,19 +113,22 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
   Options<Input, Output, Extra>,
   "seed"
 > {
-  /** `SEED` and `INTERLEAVE` in the environment take their place, to repeat a failure. */
+  /**
+   * To reproduce a failure, the environment variables `SEED` and `INTERLEAVE` override `seeds` and
+   * `interleave`.
+   */
   readonly seeds: ReadonlyArray<number>
-  /** Runs that are tried to make a failure small. Default 100. */
+  /** The maximum number of runs spent on shrinking a failure. Default 100. */
   readonly shrinkRunsMax?: number
-  /** The line that repeats a failure. Default: `SEED` and `INTERLEAVE` before `npx vitest run`. */
+  /** Formats the command that reproduces a failure. Default: `SEED=... INTERLEAVE=... npx vitest run`. */
   readonly repeat?: RepeatLine
 }
 
-/** Of so many seeds one is run twice, and has to end with the same hash (SIM1). */
+/** One in this many seeds is run twice, and both runs must have the same hash (SIM1). */
 const twiceEvery = 20
 
 /**
- * Runs seeds until the first that breaks a rule, and makes that one small.
+ * Runs the seeds until one violates a rule, then shrinks that run.
  *
  * @category constructors
  * @since 0.1.0
@@ -149,7 +153,7 @@ export const search = <Input, Output, Extra = never>(
   })
 
 /**
- * As `run`, twice: what differs then came from outside of the simulation (SIM1).
+ * Like `run`, but runs the seed twice and reports a violation of determinism (SIM1) if the hashes differ.
  *
  * @category constructors
  * @since 0.1.0
@@ -180,7 +184,7 @@ export class SimulationFailed extends Schema.TaggedError<SimulationFailed>()("Si
 }
 
 /**
- * As `search`, for a test: fails with the text of the first failure.
+ * Like `search`, but fails with the description of the first failure. Intended for tests.
  *
  * @category constructors
  * @since 0.1.0

@@ -1,12 +1,13 @@
 /**
- * One run, from the start of its nodes to the verdict.
+ * Drives one run through its phases, from starting the nodes to the final checks. The second row shows the
+ * option that limits each phase.
  *
  * ```
  *   faults and clients | faults are over, clients go on |   clients end   | verify | digests | checks
  *        duration      |            healing             | up to 2 healing | healing
  * ```
  *
- * A run is a function of its options (SIM1): it reads no clock but the one that its budget is measured by.
+ * A run depends only on its options (SIM1). The real clock is read only to enforce the budget.
  */
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World } from "./Check.ts"
@@ -19,7 +20,7 @@ import { stalled } from "./stalls.ts"
 
 const checkEveryMs = 100
 
-/** What came of a run, and what something outside of it has run in it so far. */
+/** The report of a run, and the fibers and tasks that have been woken from outside the simulation so far. */
 export interface Ran {
   readonly report: Report<any, any>
   readonly strays: () => ReadonlyArray<string>
@@ -64,7 +65,7 @@ export const simulate = (options: AnyOptions): Ran => {
   return { report, strays: () => kernel.strays }
 }
 
-/** The time with faults, and the one in which the programs get well. */
+/** Runs the fault phase and the liveness phase, then waits for the clients to stop. */
 const live = (
   stage: Stage,
   options: AnyOptions,
@@ -73,7 +74,7 @@ const live = (
   world: World<any, any>
 ): void => {
   const { net, journal, recorder, nodes, clients, places } = stage
-  // Where there are none, nodes have the world for themselves as long as was asked for.
+  // Without clients, the nodes run for the full duration.
   const areDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
   const faults = new Faults(net, journal, machines, places, faultList, options.canLose)
@@ -87,14 +88,14 @@ const live = (
   faults.heal()
   stage.advance(healingMs(options))
   recorder.isEnding = true
-  // Whoever was down again and again may have to wait before it is taken in once more.
+  // A node that crashed repeatedly may have to wait before the cluster admits it again.
   stage.advance(
     2 * healingMs(options),
     () => areDone() && nodes.every(({ services }) => services !== undefined)
   )
 }
 
-/** Programs do not start at one instant: who is first is a matter of the seed. */
+/** Starts the machines at random times, so that the start order depends on the seed. */
 const start = ({ net, kernel, nodes, clients }: Stage, { seed }: AnyOptions): void => {
   const random = new Random(seed, "start")
   for (const machine of [...nodes, ...clients]) {
@@ -116,7 +117,7 @@ const watch = (
   kernel.setTimer(net.process, checkEveryMs, look)
 }
 
-/** What is only known when all is well and quiet. */
+/** Finds stalls, runs `verify` and collects the digests, for the final checks. */
 const conclude = (
   stage: Stage,
   options: AnyOptions
@@ -128,7 +129,9 @@ const conclude = (
   return { stalled: standing, digests, isVerified }
 }
 
-/** Lets the last client judge, if there is one. False: others still run, so it cannot. */
+/**
+ * Runs the `verify` client, if any. Returns false if it cannot run because other clients are still running.
+ */
 const verify = (stage: Stage, options: AnyOptions): boolean => {
   const { clients, recorder } = stage
   if (options.verify === undefined) return true

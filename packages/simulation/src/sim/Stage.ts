@@ -1,4 +1,4 @@
-/** All that a run has: kernel, network, machines, and who takes notes. */
+/** Builds and holds the parts of one run: kernel, network, machines, journal and history recorder. */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -16,7 +16,7 @@ import { ipOf, Places } from "./Places.ts"
 import { Recorder } from "./Recorder.ts"
 import type { Broken } from "./Report.ts"
 
-/** That of the machine, whatever clock the test stands under that asks for a run. */
+/** The real clock, even if the calling test uses a `TestClock`. */
 const realClock = Clock.Clock.defaultValue()
 
 export class Stage {
@@ -29,7 +29,7 @@ export class Stage {
   readonly broken: Array<Broken> = []
   readonly places: Places
   private readonly options: AnyOptions
-  /** What clients are told. */
+  /** The node addresses that clients are given. */
   private readonly addresses: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
@@ -62,13 +62,13 @@ export class Stage {
     this.broken.push({ rule, detail, atMs: Math.round(this.kernel.nowMs) })
   }
 
-  /** Lets so much time pass, or less if that is enough or the run is over. */
+  /** Advances simulated time by `ms`. Returns early if `isEnough` returns true or the run has failed. */
   advance(ms: number, isEnough: () => boolean = () => false): void {
     const { kernel } = this
     kernel.runUntil(kernel.nowMs + ms, () => this.isOver || isEnough())
   }
 
-  /** `rule`: what is broken when it fails. */
+  /** `rule`: the name under which a failure of this client is reported. */
   makeClient(
     name: string,
     number: number,

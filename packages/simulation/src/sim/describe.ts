@@ -1,4 +1,4 @@
-/** A failure as text: the line that repeats it first. */
+/** Formats a failed run as text, starting with the command that reproduces it. */
 import { describeFault } from "./Faults.ts"
 import { textOf } from "./Journal.ts"
 import type { Report } from "./Report.ts"
@@ -27,7 +27,7 @@ const describeTrace = ({ nodes, clients, faults, lastEvents }: Report<any, any>)
   ...lastEvents
 ]
 
-/** What is left of a failure that was made small. */
+/** Formats the result of shrinking a failure. */
 export const describeSmallest = ({ options: { rounds }, report, runs }: Smallest): string =>
   [
     `the smallest that breaks it, of ${runs} that were tried:`,

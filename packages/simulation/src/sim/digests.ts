@@ -1,4 +1,4 @@
-/** Asks every node for the digest of its state, again and again until all say the same. */
+/** Collects the state digest of every node at the end of a run, retrying while the digests differ. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -8,7 +8,7 @@ import type { Digest } from "./Check.ts"
 import type { Machine } from "./Machine.ts"
 import type { Stage } from "./Stage.ts"
 
-/** Who is behind has so many times a second to come up. */
+/** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
 const triesMax = 10
 
 export const digestsOf = (
@@ -39,7 +39,7 @@ const once = (
   )
 }
 
-/** What the node says, once it has said something. */
+/** Starts `digest` on the node. Returns a function that polls for the result. */
 const ask = (
   node: Machine,
   digest: NonNullable<AnyOptions["digest"]>

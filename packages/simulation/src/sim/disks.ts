@@ -1,4 +1,4 @@
-/** Gives each machine a disk that forgets what was not synced when the power goes. */
+/** Gives each machine a simulated disk that may lose unsynced data at a power loss. */
 import { Disk } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -10,9 +10,9 @@ import type { Hardware } from "./Program.ts"
 const syncsMaxMs = [0, 5, 40, 300, 300]
 
 /**
- * The `hardware` of a run whose nodes keep something on a disk. How quick it is, the seed draws: in most
- * runs all machines are alike. Where one of them is quick, what is acknowledged survives on that one, and
- * nobody would see that the others were not waited for.
+ * The `hardware` option for programs that use `Disk`. The seed determines the sync latency. In most runs all
+ * disks are equally fast, because one fast disk would preserve acknowledged writes and hide a missing wait
+ * for the slower disks.
  *
  * @category constructors
  * @since 0.1.0
@@ -21,7 +21,7 @@ export const disks = (_name: string, random: Random, ofRun: Random): Hardware<Di
   diskOf(random, (ofRun.chance(0.7) ? ofRun : random).pick(syncsMaxMs))
 
 /**
- * As `disks`, and each sync takes up to `syncMaxMs`.
+ * Like `disks`, but each sync takes up to `syncMaxMs`.
  *
  * @category constructors
  * @since 0.1.0

@@ -1,6 +1,6 @@
 /**
- * Makes a failing run small: fewer faults, fewer clients, fewer nodes and fewer rounds of each client, while
- * the same rule breaks. The seed stays, and with it all that is not taken away draws as before (SIM6).
+ * Shrinks a failing run to fewer faults, clients, nodes and rounds that still violate the same rule. The seed
+ * is kept, so the remaining parts draw the same random numbers (SIM6).
  */
 import { type Axis, count, items, shrink } from "../fault/shrink.ts"
 import { type Fault, machinesOf } from "./Fault.ts"
@@ -13,14 +13,14 @@ type Failing = AnyOptions & {
   readonly rounds: number
 }
 
-/** A run that breaks the rule, from which nothing more can be taken, and how many it took to find it. */
+/** The smallest failing run found, and the number of runs needed to find it. */
 export interface Smallest {
   readonly options: AnyOptions & { readonly rounds: number }
   readonly report: Report<any, any>
   readonly runs: number
 }
 
-/** Faults of machines that are no more go with them. */
+/** Lowers the number of nodes or clients, and drops the faults that name a removed machine. */
 const fewer = (failing: Failing, machines: Partial<Failing>): Failing => {
   const smaller = { ...failing, ...machines }
   const { all } = namesOf(smaller)
@@ -38,10 +38,14 @@ const nodes: Axis<Failing> = (failing, breaks) => {
   return failing
 }
 
-/** What was noticed after the run, or between two of them: no smaller run says anything of it. */
+/**
+ * These violations are detected after `simulate` returns, or by comparing two runs, so they cannot be shrunk.
+ */
 const fromOutside = ["Stray", "SIM1"]
 
-/** From below: runs of few rounds are quick, and a longer one that breaks says nothing of shorter ones. */
+/**
+ * Searches upwards from 1: short runs are fast, and the result of a long run does not predict shorter ones.
+ */
 const rounds: Axis<Failing> = (failing, breaks) => {
   for (let few = 1; few < failing.rounds; few = Math.ceil(few * 1.5)) {
     const smaller = { ...failing, rounds: few }
@@ -64,7 +68,10 @@ const axes: ReadonlyArray<Axis<Failing>> = [
   rounds
 ]
 
-/** `report`: what came of `options`. Tries at most `runsMax` runs; nothing if the first does not fail again. */
+/**
+ * Shrinks the run that produced `report`, in at most `runsMax` runs. Undefined if the failure does not
+ * reproduce.
+ */
 export const shrinkRun = (
   options: AnyOptions,
   report: Report<any, any>,
@@ -75,7 +82,7 @@ export const shrinkRun = (
   const failing: Failing = {
     ...options,
     faults: faultsOf(options),
-    // As many as there were: now a number that can be lowered.
+    // Replace "unlimited" with the actual count, which can be lowered.
     rounds: options.rounds ?? Math.max(1, report.rounds)
   }
   let last = report

@@ -1,13 +1,13 @@
 /**
- * Finds the nodes and clients that stand still (SIM2): a fiber that waits for the world outside of the
- * simulation is never woken, because no such world exists while it runs.
+ * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
+ * wakes, because the real event loop does not tick during a run.
  */
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamed } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"
 import type { Stage } from "./Stage.ts"
 
-/** After the time to get well and to end: a sentence for each node that is not up, and each client that goes on. */
+/** Describes each node that has not finished starting and each stalled client. Called at the end of a run. */
 export const stalled = (stage: Stage): ReadonlyArray<string> =>
   [
     ...stage.nodes.map(unbuilt),
@@ -28,7 +28,7 @@ const stallOf = ({ kernel, recorder }: Stage, client: Machine): string | undefin
     const sinceMs = Math.round(open.sinceMs)
     return `${name} waits since ${sinceMs} ms for the end of ${open.what}, ${where}`
   }
-  // It may be made to go on for ever. If nothing will ever wake it, it is not.
+  // A client may be designed to run forever. It is stalled only if it has no pending timer.
   if (kernel.awaits(process)) return undefined
   return `${name} waits for something outside of the simulation, ${where}`
 }
@@ -37,7 +37,7 @@ interface Family extends Fiber.Fiber<unknown, unknown> {
   readonly children: () => Iterable<Family>
 }
 
-/** The name of the innermost fiber that one waits for, of those that have one. */
+/** The name of the innermost named fiber, following the first running child at each level. */
 const whereabouts = (fiber: Fiber.Fiber<unknown, unknown>): string => {
   const [child] = [...(fiber as Family).children()].filter((one) => one.pollUnsafe() === undefined)
   const inner = child === undefined ? unnamed : whereabouts(child)
