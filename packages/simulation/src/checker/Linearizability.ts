@@ -52,7 +52,7 @@ export const check = <State, Input, Output>(
   for (let budget = 10_000; open.length > 0; budget *= 10) {
     const stillOpen: typeof open = []
     for (const partition of open) {
-      const report = judge(model, partition, Math.min(budget, maxSteps))
+      const report = checkPartition(model, partition, Math.min(budget, maxSteps))
       if (report._tag === "ModelFailed") return report
       steps += report.steps
       if (report._tag === "NotLinearizable") return { ...report, steps }
@@ -71,13 +71,18 @@ interface Partition<Input, Output> {
   readonly operations: Array<Operation<Input, Output>>
 }
 
-type Judged<State, Input, Output> = Exclude<Report<State, Input, Output>, { _tag: "Refused" }>
+type PartitionReport<State, Input, Output> = Exclude<
+  Report<State, Input, Output>,
+  { _tag: "Refused" }
+>
 
 /** Groups operations by partition. Small partitions come first, because their violations are found fastest. */
 const partitionsOf = <State, Input, Output>(
   model: Model<State, Input, Output>,
   history: ReadonlyArray<Operation<Input, Output>>
-): Array<Partition<Input, Output>> | (Judged<State, Input, Output> & { _tag: "ModelFailed" }) => {
+):
+  | Array<Partition<Input, Output>>
+  | (PartitionReport<State, Input, Output> & { _tag: "ModelFailed" }) => {
   const partitions = new Map<string, Partition<Input, Output>>()
   for (const operation of history.toSorted((left, right) => left.called - right.called)) {
     let name = ""
@@ -95,11 +100,11 @@ const partitionsOf = <State, Input, Output>(
   )
 }
 
-const judge = <State, Input, Output>(
+const checkPartition = <State, Input, Output>(
   model: Model<State, Input, Output>,
   { name: partition, operations }: Partition<Input, Output>,
   maxSteps: number
-): Judged<State, Input, Output> => {
+): PartitionReport<State, Input, Output> => {
   let search: Search<State, Input, Output> | undefined
   try {
     search = new Search(model, partition, operations)
@@ -133,7 +138,8 @@ const replay = <State, Input, Output>(
   return order.map((index) => {
     const operation = operations[index]!
     const after = model.step(state, operation.input, operation.outcome)
-    if (after === impossible) throw new Error("the model answers differently when asked again")
+    if (after === impossible)
+      throw new Error("the model is not deterministic: a replayed step is impossible")
     state = after
     return { operation, state }
   })

@@ -84,7 +84,7 @@ export const describe = <State, Input, Output>(
         .map((name) => `partition "${name}"`)
         .join(", ")}`
     case "Refused":
-      return `no history: ${report.problem}`
+      return `malformed history: ${report.problem}`
     case "ModelFailed":
       return [
         `the model failed in partition "${report.partition ?? "?"}": ${String(report.cause)}`,

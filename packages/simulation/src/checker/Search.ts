@@ -40,8 +40,8 @@ export class Search<State, Input, Output> {
   private readonly onlyReads: Uint8Array
   private stateId: number
   /** The number of required operations that are not placed yet. */
-  private left: number
-  private leftOfLongest: number
+  private remaining: number
+  private remainingOfLongest: number
 
   /** The placed operations in order, and the state before each. */
   private readonly order: Array<number> = []
@@ -65,9 +65,9 @@ export class Search<State, Input, Output> {
       Number(model.onlyReads?.(input, outcome) ?? false)
     )
     const optionals = this.optional.reduce((sum, flag) => sum + flag, 0)
-    this.left = operations.length - optionals
-    this.leftOfLongest = this.left
-    this.visited = new Visited(this.left, optionals, memory)
+    this.remaining = operations.length - optionals
+    this.remainingOfLongest = this.remaining
+    this.visited = new Visited(this.remaining, optionals, memory)
     let required = 0
     let optional = 0
     this.bits = Int32Array.from(this.optional, (flag) =>
@@ -82,10 +82,10 @@ export class Search<State, Input, Output> {
     const { timeline } = this
     this.placeReads()
     let event = timeline.first
-    while (this.left > 0) {
+    while (this.remaining > 0) {
       if ((event & 1) === 1) {
         this.keepLongest()
-        const index = this.takeBack()
+        const index = this.undo()
         if (index === undefined) return "not linearizable"
         event = timeline.after(2 * index)
       } else if (!(this.steps < maxSteps)) {
@@ -101,7 +101,7 @@ export class Search<State, Input, Output> {
     return this.visited.stateId(this.model.key === undefined ? state : this.model.key(state))
   }
 
-  private ask(state: State, index: number): State | typeof impossible {
+  private stepModel(state: State, index: number): State | typeof impossible {
     const operation = this.operations[index]!
     this.current = operation
     this.steps++
@@ -111,16 +111,16 @@ export class Search<State, Input, Output> {
   /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
   private choose(index: number): boolean {
     if (this.onlyReads[index] === 1) return false
-    const after = this.ask(this.state, index)
+    const after = this.stepModel(this.state, index)
     if (after === impossible) return false
     const afterId = this.idOf(after)
     // An optional operation that does not change the state can be omitted.
     if (this.optional[index] === 1 && afterId === this.stateId) return false
-    if (this.isLastUseless(index, afterId)) return false
+    if (this.isLastRedundant(index, afterId)) return false
     this.place(index, after, afterId)
     this.placeReads()
     if (this.visited.add(this.stateId)) return true
-    this.takeBack()
+    this.undo()
     return false
   }
 
@@ -128,14 +128,14 @@ export class Search<State, Input, Output> {
    * Whether the last placed operation could equally be omitted or follow operation `index`. If both are
    * optional, only the one called later is postponed; otherwise both orders would be pruned.
    */
-  private isLastUseless(index: number, afterId: number): boolean {
+  private isLastRedundant(index: number, afterId: number): boolean {
     const last = this.order.at(-1)
     if (last === undefined || this.optional[last] === 0) return false
-    const without = this.ask(this.statesBefore.at(-1)!, index)
+    const without = this.stepModel(this.statesBefore.at(-1)!, index)
     if (without === impossible) return false
     if (this.idOf(without) === afterId) return true
     if (this.optional[index] === 1 && index > last) return false
-    const swapped = this.ask(without, last)
+    const swapped = this.stepModel(without, last)
     return swapped !== impossible && this.idOf(swapped) === afterId
   }
 
@@ -145,16 +145,17 @@ export class Search<State, Input, Output> {
     let event = timeline.first
     while ((event & 1) === 0 && event !== timeline.head) {
       const isPlaced = this.placeRead(event >> 1)
-      event = isPlaced ? timeline.afterLifted(event) : timeline.after(event)
+      event = isPlaced ? timeline.afterUnlinked(event) : timeline.after(event)
     }
   }
 
   private placeRead(index: number): boolean {
     if (this.onlyReads[index] === 0 || this.optional[index] === 1) return false
-    const after = this.ask(this.state, index)
+    const after = this.stepModel(this.state, index)
     if (after === impossible) return false
     const afterId = this.idOf(after)
-    if (afterId !== this.stateId) throw new Error("what only reads has changed the state")
+    if (afterId !== this.stateId)
+      throw new Error("an operation marked by onlyReads changed the state")
     this.place(index, after, afterId)
     return true
   }
@@ -166,25 +167,25 @@ export class Search<State, Input, Output> {
     this.stateIdsBefore.push(this.stateId)
     this.state = after
     this.stateId = afterId
-    this.timeline.lift(2 * index)
+    this.timeline.unlink(2 * index)
     if (this.optional[index] === 1) return
-    this.timeline.lift(2 * index + 1)
-    this.left--
+    this.timeline.unlink(2 * index + 1)
+    this.remaining--
   }
 
   /** Undoes the last chosen operation and the reads after it. Returns that operation's index, if any. */
-  private takeBack(): number | undefined {
+  private undo(): number | undefined {
     for (;;) {
       const index = this.order.pop()
       if (index === undefined) return undefined
       this.state = this.statesBefore.pop()!
       this.stateId = this.stateIdsBefore.pop()!
-      this.visited.takeBack(this.bits[index]!)
+      this.visited.undo(this.bits[index]!)
       if (this.optional[index] === 0) {
-        this.timeline.putBack(2 * index + 1)
-        this.left++
+        this.timeline.relink(2 * index + 1)
+        this.remaining++
       }
-      this.timeline.putBack(2 * index)
+      this.timeline.relink(2 * index)
       if (this.order.length < this.common) this.common = this.order.length
       if (this.onlyReads[index] === 0) return index
     }
@@ -195,8 +196,8 @@ export class Search<State, Input, Output> {
    * the part that changed, to avoid copying long histories repeatedly.
    */
   private keepLongest(): void {
-    if (this.left >= this.leftOfLongest) return
-    this.leftOfLongest = this.left
+    if (this.remaining >= this.remainingOfLongest) return
+    this.remainingOfLongest = this.remaining
     const { longest, order } = this
     let end = order.length
     while (end > 0 && this.optional[order[end - 1]!] === 1) end--

@@ -52,16 +52,16 @@ export class Timeline {
   }
 
   /** The event now at the position of an unlinked event, whose own successor may have been unlinked too. */
-  afterLifted(event: number): number {
+  afterUnlinked(event: number): number {
     return this.following[this.preceding[event]!]!
   }
 
-  lift(event: number): void {
+  unlink(event: number): void {
     this.following[this.preceding[event]!] = this.following[event]!
     this.preceding[this.following[event]!] = this.preceding[event]!
   }
 
-  putBack(event: number): void {
+  relink(event: number): void {
     this.following[this.preceding[event]!] = event
     this.preceding[this.following[event]!] = event
   }

@@ -16,7 +16,7 @@ export class Visited {
   /** Invariant: the words below `low` are full, and those of `words` above `high` are empty. */
   private low = 0
   private high = -1
-  private readonly text: Uint16Array
+  private readonly keyBuffer: Uint16Array
   private readonly seen = new Set<string>()
   private readonly stateIds = new Map<unknown, number>()
   private nextStateId = 0
@@ -27,7 +27,7 @@ export class Visited {
     this.limit = limit
     this.words = (required + 15) >> 4
     this.placed = new Uint16Array(this.words + ((optional + 15) >> 4))
-    this.text = new Uint16Array(this.placed.length + 4)
+    this.keyBuffer = new Uint16Array(this.placed.length + 4)
   }
 
   /** The bit of the n-th optional operation. The n-th required operation has bit n. */
@@ -53,7 +53,7 @@ export class Visited {
     while (this.low <= this.high && this.placed[this.low] === 0xffff) this.low++
   }
 
-  takeBack(bit: number): void {
+  undo(bit: number): void {
     const word = bit >> 4
     this.placed[word]! &= ~(1 << (bit & 15))
     if (word >= this.words) return
@@ -78,18 +78,18 @@ export class Visited {
   }
 
   private key(stateId: number): string {
-    const { text, placed } = this
-    text[0] = stateId
-    text[1] = stateId >>> 16
-    text[2] = this.low
-    text[3] = this.low >>> 16
+    const { keyBuffer, placed } = this
+    keyBuffer[0] = stateId
+    keyBuffer[1] = stateId >>> 16
+    keyBuffer[2] = this.low
+    keyBuffer[3] = this.low >>> 16
     let length = 4
-    for (let word = this.low; word <= this.high; word++) text[length++] = placed[word]!
-    for (let word = this.words; word < placed.length; word++) text[length++] = placed[word]!
+    for (let word = this.low; word <= this.high; word++) keyBuffer[length++] = placed[word]!
+    for (let word = this.words; word < placed.length; word++) keyBuffer[length++] = placed[word]!
     let key = ""
     // Convert in chunks, because the number of arguments of a call is limited.
     for (let from = 0; from < length; from += 8192) {
-      const part = text.subarray(from, Math.min(length, from + 8192))
+      const part = keyBuffer.subarray(from, Math.min(length, from + 8192))
       key += String.fromCharCode.apply(null, part as unknown as Array<number>)
     }
     return key

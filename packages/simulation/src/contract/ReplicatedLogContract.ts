@@ -5,21 +5,21 @@
  * A test file provides the engine and runs each test in its own scope:
  *
  * ```ts
- * for (const { law, name } of laws({ open }))
- *   it.effect(name, () => Effect.scoped(law))
+ * for (const { name, run } of tests({ open }))
+ *   it.effect(name, () => Effect.scoped(run))
  * ```
  *
  * An engine may insert internal entries anywhere. The tests look only at commands, and count from the log's
  * position when it was opened.
  */
-import type { Engine, Law } from "./Law.ts"
-import { ofAppending } from "./laws/appending.ts"
-import { ofEnds } from "./laws/ends.ts"
-import { ofReading } from "./laws/reading.ts"
-import { ofSnapshots } from "./laws/snapshots.ts"
-import { ofTrimming } from "./laws/trimming.ts"
+import type { Engine, ContractTest } from "./ContractTest.ts"
+import { appendTests } from "./suites/appending.ts"
+import { lifecycleTests } from "./suites/lifecycle.ts"
+import { readTests } from "./suites/reading.ts"
+import { snapshotTests } from "./suites/snapshots.ts"
+import { compactionTests } from "./suites/compaction.ts"
 
-export type { Engine, Law, Limits, Subject } from "./Law.ts"
+export type { Engine, ContractTest, Limits, Subject } from "./ContractTest.ts"
 
 /**
  * Returns all contract tests for `engine`.
@@ -27,10 +27,20 @@ export type { Engine, Law, Limits, Subject } from "./Law.ts"
  * @category constructors
  * @since 0.1.0
  */
-export const laws = <R>(engine: Engine<R>): ReadonlyArray<Law<R>> => [
-  ...ofAppending(engine),
-  ...ofReading(engine),
-  ...ofTrimming(engine),
-  ...ofSnapshots(engine),
-  ...ofEnds(engine)
+export const tests = <R>(engine: Engine<R>): ReadonlyArray<ContractTest<R>> => [
+  ...appendTests(engine),
+  ...readTests(engine),
+  ...compactionTests(engine),
+  ...snapshotTests(engine),
+  ...lifecycleTests(engine)
 ]
+
+/** @deprecated Use `ContractTest`, whose `run` replaces `law`. */
+export interface Law<R = never> {
+  readonly name: string
+  readonly law: ContractTest<R>["run"]
+}
+
+/** @deprecated Use `tests`. */
+export const laws = <R>(engine: Engine<R>): ReadonlyArray<Law<R>> =>
+  tests(engine).map(({ name, run }) => ({ name, law: run }))

@@ -9,31 +9,33 @@ type Log = ReplicatedLog["Service"]
 export const bytes = (word: string): Uint8Array => new TextEncoder().encode(word)
 
 /** The commands among `entries`, as strings. */
-export const words = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
+export const commands = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
   entries.filter(({ kind }) => kind === "command").map(({ data }) => String.fromCharCode(...data))
 
 /** Removes the duplicates that retried appends may leave (RL9). */
 export const distinct = (found: ReadonlyArray<string>): ReadonlyArray<string> =>
   Array.from(new Set(found))
 
-export const isSame = (one: Uint8Array, two: Uint8Array): boolean =>
+export const bytesEqual = (one: Uint8Array, two: Uint8Array): boolean =>
   one.length === two.length && one.every((byte, at) => byte === two[at])
 
 /** Retries transient errors, so that a test also passes while the leader changes. */
-export const surely = <A, E extends { readonly _tag: string }, R>(self: Effect.Effect<A, E, R>) =>
+export const withRetry = <A, E extends { readonly _tag: string }, R>(
+  self: Effect.Effect<A, E, R>
+) =>
   Effect.retry(self, {
     times: 50,
     schedule: Schedule.spaced("20 millis"),
     while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous"
   })
 
-export const append = (log: Log, word: string) => surely(log.append(bytes(word), { id: "id" }))
-export const barrier = (log: Log) => surely(log.barrier)
+export const append = (log: Log, word: string) => withRetry(log.append(bytes(word), { id: "id" }))
+export const barrier = (log: Log) => withRetry(log.barrier)
 export const writeSnapshot = (log: Log, at: LogIndex, data: Stream.Stream<Uint8Array>) =>
-  surely(log.snapshots.write(at, data))
+  withRetry(log.snapshots.write(at, data))
 
 /** Polls until reading entry `at` fails, and returns the error. An engine may compact asynchronously. */
-export const missed = (log: Log, at: LogIndex) =>
+export const awaitReadError = (log: Log, at: LogIndex) =>
   Effect.retry(Effect.flip(read(log, at, at)), Schedule.spaced("5 millis"))
 
 /** The entries from `from` up to `to`. */

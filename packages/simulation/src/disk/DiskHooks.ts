@@ -28,7 +28,7 @@ export interface DiskHooks {
 }
 
 /** Runs one operation through the hooks. If the process has ended, the operation never completes (SIM3). */
-export const answer = <A>(
+export const runWithHooks = <A>(
   { hooks, life }: { readonly hooks: DiskHooks; readonly life: Life },
   operation: DiskOperation,
   path: string,

@@ -9,7 +9,7 @@
  */
 import type { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { answer, type DiskHooks, type DiskOperation, failed } from "./DiskHooks.ts"
+import { runWithHooks, type DiskHooks, type DiskOperation, failed } from "./DiskHooks.ts"
 import type { DiskImage } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 import * as SimHandle from "./simHandle.ts"
@@ -24,46 +24,46 @@ import { parentOf } from "./SimNames.ts"
  */
 export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] => {
   const process = { image, hooks, life: image.begin() }
-  const ask = <A>(
+  const run = <A>(
     operation: DiskOperation,
     path: string,
     body: () => Effect.Effect<A, DiskFailed>
-  ) => answer(process, operation, path, body)
+  ) => runWithHooks(process, operation, path, body)
   /** Runs an operation on the file at `path`, or fails with `NotFound`. */
-  const askFile = <A>(
+  const runOnFile = <A>(
     operation: DiskOperation,
     path: string,
     body: (file: SimFile) => Effect.Effect<A, DiskFailed>
   ) =>
-    ask(operation, path, () => {
+    run(operation, path, () => {
       const file = image.file(path)
       return file === undefined ? failed(operation, path, "NotFound") : body(file)
     })
 
   return {
     makeDirectory: (path) =>
-      ask("makeDirectory", path, () => Effect.sync(() => image.makeDirectory(path))),
+      run("makeDirectory", path, () => Effect.sync(() => image.makeDirectory(path))),
     open: (path, mode) =>
       Effect.andThen(
-        mode === "create" ? ask("open", path, () => create(image, path)) : Effect.void,
-        askFile("open", path, (file) =>
+        mode === "create" ? run("open", path, () => create(image, path)) : Effect.void,
+        runOnFile("open", path, (file) =>
           Effect.succeed(SimHandle.open(process, file, mode === "read"))
         )
       ),
     list: (directory) =>
-      ask("list", directory, () =>
+      run("list", directory, () =>
         image.hasDirectory(directory)
           ? Effect.succeed(image.list(directory))
           : failed("list", directory, "NotFound")
       ),
     rename: (from, to) =>
-      askFile("rename", from, (file) => Effect.sync(() => image.rename(file, to))),
-    remove: (path) => askFile("remove", path, (file) => Effect.sync(() => image.remove(file))),
+      runOnFile("rename", from, (file) => Effect.sync(() => image.rename(file, to))),
+    remove: (path) => runOnFile("remove", path, (file) => Effect.sync(() => image.remove(file))),
     syncDirectory: (directory) =>
-      ask("syncDirectory", directory, () => Effect.sync(() => image.syncDirectory(directory))),
+      run("syncDirectory", directory, () => Effect.sync(() => image.syncDirectory(directory))),
     lock: (directory) =>
       Effect.acquireRelease(
-        ask("lock", directory, () =>
+        run("lock", directory, () =>
           image.lock(directory, process.life) ? Effect.void : failed("lock", directory, "InUse")
         ),
         () => Effect.sync(() => image.unlock(directory, process.life))

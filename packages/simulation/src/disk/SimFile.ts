@@ -12,84 +12,84 @@ export class SimFile {
   /** The path after the latest rename. */
   path: string
   /** The cached contents, which programs see. */
-  private live = new Uint8Array(0)
-  private liveSize = 0
+  private cached = new Uint8Array(0)
+  private cachedSize = 0
   /** The synced contents, which survive a crash. */
   private durable = new Uint8Array(0)
   private durableSize = 0
   /** For each sector written since the last sync: its unsynced versions before the latest write. */
-  private waiting = new Map<number, Array<Uint8Array>>()
+  private unsynced = new Map<number, Array<Uint8Array>>()
   /** Each size that the file has grown to since the last sync. */
-  private waitingSizes: Array<number> = []
+  private unsyncedSizes: Array<number> = []
 
   constructor(path: string) {
     this.path = path
   }
 
   get size(): number {
-    return this.liveSize
+    return this.cachedSize
   }
 
   read(offset: number, length: number): Uint8Array {
-    return this.live.slice(offset, Math.min(offset + length, this.liveSize))
+    return this.cached.slice(offset, Math.min(offset + length, this.cachedSize))
   }
 
   write(offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return
     const end = offset + bytes.length
     for (const sector of sectorsOf(offset, bytes.length)) {
-      const before = this.waiting.get(sector)
-      if (before === undefined) this.waiting.set(sector, [])
-      else before.push(this.live.slice(sector * sectorBytes, (sector + 1) * sectorBytes))
+      const before = this.unsynced.get(sector)
+      if (before === undefined) this.unsynced.set(sector, [])
+      else before.push(this.cached.slice(sector * sectorBytes, (sector + 1) * sectorBytes))
     }
-    this.live = grown(this.live, end)
-    this.live.set(bytes, offset)
-    if (end <= this.liveSize) return
-    this.liveSize = end
-    this.waitingSizes.push(end)
+    this.cached = grown(this.cached, end)
+    this.cached.set(bytes, offset)
+    if (end <= this.cachedSize) return
+    this.cachedSize = end
+    this.unsyncedSizes.push(end)
   }
 
   sync(): void {
-    this.resize(this.liveSize)
-    for (const sector of this.waiting.keys()) this.take(sector, this.sector(sector))
+    this.resize(this.cachedSize)
+    for (const sector of this.unsynced.keys()) this.persist(sector, this.sector(sector))
     this.loseWaiting()
   }
 
   /** Syncs one write, and nothing else. */
   syncWrite(offset: number, length: number): void {
     this.resize(Math.max(this.durableSize, offset + length))
-    for (const sector of sectorsOf(offset, length)) this.take(sector, this.sector(sector))
+    for (const sector of sectorsOf(offset, length)) this.persist(sector, this.sector(sector))
     this.loseWrite(offset, length)
   }
 
   /** Like `loseWaiting`, but only for the sectors of one write. */
   loseWrite(offset: number, length: number): void {
-    for (const sector of sectorsOf(offset, length)) this.waiting.delete(sector)
+    for (const sector of sectorsOf(offset, length)) this.unsynced.delete(sector)
   }
 
   /** Simulates a failed sync: programs still see the unsynced bytes, but no later sync persists them. */
   loseWaiting(): void {
-    this.waiting = new Map()
-    this.waitingSizes = []
+    this.unsynced = new Map()
+    this.unsyncedSizes = []
   }
 
   /** Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
-    const isLonger = random.chance(keepRatio) && this.waitingSizes.length > 0
-    if (isLonger) this.resize(Math.max(this.durableSize, random.pick(this.waitingSizes)))
-    for (const [sector, before] of this.waiting) {
+    const isLonger = random.chance(keepRatio) && this.unsyncedSizes.length > 0
+    if (isLonger) this.resize(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
+    for (const [sector, before] of this.unsynced) {
       if (!random.chance(keepRatio)) continue
-      this.take(sector, random.pick([...before, this.sector(sector)]))
+      this.persist(sector, random.pick([...before, this.sector(sector)]))
     }
-    this.live = this.durable.slice(0, this.durableSize)
-    this.liveSize = this.durableSize
+    this.cached = this.durable.slice(0, this.durableSize)
+    this.cachedSize = this.durableSize
     this.loseWaiting()
   }
 
   /** Simulates bit rot in old data: flips one bit in both the cached and the durable contents. */
   flipBit(bit: number): void {
     const at = bit >>> 3
-    if (at < this.liveSize) this.live[at]! ^= 1 << (bit & 7)
+    if (at < this.cachedSize) this.cached[at]! ^= 1 << (bit & 7)
     if (at < this.durableSize) this.durable[at]! ^= 1 << (bit & 7)
   }
 
@@ -102,7 +102,7 @@ export class SimFile {
   }
 
   private sector(sector: number): Uint8Array {
-    return this.live.subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
+    return this.cached.subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
   }
 
   private resize(size: number): void {
@@ -110,7 +110,7 @@ export class SimFile {
     this.durableSize = size
   }
 
-  private take(sector: number, bytes: Uint8Array): void {
+  private persist(sector: number, bytes: Uint8Array): void {
     const at = sector * sectorBytes
     const room = this.durableSize - at
     if (room > 0) this.durable.set(bytes.subarray(0, room), at)

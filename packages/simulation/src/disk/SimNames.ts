@@ -14,20 +14,20 @@ interface Change {
 }
 
 export class SimNames {
-  private live = new Map<string, SimFile>()
+  private cached = new Map<string, SimFile>()
   private durable = new Map<string, SimFile>()
-  private waiting: Array<Change> = []
+  private unsynced: Array<Change> = []
 
   get(path: string): SimFile | undefined {
-    return this.live.get(path)
+    return this.cached.get(path)
   }
 
   paths(): ReadonlyArray<string> {
-    return [...this.live.keys()].toSorted()
+    return [...this.cached.keys()].toSorted()
   }
 
   files(): ReadonlyArray<SimFile> {
-    return [...this.live.values()]
+    return [...this.cached.values()]
   }
 
   create(file: SimFile): void {
@@ -47,33 +47,33 @@ export class SimNames {
   sync(directory: string): void {
     const needed = new Set<string>()
     const rest: Array<Change> = []
-    const taken: Array<Change> = []
-    for (const change of this.waiting.toReversed()) {
+    const persisted: Array<Change> = []
+    for (const change of this.unsynced.toReversed()) {
       const paths = pathsOf(change)
-      const isTaken = paths.some((path) => parentOf(path) === directory || needed.has(path))
-      if (isTaken) for (const path of paths) needed.add(path)
-      ;(isTaken ? taken : rest).push(change)
+      const isPersisted = paths.some((path) => parentOf(path) === directory || needed.has(path))
+      if (isPersisted) for (const path of paths) needed.add(path)
+      ;(isPersisted ? persisted : rest).push(change)
     }
-    for (const change of taken.toReversed()) apply(this.durable, change)
-    this.waiting = rest.toReversed()
+    for (const change of persisted.toReversed()) apply(this.durable, change)
+    this.unsynced = rest.toReversed()
   }
 
   /** Keeps synced entries and data, and each unsynced change with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
     // Include removed files: if the removal was not synced, the file may reappear.
-    const waiting = this.waiting.map(({ file }) => file)
-    const files = new Set([...this.live.values(), ...this.durable.values(), ...waiting])
+    const unsynced = this.unsynced.map(({ file }) => file)
+    const files = new Set([...this.cached.values(), ...this.durable.values(), ...unsynced])
     for (const file of files) file.crash(random, keepRatio)
     const lost = new Set<string>()
-    for (const change of this.waiting) {
+    for (const change of this.unsynced) {
       const paths = pathsOf(change)
       if (random.chance(keepRatio) && !paths.some((path) => lost.has(path))) {
         apply(this.durable, change)
       } else for (const path of paths) lost.add(path)
     }
-    this.waiting = []
-    this.live = new Map(this.durable)
-    for (const [path, file] of this.live) file.path = path
+    this.unsynced = []
+    this.cached = new Map(this.durable)
+    for (const [path, file] of this.cached) file.path = path
   }
 
   /** Copies the durable entries and their files. */
@@ -84,13 +84,13 @@ export class SimNames {
       if (!files.has(file)) files.set(file, file.copy())
       copy.durable.set(path, files.get(file)!)
     }
-    copy.live = new Map(copy.durable)
+    copy.cached = new Map(copy.durable)
     return copy
   }
 
   private change(change: Change): void {
-    apply(this.live, change)
-    this.waiting.push(change)
+    apply(this.cached, change)
+    this.unsynced.push(change)
   }
 }
 

@@ -1,7 +1,7 @@
 /** Implements `DiskFile`, the handle of an open file, on a simulated disk. */
 import type { DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { answer, type DiskHooks, failed } from "./DiskHooks.ts"
+import { runWithHooks, type DiskHooks, failed } from "./DiskHooks.ts"
 import type { DiskImage, Life } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 
@@ -12,7 +12,7 @@ export const open = (
   isReadOnly: boolean
 ): DiskFile => {
   const writeAt: DiskFile["writeAt"] = (offset, bytes) =>
-    answer(process, "writeAt", file.path, () => {
+    runWithHooks(process, "writeAt", file.path, () => {
       if (isReadOnly) return failed("writeAt", file.path, "Denied")
       const { capacityBytes, usedBytes } = process.image
       const more = offset + bytes.length - file.size
@@ -21,11 +21,13 @@ export const open = (
         : Effect.sync(() => file.write(offset, bytes))
     })
   const sync = (keep: () => void, lose: () => void) =>
-    Effect.suspend(() => answer(process, "sync", file.path, () => Effect.sync(keep), lose))
+    Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(keep), lose))
   return {
-    size: Effect.suspend(() => answer(process, "size", file.path, () => Effect.succeed(file.size))),
+    size: Effect.suspend(() =>
+      runWithHooks(process, "size", file.path, () => Effect.succeed(file.size))
+    ),
     readAt: (offset, length) =>
-      answer(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
+      runWithHooks(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
     writeAt,
     sync: sync(
       () => file.sync(),

@@ -41,7 +41,7 @@ interface Options {
 }
 
 /** The number of events between checks of the real-time budget. Reading the clock costs more than an event. */
-const lookEvery = 4_096
+const realTimeCheckEvery = 4_096
 
 const keptStrays = 20
 
@@ -105,7 +105,7 @@ export class SimKernel {
   }
 
   /** Whether the process has a pending timer. */
-  awaits(process: SimProcess): boolean {
+  hasTimer(process: SimProcess): boolean {
     return this.timers.has(process)
   }
 
@@ -119,17 +119,17 @@ export class SimKernel {
     })
   }
 
-  /** Advances to `timeMs`. Returns early if the run is stopped or `isOver` returns true. */
-  runUntil(timeMs: number, isOver: () => boolean = () => false): void {
+  /** Advances to `timeMs`. Returns early if the run is stopped or `isDone` returns true. */
+  runUntil(timeMs: number, isDone: () => boolean = () => false): void {
     this.drain()
-    while (this.timers.nextMs <= timeMs && this.stopped === undefined && !isOver()) {
+    while (this.timers.nextMs <= timeMs && this.stopped === undefined && !isDone()) {
       if (this.timers.nextMs > this.nowMs) this.eventsBefore = this.events
       this.nowMs = this.timers.nextMs
       this.hash.mix(Math.round(this.nowMs * 1_000))
       this.makeReady()
       this.drain()
     }
-    if (this.stopped === undefined && !isOver()) this.nowMs = Math.max(this.nowMs, timeMs)
+    if (this.stopped === undefined && !isDone()) this.nowMs = Math.max(this.nowMs, timeMs)
   }
 
   /** Stops the run. Only the first reason is kept. */
@@ -179,22 +179,22 @@ export class SimKernel {
     this.hash.mix(owner.number)
     const { budget } = this.options
     if (this.events - this.eventsBefore > budget.instantMax) {
-      const name = this.fiber === undefined ? "nobody" : fiberName(this.fiber)
+      const name = this.fiber === undefined ? "an unknown fiber" : fiberName(this.fiber)
       this.stop(
         "Livelock",
-        `${budget.instantMax} tasks at ${this.nowMs} ms, the last of ${name} of ${owner.name}`
+        `${budget.instantMax} tasks at ${this.nowMs} ms; the last task ran ${name} of ${owner.name}`
       )
     }
     if (this.events > budget.eventsMax) this.exceed(`${budget.eventsMax} events`)
-    const isLooking = this.events % lookEvery === 0
-    if (isLooking && this.options.realNowMs() - this.startedMs > budget.realMs)
+    const isCheckDue = this.events % realTimeCheckEvery === 0
+    if (isCheckDue && this.options.realNowMs() - this.startedMs > budget.realMs)
       this.exceed(`${budget.realMs} ms of real time`)
   }
 
   private exceed(limit: string): void {
     this.stop(
       "BudgetExceeded",
-      `the run takes more than ${limit}; it came to ${Math.round(this.nowMs)} simulated ms in ${this.events} events`
+      `the run takes more than ${limit}; it reached ${Math.round(this.nowMs)} simulated ms in ${this.events} events`
     )
   }
 

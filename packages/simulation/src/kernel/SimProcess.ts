@@ -31,9 +31,9 @@ export class SimProcess {
   readonly clock: Clock.Clock
   private readonly scheduler: Scheduler.Scheduler
   private state: "running" | "paused" | "ended" = "running"
-  private held: Array<() => void> = []
-  private fuse = Infinity
-  private onFuse: () => void = () => {}
+  private buffered: Array<() => void> = []
+  private tasksUntilCallback = Infinity
+  private callback: () => void = () => {}
 
   constructor(kernel: SimKernel, name: string, number: number) {
     this.kernel = kernel
@@ -68,22 +68,22 @@ export class SimProcess {
   deliver(run: () => void): void {
     if (this.state === "running") {
       run()
-      if (--this.fuse <= 0) this.blow()
-    } else if (this.state === "paused") this.held.push(run)
+      if (--this.tasksUntilCallback <= 0) this.fireCallback()
+    } else if (this.state === "paused") this.buffered.push(run)
   }
 
   /** Ends the process without running any further task or finalizer. */
   end(): void {
     if (this.state === "ended") return
     this.state = "ended"
-    this.held = []
-    this.fuse = Infinity
+    this.buffered = []
+    this.tasksUntilCallback = Infinity
   }
 
   /** Calls `then` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
   after(tasks: number, then: () => void): void {
-    this.fuse = tasks
-    this.onFuse = then
+    this.tasksUntilCallback = tasks
+    this.callback = then
   }
 
   /** Suspends this process while simulated time continues. */
@@ -94,15 +94,15 @@ export class SimProcess {
   resume(): void {
     if (this.state !== "paused") return
     this.state = "running"
-    const held = this.held
-    this.held = []
+    const buffered = this.buffered
+    this.buffered = []
     this.kernel.enter(() => {
-      for (const run of held) this.kernel.schedule(this, run)
+      for (const run of buffered) this.kernel.schedule(this, run)
     })
   }
 
-  private blow(): void {
-    this.fuse = Infinity
-    this.onFuse()
+  private fireCallback(): void {
+    this.tasksUntilCallback = Infinity
+    this.callback()
   }
 }

@@ -14,7 +14,7 @@ export interface Timer {
   readonly fire: () => void
   isCancelled: boolean
   /** The index in the heap, or -1 if the timer is not in the heap. */
-  place: number
+  position: number
 }
 
 export class TimerHeap {
@@ -33,9 +33,9 @@ export class TimerHeap {
       owner,
       fire,
       isCancelled: false,
-      place: -1
+      position: -1
     }
-    this.rise(timer, this.items.length)
+    this.siftUp(timer, this.items.length)
     return timer
   }
 
@@ -48,13 +48,14 @@ export class TimerHeap {
 
   /** Does nothing to a timer that has fired. */
   remove(timer: Timer): void {
-    const { place } = timer
-    if (place < 0) return
-    timer.place = -1
+    const { position } = timer
+    if (position < 0) return
+    timer.position = -1
     const last = this.items.pop()!
     if (last === timer) return
-    if (place > 0 && isBefore(last, this.items[(place - 1) >> 1]!)) this.rise(last, place)
-    else this.sink(last, place)
+    if (position > 0 && isBefore(last, this.items[(position - 1) >> 1]!))
+      this.siftUp(last, position)
+    else this.siftDown(last, position)
   }
 
   /** Whether `owner` has a pending timer. */
@@ -62,35 +63,35 @@ export class TimerHeap {
     return this.items.some((timer) => timer.owner === owner)
   }
 
-  private rise(timer: Timer, from: number): void {
+  private siftUp(timer: Timer, from: number): void {
     const { items } = this
-    let place = from
-    while (place > 0) {
-      const above = items[(place - 1) >> 1]!
+    let position = from
+    while (position > 0) {
+      const above = items[(position - 1) >> 1]!
       if (!isBefore(timer, above)) break
-      items[place] = above
-      above.place = place
-      place = (place - 1) >> 1
+      items[position] = above
+      above.position = position
+      position = (position - 1) >> 1
     }
-    items[place] = timer
-    timer.place = place
+    items[position] = timer
+    timer.position = position
   }
 
-  private sink(timer: Timer, from: number): void {
+  private siftDown(timer: Timer, from: number): void {
     const { items } = this
     const size = items.length
-    let place = from
-    for (let child = 2 * place + 1; child < size; child = 2 * place + 1) {
+    let position = from
+    for (let child = 2 * position + 1; child < size; child = 2 * position + 1) {
       const right = child + 1
       if (right < size && isBefore(items[right]!, items[child]!)) child = right
       const below = items[child]!
       if (isBefore(timer, below)) break
-      items[place] = below
-      below.place = place
-      place = child
+      items[position] = below
+      below.position = position
+      position = child
     }
-    items[place] = timer
-    timer.place = place
+    items[position] = timer
+    timer.position = position
   }
 }
 

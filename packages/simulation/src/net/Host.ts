@@ -2,5 +2,5 @@
 export interface Host {
   readonly name: string
   /** A machine that is powered off sends nothing, not even a reset or a connection refusal. */
-  isDark: boolean
+  isPoweredOff: boolean
 }

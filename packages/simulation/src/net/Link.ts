@@ -6,7 +6,7 @@ import { Random } from "../random/Random.ts"
 import type { NetProfile } from "./NetProfile.ts"
 
 /** A sender that retransmits when a cut link is restored, as TCP does. */
-export interface Resending {
+export interface Retransmitter {
   readonly resend: () => void
 }
 
@@ -19,7 +19,7 @@ export class Link {
   extraMs = 0
   readonly random: Random
   readonly profile: NetProfile
-  private readonly waiting = new Set<Resending>()
+  private readonly waiting = new Set<Retransmitter>()
   private bytesPerMs = Infinity
   private freeAtMs = 0
   private cuts = 0
@@ -41,7 +41,7 @@ export class Link {
   }
 
   /** Ends one cut. If no other cut remains, waiting senders retransmit after a backoff. */
-  mend(nowMs: number): void {
+  restore(nowMs: number): void {
     if (--this.cuts > 0) return
     const waiting = [...this.waiting]
     this.waiting.clear()
@@ -51,8 +51,8 @@ export class Link {
     this.extraMs -= backOffMs
   }
 
-  wait(resending: Resending): void {
-    this.waiting.add(resending)
+  wait(sender: Retransmitter): void {
+    this.waiting.add(sender)
   }
 
   limit(bytesPerMs: number, nowMs: number): void {

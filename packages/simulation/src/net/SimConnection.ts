@@ -11,115 +11,120 @@ import type { Host } from "./Host.ts"
 import type { Link } from "./Link.ts"
 import type { SimProcess } from "../kernel/SimProcess.ts"
 import { broken, refused } from "./socketErrors.ts"
-import { SimStream, type Way } from "./SimStream.ts"
+import { SimStream, type Route } from "./SimStream.ts"
 
 /** The machine and process at one end of a connection. */
-export interface Place {
+export interface Endpoint {
   readonly host: Host
   readonly process: SimProcess
 }
 
 /** One side of a connection. */
-export interface Side extends Place {
+export interface Side extends Endpoint {
   readonly incoming: SimStream
   readonly outgoing: SimStream
   /** This side has discarded its state of the connection. */
-  isGone: boolean
+  isClosed: boolean
   /** This side has sent its FIN, so it does not answer the other side's FIN with a reset. */
-  saidEnd: boolean
+  sentFin: boolean
 }
 
 export class SimConnection {
   readonly left: Side
   readonly right: Side
   private readonly net: SimProcess
-  private readonly links: readonly [there: Link, back: Link]
+  private readonly links: readonly [forward: Link, reverse: Link]
   private readonly giveUpMs: number
 
-  constructor(net: SimProcess, from: Place, to: Place, links: readonly [there: Link, back: Link]) {
+  constructor(
+    net: SimProcess,
+    from: Endpoint,
+    to: Endpoint,
+    links: readonly [forward: Link, reverse: Link]
+  ) {
     this.net = net
     this.links = links
-    const [there, back] = links
-    const { giveUpMinMs, giveUpMaxMs } = there.profile
-    this.giveUpMs = there.random.between(giveUpMinMs, giveUpMaxMs)
-    const forth = this.stream({ net, there, back }, from, to, () => [this.left, this.right])
-    const home = this.stream({ net, there: back, back: there }, to, from, () => [
+    const [forward, reverse] = links
+    const { giveUpMinMs, giveUpMaxMs } = forward.profile
+    this.giveUpMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
+    const outbound = this.stream({ net, forward, reverse }, from, to, () => [this.left, this.right])
+    const inbound = this.stream({ net, forward: reverse, reverse: forward }, to, from, () => [
       this.right,
       this.left
     ])
-    this.left = { ...from, incoming: home, outgoing: forth, isGone: false, saidEnd: false }
-    this.right = { ...to, incoming: forth, outgoing: home, isGone: false, saidEnd: false }
+    this.left = { ...from, incoming: inbound, outgoing: outbound, isClosed: false, sentFin: false }
+    this.right = { ...to, incoming: outbound, outgoing: inbound, isClosed: false, sentFin: false }
   }
 
-  get isOver(): boolean {
-    return this.left.isGone && this.right.isGone
+  get isFullyClosed(): boolean {
+    return this.left.isClosed && this.right.isClosed
   }
 
   sideOf(process: SimProcess): Side | undefined {
-    return [this.left, this.right].find((side) => side.process === process && !side.isGone)
+    return [this.left, this.right].find((side) => side.process === process && !side.isClosed)
   }
 
   /** Closes a side gracefully: written data arrives, then the end of the stream. With unread data, aborts. */
   close(side: Side): void {
-    if (side.isGone) return
+    if (side.isClosed) return
     if (side.incoming.hasUnread) return this.abort(side)
-    side.isGone = true
-    side.saidEnd = true
+    side.isClosed = true
+    side.sentFin = true
     side.incoming.stopReading(refused)
     side.outgoing.finish()
   }
 
   /** Drops this side and sends a reset to the other side. */
   abort(side: Side): void {
-    if (side.isGone) return
+    if (side.isClosed) return
     this.lose(side)
     this.sendReset(side)
   }
 
   /** Drops this side without notifying the other side. */
   lose(side: Side): void {
-    if (side.isGone) return
-    side.isGone = true
+    if (side.isClosed) return
+    side.isClosed = true
     // Stop sending first. Otherwise the program could react to the read error by sending more data.
-    side.outgoing.vanish()
+    side.outgoing.dropUnsent()
     side.incoming.stopReading(broken)
   }
 
   /** Drops this side because its machine lost power. */
-  vanish(side: Side): void {
-    side.isGone = true
-    side.outgoing.vanish()
+  powerOff(side: Side): void {
+    side.isClosed = true
+    side.outgoing.dropUnsent()
   }
 
   /** Breaks both sides. A random prefix of the data in flight is delivered before the error. */
   reset(): void {
     for (const side of [this.left, this.right]) {
-      side.incoming.tear()
+      side.incoming.truncateInFlight()
       this.lose(side)
     }
   }
 
   private stream(
-    way: Way,
-    from: Place,
-    to: Place,
+    route: Route,
+    from: Endpoint,
+    to: Endpoint,
     sides: () => readonly [from: Side, to: Side]
   ): SimStream {
-    let isStuck = false
-    return new SimStream(way, {
+    let isTimeoutSet = false
+    return new SimStream(route, {
       sender: from.process,
       receiver: to.process,
-      takes: (isEnd) => {
+      onPacket: (isEnd) => {
         const [, receiver] = sides()
-        if (receiver.isGone && !(isEnd && receiver.saidEnd)) this.sendReset(receiver)
-        return !receiver.isGone
+        if (receiver.isClosed && !(isEnd && receiver.sentFin)) this.sendReset(receiver)
+        return !receiver.isClosed
       },
-      onStuck: () => {
-        if (isStuck) return
-        isStuck = true
+      onUnacknowledged: () => {
+        if (isTimeoutSet) return
+        isTimeoutSet = true
         this.net.kernel.setTimer(this.net, this.giveUpMs, () => {
-          isStuck = false
-          if (way.there.isCut || way.back.isCut) this.lose(sides()[0])
+          isTimeoutSet = false
+          if (route.forward.isCut || route.reverse.isCut) this.lose(sides()[0])
         })
       }
     })
@@ -129,7 +134,7 @@ export class SimConnection {
   private sendReset(from: Side): void {
     const other = from === this.left ? this.right : this.left
     const link = from === this.left ? this.links[0] : this.links[1]
-    if (from.host.isDark || link.isCut) return
+    if (from.host.isPoweredOff || link.isCut) return
     const { kernel } = this.net
     kernel.setTimer(this.net, link.delayMs(kernel.nowMs, 1), () => this.lose(other))
   }

@@ -8,10 +8,10 @@ import { SimProcess } from "../kernel/SimProcess.ts"
 import type { Host } from "./Host.ts"
 import { Link } from "./Link.ts"
 import type { NetProfile } from "./NetProfile.ts"
-import { type Place, SimConnection, type Side } from "./SimConnection.ts"
+import { type Endpoint, SimConnection, type Side } from "./SimConnection.ts"
 
 /** A process that accepts connections at an address. */
-export interface Listening extends Place {
+export interface Listening extends Endpoint {
   readonly onConnection: (connection: SimConnection, side: Side) => void
 }
 
@@ -38,7 +38,7 @@ export class SimNet {
   }
 
   addHost(name: string, ip: string): Host {
-    const host: Host = { name, isDark: false }
+    const host: Host = { name, isPoweredOff: false }
     this.hosts.set(ip, host)
     return host
   }
@@ -46,7 +46,7 @@ export class SimNet {
   /**
    * Assigns `ip` to `host`, in addition to its other addresses. Without `host`, packets to `ip` are dropped.
    */
-  settle(ip: string, host: Host = { name: ip, isDark: true }): void {
+  assignIp(ip: string, host: Host = { name: ip, isPoweredOff: true }): void {
     this.hosts.set(ip, host)
   }
 
@@ -68,36 +68,36 @@ export class SimNet {
     return link
   }
 
-  connect(from: Place, to: Place): SimConnection {
+  connect(from: Endpoint, to: Endpoint): SimConnection {
     const links = [
       this.link(from.host.name, to.host.name),
       this.link(to.host.name, from.host.name)
     ] as const
     const connection = new SimConnection(this.process, from, to, links)
-    for (const known of this.connections) if (known.isOver) this.connections.delete(known)
+    for (const known of this.connections) if (known.isFullyClosed) this.connections.delete(known)
     this.connections.add(connection)
     return connection
   }
 
   /** The connections between two machines that are open on at least one side. */
   between(one: string, other: string): ReadonlyArray<SimConnection> {
-    return [...this.connections].filter(({ isOver, left, right }) => {
+    return [...this.connections].filter(({ isFullyClosed, left, right }) => {
       const names = [left.host.name, right.host.name]
-      return !isOver && names.includes(one) && names.includes(other)
+      return !isFullyClosed && names.includes(one) && names.includes(other)
     })
   }
 
   /**
    * Removes the listeners of an ended process and closes its connections, silently if the machine lost power.
    */
-  end({ host, process }: Place): void {
+  end({ host, process }: Endpoint): void {
     for (const [address, { process: owner }] of this.listening) {
       if (owner === process) this.listening.delete(address)
     }
     for (const connection of this.connections) {
       const side = connection.sideOf(process)
       if (side === undefined) continue
-      if (host.isDark) connection.vanish(side)
+      if (host.isPoweredOff) connection.powerOff(side)
       else connection.close(side)
     }
   }

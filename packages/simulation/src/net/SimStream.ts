@@ -3,9 +3,9 @@
  * blocks the writer while the receive window is full.
  *
  * ```
- *   write --> under way (timers) --> arrived --> read
+ *   write --> in flight (timers) --> arrived --> read
  *     ^                                           |
- *     +------------ room, by the way back --------+
+ *     +------ window update, on reverse link -----+
  * ```
  */
 import * as Arr from "effect/Array"
@@ -17,11 +17,11 @@ import type { Link } from "./Link.ts"
 import { broken, ended, refused } from "./socketErrors.ts"
 
 /** The links between a sender and a receiver. */
-export interface Way {
+export interface Route {
   /** The network's pseudo-process. It never crashes, so packets in flight outlive their sender. */
   readonly net: SimProcess
-  readonly there: Link
-  readonly back: Link
+  readonly forward: Link
+  readonly reverse: Link
 }
 
 /** The processes at both ends of the stream, and callbacks to its connection. */
@@ -29,9 +29,9 @@ export interface Ends {
   readonly sender: SimProcess
   readonly receiver: SimProcess
   /** Called when a packet arrives. Returns whether the receiving side is still open. */
-  readonly takes: (isEnd: boolean) => boolean
+  readonly onPacket: (isEnd: boolean) => boolean
   /** Called when a packet is sent that cannot be acknowledged, because a link is cut. */
-  readonly onStuck: () => void
+  readonly onUnacknowledged: () => void
 }
 
 interface Packet {
@@ -47,19 +47,19 @@ const windowBytes = 64 * 1024
 const pieceMaxBytes = 16 * 1024
 
 export class SimStream {
-  private readonly way: Way
+  private readonly route: Route
   private readonly ends: Ends
-  private readonly underWay: Array<Packet> = []
+  private readonly inFlight: Array<Packet> = []
   private lastAtMs = 0
   private unreadBytes = 0
   private arrived: Array<Uint8Array> = []
-  private sendOver: Socket.SocketError | undefined = undefined
-  private readOver: Socket.SocketError | undefined = undefined
+  private writeError: Socket.SocketError | undefined = undefined
+  private readError: Socket.SocketError | undefined = undefined
   private writer: ((written: Written) => void) | undefined = undefined
   private reader: ((read: Read) => void) | undefined = undefined
 
-  constructor(way: Way, ends: Ends) {
-    this.way = way
+  constructor(route: Route, ends: Ends) {
+    this.route = route
     this.ends = ends
   }
 
@@ -78,7 +78,7 @@ export class SimStream {
   write(bytes: Uint8Array): Written {
     return Effect.callback((resume) => {
       if (!this.ends.sender.isAlive) return
-      if (this.sendOver !== undefined) return resume(Effect.fail(refused))
+      if (this.writeError !== undefined) return resume(Effect.fail(refused))
       this.unreadBytes += bytes.length
       for (const piece of this.pieces(bytes)) this.send(piece)
       if (this.unreadBytes <= windowBytes) return resume(Effect.void)
@@ -91,32 +91,32 @@ export class SimStream {
 
   /** Ends the stream. Data written earlier still arrives. */
   finish(): void {
-    if (this.sendOver !== undefined) return
+    if (this.writeError !== undefined) return
     this.stopSending(refused)
     this.send(undefined)
   }
 
   stopSending(error: Socket.SocketError): void {
-    if (this.sendOver !== undefined) return
-    this.sendOver = error
+    if (this.writeError !== undefined) return
+    this.writeError = error
     this.wakeWriter(Effect.fail(refused))
   }
 
   /** Discards unread data and fails the reader with `error`. */
   stopReading(error: Socket.SocketError): void {
-    if (this.readOver !== undefined && this.readOver !== ended) return
+    if (this.readError !== undefined && this.readError !== ended) return
     this.arrived = []
-    this.readOver = error
+    this.readError = error
     this.ends.receiver.deliver(() => this.wakeReader())
   }
 
   /** Delivers a random prefix of the bytes in flight now, and drops the rest. */
-  tear(): void {
-    let bytes = this.way.there.random.below(
-      1 + this.underWay.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
+  truncateInFlight(): void {
+    let bytes = this.route.forward.random.below(
+      1 + this.inFlight.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
     )
-    for (const { bytes: sent, timer } of this.underWay.splice(0)) {
-      if (timer !== undefined) this.way.net.kernel.cancel(timer)
+    for (const { bytes: sent, timer } of this.inFlight.splice(0)) {
+      if (timer !== undefined) this.route.net.kernel.cancel(timer)
       if (sent === undefined || bytes === 0) continue
       this.take(sent.subarray(0, bytes))
       bytes -= Math.min(bytes, sent.length)
@@ -124,19 +124,19 @@ export class SimStream {
   }
 
   /** Fails the writer and drops the packets that have not left the sender's machine. */
-  vanish(): void {
+  dropUnsent(): void {
     this.stopSending(broken)
-    const sent = this.underWay.filter(({ timer }) => timer !== undefined)
-    this.underWay.splice(0, Infinity, ...sent)
+    const sent = this.inFlight.filter(({ timer }) => timer !== undefined)
+    this.inFlight.splice(0, Infinity, ...sent)
   }
 
   readonly resend = (): void => {
-    for (const packet of this.underWay) if (packet.timer === undefined) this.launch(packet)
+    for (const packet of this.inFlight) if (packet.timer === undefined) this.transmit(packet)
   };
 
   private *pieces(bytes: Uint8Array): Iterable<Uint8Array> {
-    const { random } = this.way.there
-    const isSplit = random.chance(this.way.there.profile.splitRatio)
+    const { random } = this.route.forward
+    const isSplit = random.chance(this.route.forward.profile.splitRatio)
     const first = random.below(bytes.length)
     let at = 0
     if (isSplit && first > 0 && first < pieceMaxBytes) yield bytes.subarray(0, (at = first))
@@ -145,34 +145,34 @@ export class SimStream {
 
   private send(bytes: Uint8Array | undefined): void {
     const packet: Packet = { bytes, timer: undefined }
-    const { there, back } = this.way
-    this.underWay.push(packet)
-    if (there.isCut) there.wait(this)
-    else this.launch(packet)
-    if (there.isCut || back.isCut) this.ends.onStuck()
+    const { forward, reverse } = this.route
+    this.inFlight.push(packet)
+    if (forward.isCut) forward.wait(this)
+    else this.transmit(packet)
+    if (forward.isCut || reverse.isCut) this.ends.onUnacknowledged()
   }
 
-  private launch(packet: Packet): void {
-    const { there, net } = this.way
+  private transmit(packet: Packet): void {
+    const { forward, net } = this.route
     const { kernel } = net
-    const atMs = kernel.nowMs + there.delayMs(kernel.nowMs, packet.bytes?.length ?? 1)
+    const atMs = kernel.nowMs + forward.delayMs(kernel.nowMs, packet.bytes?.length ?? 1)
     this.lastAtMs = Math.max(this.lastAtMs, atMs)
     packet.timer = kernel.setTimer(net, this.lastAtMs - kernel.nowMs, () => this.arrive())
   }
 
   private arrive(): void {
-    const { bytes } = this.underWay.shift()!
-    const { hash } = this.way.net.kernel
-    hash.mix(this.way.there.number)
+    const { bytes } = this.inFlight.shift()!
+    const { hash } = this.route.net.kernel
+    hash.mix(this.route.forward.number)
     if (bytes !== undefined) hash.mixBytes(bytes)
-    if (!this.ends.takes(bytes === undefined)) return
+    if (!this.ends.onPacket(bytes === undefined)) return
     if (bytes !== undefined) return this.take(bytes)
-    this.readOver ??= ended
+    this.readError ??= ended
     this.ends.receiver.deliver(() => this.wakeReader())
   }
 
   private take(bytes: Uint8Array): void {
-    if (this.readOver !== undefined) return
+    if (this.readError !== undefined) return
     this.arrived.push(bytes)
     this.ends.receiver.deliver(() => this.wakeReader())
   }
@@ -184,11 +184,11 @@ export class SimStream {
       const taken = this.arrived
       this.arrived = []
       this.reader = undefined
-      this.makeRoom(taken)
+      this.freeWindow(taken)
       resume(Effect.succeed(taken))
-    } else if (this.readOver !== undefined) {
+    } else if (this.readError !== undefined) {
       this.reader = undefined
-      resume(Effect.fail(this.readOver))
+      resume(Effect.fail(this.readError))
     }
   }
 
@@ -196,19 +196,19 @@ export class SimStream {
    * Frees window space for bytes that were read. If the window was full, notifies the writer over the reverse
    * link.
    */
-  private makeRoom(taken: ReadonlyArray<Uint8Array>): void {
+  private freeWindow(taken: ReadonlyArray<Uint8Array>): void {
     const wasFull = this.unreadBytes > windowBytes
     for (const { length } of taken) this.unreadBytes -= length
     if (!wasFull || this.unreadBytes > windowBytes) return
-    const { back } = this.way
-    if (back.isCut) back.wait({ resend: () => this.tellRoom() })
-    else this.tellRoom()
+    const { reverse } = this.route
+    if (reverse.isCut) reverse.wait({ resend: () => this.sendWindowUpdate() })
+    else this.sendWindowUpdate()
   }
 
-  private tellRoom(): void {
-    const { back, net } = this.way
+  private sendWindowUpdate(): void {
+    const { reverse, net } = this.route
     const { kernel } = net
-    kernel.setTimer(net, back.delayMs(kernel.nowMs, 1), () => {
+    kernel.setTimer(net, reverse.delayMs(kernel.nowMs, 1), () => {
       if (this.unreadBytes <= windowBytes) this.wakeWriter(Effect.void)
     })
   }

@@ -6,7 +6,7 @@ import * as Address from "@distri/core/transport/Address"
 import { DialFailed } from "@distri/core/transport/Transport"
 import * as Effect from "effect/Effect"
 import type * as Socket from "effect/socket/Socket"
-import type { Place, SimConnection } from "./SimConnection.ts"
+import type { Endpoint, SimConnection } from "./SimConnection.ts"
 import type { SimNet } from "./SimNet.ts"
 import { simSocket } from "./simSocket.ts"
 
@@ -15,7 +15,7 @@ const triesAtMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
 /** Never completes if no reply arrives, so the caller must add a timeout. */
 export const dial = (
   net: SimNet,
-  from: Place,
+  from: Endpoint,
   address: Address.Address
 ): Effect.Effect<Socket.Socket, DialFailed> =>
   Effect.callback((resume) => {
@@ -24,29 +24,29 @@ export const dial = (
       return resume(failed(address, "no machine of this name is known"))
     }
     const { kernel } = net
-    const there = net.link(from.host.name, to.name)
-    const back = net.link(to.name, from.host.name)
+    const forward = net.link(from.host.name, to.name)
+    const reverse = net.link(to.name, from.host.name)
     let connection: SimConnection | undefined
-    let isOver = false
+    let isFinished = false
 
     const answer = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
-      if (back.isCut) return
-      kernel.setTimer(net.process, back.delayMs(kernel.nowMs, 1), () =>
+      if (reverse.isCut) return
+      kernel.setTimer(net.process, reverse.delayMs(kernel.nowMs, 1), () =>
         from.process.deliver(() => {
-          if (isOver) return
+          if (isFinished) return
           finish()
           resume(result())
         })
       )
     }
     const arrive = () => {
-      if (to.isDark) return
+      if (to.isPoweredOff) return
       if (connection === undefined) {
         const listening = net.listening.get(address)
         if (listening === undefined) return answer(() => refused(address))
         connection = net.connect(from, listening)
         const { right } = connection
-        if (isOver) connection.lose(connection.left)
+        if (isFinished) connection.lose(connection.left)
         listening.process.deliver(() => listening.onConnection(connection!, right))
       }
       const { left } = connection
@@ -54,11 +54,11 @@ export const dial = (
     }
     const tries = triesAtMs.map((afterMs) =>
       kernel.setTimer(net.process, afterMs, () => {
-        if (!there.isCut) kernel.setTimer(net.process, there.delayMs(kernel.nowMs, 1), arrive)
+        if (!forward.isCut) kernel.setTimer(net.process, forward.delayMs(kernel.nowMs, 1), arrive)
       })
     )
     const finish = () => {
-      isOver = true
+      isFinished = true
       for (const one of tries) kernel.cancel(one)
     }
     return Effect.sync(() => {

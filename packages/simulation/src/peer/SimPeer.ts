@@ -57,7 +57,7 @@ const secretOf = (text: string) => Redacted.make(new Uint8Array(hash("sha256", t
 export const layerNode: Layer.Layer<Keyed, never, Transport | SecureRandom> = Layer.mergeAll(
   Layer.effect(
     Transport,
-    Effect.map(Transport, (plain) => proving(plain, { _tag: "Node" }))
+    Effect.map(Transport, (plain) => withProof(plain, { _tag: "Node" }))
   ),
   Layer.succeed(CloudKeys, {
     sealing: [secretOf("cloud")],
@@ -87,7 +87,7 @@ export const layerKeys = (
         renewed: () => Effect.void
       }
       const proof: Proof = { _tag: "Client", id: signerOf(yield* cardOf(keys)), name }
-      const transport = proving(yield* Transport, proof)
+      const transport = withProof(yield* Transport, proof)
       return Context.make(Transport, transport).pipe(
         Context.add(PeerKeys, keys),
         Context.add(PeerTransport, {
@@ -118,7 +118,7 @@ export const layer = <Rpcs extends Rpc.Any = never>(
     Layer.provide(layerKeys(options.name, options.cluster))
   )
 
-const proving = ({ dial, listen }: Transport["Service"], proof: Proof) =>
+const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   Transport.of({
     isProven: true,
     dial: (address) =>

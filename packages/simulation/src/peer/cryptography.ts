@@ -31,7 +31,8 @@ export const layer: Layer.Layer<
   )
 )
 
-const unsupported = (what: string) => Effect.die(new Error(`the simulator has no ${what}`))
+const unsupported = (what: string) =>
+  Effect.die(new Error(`the simulator does not support ${what}`))
 
 const attempt = (
   module: CryptoError["module"],

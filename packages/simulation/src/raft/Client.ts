@@ -6,7 +6,7 @@
 import { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Operation } from "./History.ts"
-import { registersMax } from "./Machine.ts"
+import { registersMax } from "./StateMachine.ts"
 import type { Process } from "./Process.ts"
 import type { Answer } from "./process/Requests.ts"
 import { leaderOf, oldestLeader } from "./quorums.ts"
@@ -80,13 +80,13 @@ export class Client {
     const { random, cloud } = this
     const attempt = ++this.attempt
     const prefersLeader = random.chance(operation.kind === "read" ? 0.4 : 0.9)
-    const anyone = random.pick(cloud.nodes)
+    const randomNode = random.pick(cloud.nodes)
     // The liveness phase tests whether writes commit, not leader discovery, so clients are given the leader.
     const leader = cloud.isFaulty ? this.believedLeader : leaderOf(cloud)
     // Send some reads to a deposed leader, which is the node most likely to return stale data.
     const deposed =
       operation.kind === "read" && random.chance(0.2) ? oldestLeader(cloud) : undefined
-    const target = deposed ?? (prefersLeader ? leader : undefined) ?? anyone
+    const target = deposed ?? (prefersLeader ? leader : undefined) ?? randomNode
     const paddingBytes = random.below(cloud.profile.paddingMaxBytes + 1)
     const reply = (answer: Answer) => this.onReply(operation, attempt, target, answer)
     const isLost = random.chance(0.01) && cloud.isFaulty

@@ -13,7 +13,7 @@ import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { ShellBreaks } from "./Breaks.ts"
 import type { DiskImage } from "./Invariant.ts"
-import type { MachineImage } from "./Machine.ts"
+import type { StateMachineImage } from "./StateMachine.ts"
 
 /** How much of the unsynced data survives a crash. */
 interface CrashOutcome {
@@ -36,10 +36,10 @@ export class Disk implements DiskImage {
   private before: LogIndex
   private entries: Array<Entry> = []
   private unsynced: Array<Batch> = []
-  private readonly images = new Map<string, MachineImage>()
+  private readonly images = new Map<string, StateMachineImage>()
   private readonly breaks: ShellBreaks
 
-  constructor(restored: Restored, image: MachineImage, breaks: ShellBreaks) {
+  constructor(restored: Restored, image: StateMachineImage, breaks: ShellBreaks) {
     this.hardState = restored.hardState
     this.snapshot = restored.snapshot
     this.before = restored.snapshot.index
@@ -76,12 +76,12 @@ export class Disk implements DiskImage {
   /** Makes the oldest unsynced batch durable. */
   syncOne(): Batch {
     const batch = this.unsynced.shift()!
-    this.take(batch)
+    this.persist(batch)
     return batch
   }
 
   /** Stores a snapshot durably. Above `snapshotsKept`, evicts the oldest snapshots that are not in use. */
-  store(snapshot: SnapshotMeta, image: MachineImage): void {
+  store(snapshot: SnapshotMeta, image: StateMachineImage): void {
     // Delete first, so that a snapshot that is stored again moves to the end of the eviction order.
     this.images.delete(snapshot.reference)
     this.images.set(snapshot.reference, image)
@@ -94,7 +94,7 @@ export class Disk implements DiskImage {
     }
   }
 
-  image(reference: string): MachineImage | undefined {
+  image(reference: string): StateMachineImage | undefined {
     return this.images.get(reference)
   }
 
@@ -137,11 +137,11 @@ export class Disk implements DiskImage {
     for (const { batch, length, hasEnd } of written) {
       const isWhole = hasEnd && batch.entries.length === length
       if (!isWhole && this.breaks.acceptTornBatch !== true) return
-      this.take(batch)
+      this.persist(batch)
     }
   }
 
-  private take(batch: Batch): void {
+  private persist(batch: Batch): void {
     this.hardState = batch.hardState
     if (batch.snapshot !== undefined) {
       this.snapshot = batch.snapshot

@@ -24,22 +24,22 @@ export class EventHeap {
   set(atMs: number, task: Task): void {
     const order = this.count++
     const { times, orders, tasks } = this
-    let place = tasks.length
+    let position = tasks.length
     times.push(atMs)
     orders.push(order)
     tasks.push(task)
     // A new task has the highest order of all, so only an earlier time moves it up.
-    while (place > 0) {
-      const parent = (place - 1) >> 1
+    while (position > 0) {
+      const parent = (position - 1) >> 1
       if (times[parent]! <= atMs) break
-      times[place] = times[parent]!
-      orders[place] = orders[parent]!
-      tasks[place] = tasks[parent]!
-      place = parent
+      times[position] = times[parent]!
+      orders[position] = orders[parent]!
+      tasks[position] = tasks[parent]!
+      position = parent
     }
-    times[place] = atMs
-    orders[place] = order
-    tasks[place] = task
+    times[position] = atMs
+    orders[position] = order
+    tasks[position] = task
   }
 
   /** Removes and returns the earliest task. The heap must not be empty. */
@@ -48,28 +48,28 @@ export class EventHeap {
     const time = this.times.pop()!
     const order = this.orders.pop()!
     const task = this.tasks.pop()!
-    if (this.tasks.length > 0) this.sink(time, order, task)
+    if (this.tasks.length > 0) this.siftDown(time, order, task)
     return first
   }
 
-  private sink(time: number, order: number, task: Task): void {
+  private siftDown(time: number, order: number, task: Task): void {
     const { times, orders, tasks } = this
     const size = tasks.length
-    let place = 0
-    for (let child = 1; child < size; child = 2 * place + 1) {
+    let position = 0
+    for (let child = 1; child < size; child = 2 * position + 1) {
       const right = child + 1
       if (right < size && isBefore(times[right]!, orders[right]!, times[child]!, orders[child]!)) {
         child = right
       }
       if (isBefore(time, order, times[child]!, orders[child]!)) break
-      times[place] = times[child]!
-      orders[place] = orders[child]!
-      tasks[place] = tasks[child]!
-      place = child
+      times[position] = times[child]!
+      orders[position] = orders[child]!
+      tasks[position] = tasks[child]!
+      position = child
     }
-    times[place] = time
-    orders[place] = order
-    tasks[place] = task
+    times[position] = time
+    orders[position] = order
+    tasks[position] = task
   }
 }
 

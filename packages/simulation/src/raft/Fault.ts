@@ -85,7 +85,7 @@ export interface SlowApply extends Lasting {
 }
 
 /** Injects one event into the Raft core of `node`, whether or not that node is the leader. */
-export interface Nudge extends At {
+export interface InjectedEvent extends At {
   readonly kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"
   readonly node: string
   /** The target of a `transfer`, or the node that is reported as `unreachable`. */
@@ -130,7 +130,7 @@ export type Fault =
   | Pause
   | SlowDisk
   | SlowApply
-  | Nudge
+  | InjectedEvent
   | TakeSnapshot
   | Flood
   | Membership

@@ -1,6 +1,6 @@
 /** Injects each fault at its scheduled time, and ends all faults when the liveness phase begins. */
 import type { Cloud } from "./Cloud.ts"
-import type { Fault, Flood, Nudge } from "./Fault.ts"
+import type { Fault, Flood, InjectedEvent } from "./Fault.ts"
 import { isNetworkFault, type NetworkFault } from "./Network.ts"
 import type { Operator } from "./Operator.ts"
 import type { Process } from "./Process.ts"
@@ -8,8 +8,8 @@ import type { Process } from "./Process.ts"
 export class Faults {
   private readonly cloud: Cloud
   private readonly operator: Operator
-  private readonly lasting = new Set<Fault>()
-  private isOver = false
+  private readonly active = new Set<Fault>()
+  private isStopped = false
 
   constructor(cloud: Cloud, operator: Operator, faults: ReadonlyArray<Fault>) {
     this.cloud = cloud
@@ -19,42 +19,42 @@ export class Faults {
 
   /** Ends all faults and restarts crashed nodes, for the liveness phase (RA18). */
   heal(): void {
-    for (const fault of this.lasting) this.end(fault)
-    this.isOver = true
+    for (const fault of this.active) this.end(fault)
+    this.isStopped = true
     this.cloud.isFaulty = false
     this.cloud.network.heal()
     this.operator.heal()
     for (const node of this.cloud.nodes) {
       node.disarm()
-      if (node.isFounded) node.start()
+      if (node.isProvisioned) node.start()
     }
     this.cloud.emit({ _tag: "Healed" })
   }
 
   private begin(fault: Fault): void {
-    if (this.isOver) return
+    if (this.isStopped) return
     this.cloud.emit({ _tag: "FaultBegan", fault })
     if ("forMs" in fault) {
-      this.lasting.add(fault)
+      this.active.add(fault)
       this.cloud.heap.set(this.cloud.nowMs + fault.forMs, () => this.end(fault))
     }
     if (isNetworkFault(fault)) return this.cloud.network.begin(fault)
     if (fault.kind === "flood") return this.flood(fault.entries)
     const node = this.cloud.named(fault.node)
-    if (node !== undefined) this.strike(node, fault)
+    if (node !== undefined) this.injectAtNode(node, fault)
   }
 
-  private strike(node: Process, fault: Exclude<Fault, NetworkFault | Flood>): void {
+  private injectAtNode(node: Process, fault: Exclude<Fault, NetworkFault | Flood>): void {
     switch (fault.kind) {
       case "crash":
         return this.victim(node)?.arm(fault)
       case "pause":
         return node.pause(fault)
       case "slowDisk":
-        node.pace.slowSyncMs += fault.syncMs
+        node.speed.slowSyncMs += fault.syncMs
         return
       case "slowApply":
-        node.pace.slowApplyMs += fault.applyMs
+        node.speed.slowApplyMs += fault.applyMs
         return
       case "snapshot":
         return node.run(() => node.applier.takeSnapshot(fault.keep))
@@ -62,7 +62,7 @@ export class Faults {
       case "campaign":
       case "forgetLeader":
       case "unreachable":
-        return node.run(() => this.nudge(node, fault))
+        return node.run(() => this.injectEvent(node, fault))
       default:
         return this.operator.add(fault)
     }
@@ -80,7 +80,7 @@ export class Faults {
     }
   }
 
-  private nudge(node: Process, { kind, peer: name }: Nudge): void {
+  private injectEvent(node: Process, { kind, peer: name }: InjectedEvent): void {
     const peer = this.cloud.named(name)?.id
     if (kind === "campaign") node.step({ _tag: "CampaignRequested" })
     else if (kind === "forgetLeader") node.step({ _tag: "LeaderForgotten" })
@@ -90,12 +90,12 @@ export class Faults {
   }
 
   private end(fault: Fault): void {
-    if (!this.lasting.delete(fault)) return
+    if (!this.active.delete(fault)) return
     if (isNetworkFault(fault)) return this.cloud.network.end(fault)
     const node = "node" in fault ? this.cloud.named(fault.node) : undefined
     if (node === undefined) return
     if (fault.kind === "pause") node.resume(fault)
-    if (fault.kind === "slowDisk") node.pace.slowSyncMs -= fault.syncMs
-    if (fault.kind === "slowApply") node.pace.slowApplyMs -= fault.applyMs
+    if (fault.kind === "slowDisk") node.speed.slowSyncMs -= fault.syncMs
+    if (fault.kind === "slowApply") node.speed.slowApplyMs -= fault.applyMs
   }
 }

@@ -32,7 +32,7 @@ export interface DiskImage {
 }
 
 /** The replicated state machine of one node. */
-export interface MachineView {
+export interface StateMachineView {
   readonly applied: LogIndex
   /** Rolling digest of all that was applied: the same at the same index on every node (RA5). */
   readonly digest: number
@@ -51,7 +51,7 @@ export interface SimNode {
   /** Undefined while the process is down. */
   readonly raft: RaftView | undefined
   readonly disk: DiskImage
-  readonly machine: MachineView
+  readonly machine: StateMachineView
   readonly limits: RaftConfig
   /** The complete state of the Raft core, in its canonical encoding. */
   readonly encoded: () => Uint8Array | undefined

@@ -8,13 +8,13 @@ import type { Broken, RunStats } from "./Report.ts"
 import { eventTags, messageTags, worldTags } from "./tags.ts"
 import type { Check, Invariant, SimNode, World, WorldEvent } from "./Invariant.ts"
 
-interface Watch {
+interface RuleCheck {
   readonly rule: string
   readonly check: Check
 }
 
 /** An event with its simulated time. */
-export interface Noted {
+export interface TimedEvent {
   readonly atMs: number
   readonly event: WorldEvent
 }
@@ -28,7 +28,7 @@ const keptEvents = 50
 const encodeEvery = 1_000
 
 const hexadecimal = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
-const none: ReadonlyArray<Watch> = []
+const none: ReadonlyArray<RuleCheck> = []
 const nothing = new Uint8Array()
 
 export class Journal {
@@ -50,7 +50,7 @@ export class Journal {
     lateElections: 0
   } satisfies Partial<Record<keyof RunStats, number>>
   private readonly eventsMax: number
-  private readonly watches: Record<string, Array<Watch>> = {}
+  private readonly checksByTag: Record<string, Array<RuleCheck>> = {}
   private readonly ring: Array<WorldEvent> = []
   private readonly ringMs: Array<number> = []
   private low = 0x811c9dc5
@@ -59,11 +59,11 @@ export class Journal {
   constructor(invariants: ReadonlyArray<Invariant>, eventsMax: number) {
     this.eventsMax = eventsMax
     for (const { rule, on, make } of invariants) {
-      const watch: Watch = { rule, check: make() }
+      const ruleCheck: RuleCheck = { rule, check: make() }
       for (const tag of on) {
-        const others = this.watches[tag]
-        if (others === undefined) this.watches[tag] = [watch]
-        else others.push(watch)
+        const others = this.checksByTag[tag]
+        if (others === undefined) this.checksByTag[tag] = [ruleCheck]
+        else others.push(ruleCheck)
       }
     }
   }
@@ -73,27 +73,27 @@ export class Journal {
   }
 
   /** The last events, oldest first. */
-  get last(): ReadonlyArray<Noted> {
+  get last(): ReadonlyArray<TimedEvent> {
     const first = Math.max(0, this.events - keptEvents)
     return Array.from({ length: this.events - first }, (_, at) => {
-      const place = (first + at) % keptEvents
-      return { atMs: this.ringMs[place]!, event: this.ring[place]! }
+      const position = (first + at) % keptEvents
+      return { atMs: this.ringMs[position]!, event: this.ring[position]! }
     })
   }
 
   add(world: World, event: WorldEvent): void {
     // Only the first violation matters; later ones may be its consequences.
     if (this.broken !== undefined) return
-    const place = this.events++ % keptEvents
-    this.ring[place] = event
-    this.ringMs[place] = world.nowMs
+    const position = this.events++ % keptEvents
+    this.ring[position] = event
+    this.ringMs[position] = world.nowMs
     this.mix(Math.round(world.nowMs * 1_000))
     this.mix(worldTags[event._tag])
     this.note(event)
     if (event._tag === "Ended") for (const node of world.nodes) this.mixState(node)
-    const watches = this.watches[event._tag] ?? none
-    for (let at = 0; at < watches.length; at++) {
-      const { rule, check } = watches[at]!
+    const checksByTag = this.checksByTag[event._tag] ?? none
+    for (let at = 0; at < checksByTag.length; at++) {
+      const { rule, check } = checksByTag[at]!
       const detail = check(world, event)
       if (detail !== undefined) return this.breakRule(rule, detail, world.nowMs)
     }
@@ -101,7 +101,7 @@ export class Journal {
   }
 
   /** Records `problem`, if defined, as a liveness violation (RA18). */
-  judge(problem: string | undefined, atMs: number): void {
+  recordLiveness(problem: string | undefined, atMs: number): void {
     if (problem !== undefined) this.breakRule("RA18", problem, atMs)
   }
 

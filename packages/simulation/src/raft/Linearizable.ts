@@ -4,7 +4,7 @@
  */
 import { Linearizability, Register } from "../checker/index.ts"
 import type { Model } from "../checker/Model.ts"
-import type { Operation as Judged } from "../checker/Operation.ts"
+import type { Operation as CheckerOperation } from "../checker/Operation.ts"
 import type { Operation } from "./History.ts"
 import type { Invariant } from "./Invariant.ts"
 
@@ -23,13 +23,18 @@ export const linearizable: Invariant = {
   title: "Linearizable",
   on: ["Ended"],
   make: () => (world) => {
-    const report = Linearizability.check(registers, world.history.operations.flatMap(judged))
+    const report = Linearizability.check(
+      registers,
+      world.history.operations.flatMap(toCheckerOperations)
+    )
     return report._tag === "Linearizable" ? undefined : Linearizability.describe(registers, report)
   }
 }
 
 /** Converts an operation for the checker. Unanswered reads are dropped, because they constrain nothing. */
-const judged = (operation: Operation): ReadonlyArray<Judged<Input, Output>> => {
+const toCheckerOperations = (
+  operation: Operation
+): ReadonlyArray<CheckerOperation<Input, Output>> => {
   const { client, kind, key, value, expected, calledAt, answeredAt, result } = operation
   if (kind === "read" && answeredAt === undefined) return []
   const input: Input =

@@ -11,30 +11,30 @@ import { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Membership } from "./Fault.ts"
 import type { Process } from "./Process.ts"
-import { canDecide, leaderOf } from "./quorums.ts"
+import { hasQuorum, leaderOf } from "./quorums.ts"
 
-type Place = "voter" | "learner" | "nowhere"
+type Role = "voter" | "learner" | "none"
 
 /** The target role of one node, or of two nodes in a joint change, with a deadline. */
-interface Wish {
-  readonly goals: ReadonlyArray<{ readonly node: Process; readonly place: Place }>
+interface Plan {
+  readonly goals: ReadonlyArray<{ readonly node: Process; readonly role: Role }>
   readonly untilMs: number
 }
 
 const everyMs = 100
-const patienceMs = 8_000
+const planTimeoutMs = 8_000
 
 export class Operator {
   private readonly cloud: Cloud
   private readonly random: Random
-  private wishes: Array<Wish> = []
+  private plans: Array<Plan> = []
   /** In the liveness phase no plan runs, but members that lost their disks are still removed. */
-  private isHealing = false
+  private isLivenessPhase = false
 
   constructor(cloud: Cloud) {
     this.cloud = cloud
     this.random = new Random(cloud.seed, "operator")
-    this.setNext()
+    this.scheduleNext()
   }
 
   add(fault: Membership): void {
@@ -44,23 +44,23 @@ export class Operator {
     switch (fault.kind) {
       case "add":
       case "demote":
-        return this.wish([[node, "learner"]])
+        return this.plan([[node, "learner"]])
       case "promote":
-        this.wish([[node, "learner"]])
-        return this.wish([[node, "voter"]])
+        this.plan([[node, "learner"]])
+        return this.plan([[node, "voter"]])
       case "remove":
-        return this.wish([[node, "nowhere"]])
+        return this.plan([[node, "none"]])
       case "replace":
-        this.wish([[peer, "learner"]])
-        this.wish([[node, "nowhere"]])
-        return this.wish([[peer, "voter"]])
+        this.plan([[peer, "learner"]])
+        this.plan([[node, "none"]])
+        return this.plan([[peer, "voter"]])
       case "jointReplace":
-        return this.wish([
-          [node, "nowhere"],
+        return this.plan([
+          [node, "none"],
           [peer, "voter"]
         ])
       case "jointDemote":
-        return this.wish([
+        return this.plan([
           [node, "learner"],
           [peer, "voter"]
         ])
@@ -69,21 +69,21 @@ export class Operator {
 
   /** Drops all plans. Changes that are already in the log still complete. */
   heal(): void {
-    this.wishes = []
-    this.isHealing = true
+    this.plans = []
+    this.isLivenessPhase = true
   }
 
-  private wish(goals: ReadonlyArray<readonly [Process, Place]>): void {
-    this.wishes.push({
-      goals: goals.map(([node, place]) => ({ node, place })),
-      untilMs: this.cloud.nowMs + patienceMs * (this.wishes.length + 1)
+  private plan(goals: ReadonlyArray<readonly [Process, Role]>): void {
+    this.plans.push({
+      goals: goals.map(([node, role]) => ({ node, role })),
+      untilMs: this.cloud.nowMs + planTimeoutMs * (this.plans.length + 1)
     })
   }
 
-  private setNext(): void {
+  private scheduleNext(): void {
     this.cloud.heap.set(this.cloud.nowMs + everyMs, () => {
       this.work()
-      this.setNext()
+      this.scheduleNext()
     })
   }
 
@@ -97,17 +97,17 @@ export class Operator {
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
     }
-    const lost = this.lostMemory(configuration)
-    if (lost !== undefined) return this.replaceMemory(leader, configuration, lost)
-    const wish = this.wishes[0]
-    if (wish === undefined || this.isHealing) return
-    const steps = wish.goals.flatMap(({ node, place }) => stepTo(configuration, node.id, place))
-    if (steps.length === 0 || this.cloud.nowMs > wish.untilMs) this.wishes.shift()
-    else this.pursue(leader, wish, steps)
+    const lost = this.memberWithLostDisk(configuration)
+    if (lost !== undefined) return this.replaceMember(leader, configuration, lost)
+    const plan = this.plans[0]
+    if (plan === undefined || this.isLivenessPhase) return
+    const steps = plan.goals.flatMap(({ node, role }) => stepTo(configuration, node.id, role))
+    if (steps.length === 0 || this.cloud.nowMs > plan.untilMs) this.plans.shift()
+    else this.proposeSteps(leader, plan, steps)
   }
 
-  private pursue(leader: Process, wish: Wish, steps: ReadonlyArray<ConfChangeStep>): void {
-    for (const { node } of wish.goals) found(node)
+  private proposeSteps(leader: Process, plan: Plan, steps: ReadonlyArray<ConfChangeStep>): void {
+    for (const { node } of plan.goals) provision(node)
     const { configuration } = leader.raft!
     if (!this.isSurvivable(configuration, steps) || this.isBehind(leader, steps)) return
     const isJoint = steps.length > 1 || this.random.chance(0.1)
@@ -136,20 +136,20 @@ export class Operator {
   }
 
   /** Removes the id of a lost disk. If it was a voter, plans to add the new id as a learner and promote it. */
-  private replaceMemory(leader: Process, configuration: Configuration, lost: IncarnationId): void {
+  private replaceMember(leader: Process, configuration: Configuration, lost: IncarnationId): void {
     const node = this.cloud.named(lost.split("/")[0]!)!
-    if (configuration.voters.includes(lost)) this.wishAgain(node)
+    if (configuration.voters.includes(lost)) this.planRejoin(node)
     this.propose(leader, "Auto", [{ kind: "Remove", node: lost }])
   }
 
-  private wishAgain(node: Process): void {
-    const isWished = this.wishes.some(({ goals }) => goals.some((goal) => goal.node === node))
-    if (isWished || this.isHealing) return
-    this.wish([[node, "learner"]])
-    this.wish([[node, "voter"]])
+  private planRejoin(node: Process): void {
+    const isPlanned = this.plans.some(({ goals }) => goals.some((goal) => goal.node === node))
+    if (isPlanned || this.isLivenessPhase) return
+    this.plan([[node, "learner"]])
+    this.plan([[node, "voter"]])
   }
 
-  private lostMemory(configuration: Configuration): IncarnationId | undefined {
+  private memberWithLostDisk(configuration: Configuration): IncarnationId | undefined {
     const { voters, learners } = configuration
     return [...voters, ...learners].find((id) => this.cloud.node(id) === undefined)
   }
@@ -164,15 +164,15 @@ export class Operator {
     const kept = configuration.voters.filter((id) => !removed.includes(id))
     const voters = [...kept, ...added]
     const isAlive = (id: IncarnationId) => this.cloud.node(id) !== undefined
-    return voters.length > 0 && canDecide({ ...configuration, voters }, isAlive)
+    return voters.length > 0 && hasQuorum({ ...configuration, voters }, isAlive)
   }
 
   /** Whether to postpone promoting a learner that lags far behind. One call in ten ignores the lag. */
   private isBehind(leader: Process, steps: ReadonlyArray<ConfChangeStep>): boolean {
     const { progress, log } = leader.raft!
-    const isPatient = this.random.chance(0.9)
+    const waitsForCatchUp = this.random.chance(0.9)
     return (
-      isPatient &&
+      waitsForCatchUp &&
       steps.some(({ kind, node }) => {
         const match = progress.find(({ id }) => id === node)?.match ?? log.lastIndex
         return kind === "AddVoter" && match + 20 < log.lastIndex
@@ -185,19 +185,19 @@ export class Operator {
 const stepTo = (
   configuration: Configuration,
   id: IncarnationId,
-  place: Place
+  role: Role
 ): ReadonlyArray<ConfChangeStep> => {
   const isVoter = configuration.voters.includes(id)
   const isLearner = configuration.learners.includes(id)
-  const present: Place = isVoter ? "voter" : isLearner ? "learner" : "nowhere"
-  if (present === place) return []
-  const kind = place === "voter" ? "AddVoter" : place === "learner" ? "AddLearner" : "Remove"
+  const present: Role = isVoter ? "voter" : isLearner ? "learner" : "none"
+  if (present === role) return []
+  const kind = role === "voter" ? "AddVoter" : role === "learner" ? "AddLearner" : "Remove"
   return [{ kind, node: id }]
 }
 
 /** Starts a spare machine the first time it is needed. */
-const found = (node: Process): void => {
-  if (node.isFounded) return
-  node.isFounded = true
+const provision = (node: Process): void => {
+  if (node.isProvisioned) return
+  node.isProvisioned = true
   node.start()
 }

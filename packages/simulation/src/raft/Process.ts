@@ -22,9 +22,9 @@ import { Disk } from "./Disk.ts"
 import type { Task } from "./EventHeap.ts"
 import type { Crash, CrashPoint, Fault } from "./Fault.ts"
 import type { SimNode } from "./Invariant.ts"
-import { emptyImage, Machine } from "./Machine.ts"
+import { emptyImage, StateMachine } from "./StateMachine.ts"
 import { Applier } from "./process/Applier.ts"
-import { Pace } from "./process/Pace.ts"
+import { SpeedProfile } from "./process/SpeedProfile.ts"
 import { Requests } from "./process/Requests.ts"
 import { Writer } from "./process/Writer.ts"
 
@@ -36,16 +36,16 @@ export class Process implements SimNode {
   id: IncarnationId
   raft: RaftView | undefined = undefined
   disk: Disk
-  machine: Machine
+  machine: StateMachine
   limits: RaftConfig
   life = 0
   /** False for a spare machine that has never been added to the cluster, and so does not run. */
-  isFounded: boolean
+  isProvisioned: boolean
   applier: Applier
   requests: Requests
   /** The configuration at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
-  readonly pace: Pace
+  readonly speed: SpeedProfile
 
   private incarnation = 1
   private core: Raft | undefined = undefined
@@ -53,10 +53,10 @@ export class Process implements SimNode {
   private armed: Crash | undefined = undefined
   /** The active pause faults. The process resumes when all have ended. */
   private readonly pauses = new Set<Fault | undefined>()
-  private held: Array<Task> = []
+  private buffered: Array<Task> = []
   private missedTicks = 0
   private isDraining = false
-  private isTurnSet = false
+  private isDrainScheduled = false
   private env = { random: () => 0 }
 
   constructor(cloud: Cloud, number: number, restored: Restored | undefined) {
@@ -65,14 +65,14 @@ export class Process implements SimNode {
     this.name = `n${number + 1}`
     this.breaks = cloud.breaks
     this.id = `${this.name}/1`
-    this.isFounded = restored !== undefined
+    this.isProvisioned = restored !== undefined
     this.limits = { ...cloud.config, id: this.id, breaks: cloud.breaks }
     this.disk = this.emptyDisk(restored)
-    this.machine = new Machine(emptyImage(this.disk.snapshot.index))
+    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
-    this.pace = new Pace(cloud.seed, this.name, cloud.profile)
+    this.speed = new SpeedProfile(cloud.seed, this.name, cloud.profile)
   }
 
   get isUp(): boolean {
@@ -85,7 +85,7 @@ export class Process implements SimNode {
 
   /** The wall clock of this machine. */
   clockMs(): number {
-    return this.pace.clockMs(this.cloud.nowMs)
+    return this.speed.clockMs(this.cloud.nowMs)
   }
 
   start(): void {
@@ -94,21 +94,21 @@ export class Process implements SimNode {
     const { cloud, disk } = this
     const random = new Random(cloud.seed, `${this.name}#${this.life}`)
     this.env = { random: () => random.next() }
-    this.machine = new Machine(disk.image(disk.snapshot.reference)!)
+    this.machine = new StateMachine(disk.image(disk.snapshot.reference)!)
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
     this.armed = undefined
     this.pauses.clear()
     this.isDraining = false
-    this.isTurnSet = false
+    this.isDrainScheduled = false
     this.missedTicks = 0
     cloud.stepping = this
     this.core = make(this.limits, disk.restored())
     this.raft = view(this.core)
     cloud.emit({ _tag: "Started", node: this })
-    this.setTick(this.pace.firstTickMs())
-    this.pump()
+    this.scheduleTick(this.speed.firstTickMs())
+    this.scheduleDrain()
   }
 
   /** Crashes the process, invalidates its scheduled tasks, and schedules its restart. */
@@ -119,7 +119,7 @@ export class Process implements SimNode {
     this.core = undefined
     this.raft = undefined
     this.armed = undefined
-    this.held = []
+    this.buffered = []
     this.disk.crash(fault)
     this.cloud.emit({ _tag: "Crashed", node: this })
     if (fault.losesDisk && this.cloud.canLoseDisk(this)) this.loseDisk()
@@ -136,7 +136,7 @@ export class Process implements SimNode {
   }
 
   /** Crashes the process if a crash is armed for `point`. If this returns true, the caller must stop. */
-  passes(point: CrashPoint): boolean {
+  crashesAt(point: CrashPoint): boolean {
     if (this.armed?.point !== point) return false
     this.crash(this.armed)
     return true
@@ -153,13 +153,13 @@ export class Process implements SimNode {
   /** Ends one pause. Does nothing if a restart has already cleared that pause. */
   resume(by?: Fault): void {
     if (!this.pauses.delete(by) || this.pauses.size > 0) return
-    const { held, life } = this
-    this.held = []
+    const { buffered, life } = this
+    this.buffered = []
     const missed = this.missedTicks
     this.missedTicks = 0
     const catchesUp = this.breaks.catchUpMissedTicks === true
     if (catchesUp) for (let tick = 0; tick < missed; tick++) this.step({ _tag: "Ticked" })
-    for (const task of held) if (life === this.life) task()
+    for (const task of buffered) if (life === this.life) task()
     if (missed > 0 && !catchesUp && life === this.life) this.step({ _tag: "Ticked" })
   }
 
@@ -173,14 +173,14 @@ export class Process implements SimNode {
 
   receive(message: Message): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.held.push(() => this.step({ _tag: "Received", message }))
+    if (this.pauses.size > 0) this.buffered.push(() => this.step({ _tag: "Received", message }))
     else this.step({ _tag: "Received", message })
   }
 
   /** Runs a task now. Buffers the task if the process is paused, and drops it if the process is down. */
   run(task: Task): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.held.push(task)
+    if (this.pauses.size > 0) this.buffered.push(task)
     else task()
   }
 
@@ -191,14 +191,14 @@ export class Process implements SimNode {
     cloud.stepping = this
     step(core, event, this.env)
     cloud.emit({ _tag: "Stepped", node: this, event })
-    this.pump()
+    this.scheduleDrain()
     return life === this.life
   }
 
   /** Returns false if the process crashed between two messages. */
   sendAll(messages: ReadonlyArray<Message>): boolean {
     for (let at = 0; at < messages.length; at++) {
-      if (at > 0 && this.passes("betweenSends")) return false
+      if (at > 0 && this.crashesAt("betweenSends")) return false
       this.cloud.send(this, messages[at]!)
     }
     return true
@@ -213,7 +213,7 @@ export class Process implements SimNode {
       this.limits = { ...this.limits, id: this.id }
     }
     this.disk = this.emptyDisk(keepsId ? cloud.founding : undefined)
-    this.machine = new Machine(emptyImage(this.disk.snapshot.index))
+    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
     cloud.rename(this, keepsId ? undefined : id)
     cloud.emit({ _tag: "DiskLost", node: this, id, disk })
   }
@@ -223,22 +223,22 @@ export class Process implements SimNode {
     return new Disk(begin, emptyImage(begin.snapshot.index), this.breaks)
   }
 
-  private setTick(ms: number): void {
+  private scheduleTick(ms: number): void {
     const { life, cloud } = this
     cloud.heap.set(cloud.nowMs + ms, () => {
       if (life !== this.life) return
-      this.setTick(this.pace.tickMs())
+      this.scheduleTick(this.speed.tickMs())
       if (this.pauses.size > 0) this.missedTicks++
       else this.step({ _tag: "Ticked" })
     })
   }
 
-  private pump(): void {
-    if (this.isDraining || this.isTurnSet) return
+  private scheduleDrain(): void {
+    if (this.isDraining || this.isDrainScheduled) return
     if (this.cloud.profile.turnMaxMs === 0) return this.drain()
-    this.isTurnSet = true
-    this.after(this.pace.turnMs(), () => {
-      this.isTurnSet = false
+    this.isDrainScheduled = true
+    this.after(this.speed.turnMs(), () => {
+      this.isDrainScheduled = false
       this.drain()
     })
   }
@@ -247,14 +247,14 @@ export class Process implements SimNode {
     const { core, life } = this
     if (core === undefined) return
     this.isDraining = true
-    while (life === this.life && hasOutput(core)) this.carryOut(take(core))
+    while (life === this.life && hasOutput(core)) this.execute(take(core))
     if (life === this.life) this.isDraining = false
   }
 
-  private carryOut(output: Output): void {
+  private execute(output: Output): void {
     const { life } = this
     this.cloud.emit({ _tag: "Took", node: this, output })
-    if (this.passes("beforeWrite")) return
+    if (this.crashesAt("beforeWrite")) return
     if (!this.sendAll(output.messages)) return
     this.requests.onOutput(output)
     if (output.persist !== undefined) this.writer.write(output.persist)

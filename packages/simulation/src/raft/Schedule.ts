@@ -37,9 +37,9 @@ export const duels: Schedule = (seed) => {
 
 const duel = (random: Random, at: number, names: ReadonlyArray<string>): Fault => {
   const node = random.pick(names)
-  const place = random.next()
-  if (place < 0.6) return { kind: "campaign", at, node, peer: node }
-  if (place < 0.85) {
+  const roll = random.next()
+  if (roll < 0.6) return { kind: "campaign", at, node, peer: node }
+  if (roll < 0.85) {
     return {
       kind: "crash",
       at,
@@ -51,7 +51,7 @@ const duel = (random: Random, at: number, names: ReadonlyArray<string>): Fault =
       losesDisk: false
     }
   }
-  if (place < 0.95) {
+  if (roll < 0.95) {
     const nodes = random.some(names, 1 + random.below(names.length - 1))
     return { kind: "partition", at, forMs: random.whole(50, 600), shape: "split", nodes }
   }

@@ -9,13 +9,21 @@ import { describeEvent } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
 import { Faults } from "./Faults.ts"
 import { Random } from "../random/Random.ts"
-import { canHeal, disturb, notCalm, notCommitting, notEqual, notLed, stall } from "./healing.ts"
+import {
+  canRecover,
+  sendDisruptiveVotes,
+  checkLeaderStable,
+  checkCommits,
+  checkConverged,
+  checkLeader,
+  scheduleStalls
+} from "./liveness.ts"
 import type { Invariant } from "./Invariant.ts"
 import { invariants } from "./invariants/index.ts"
 import { BudgetExceeded, Journal } from "./Journal.ts"
 import { linearizable } from "./Linearizable.ts"
 import { Operator } from "./Operator.ts"
-import { drawMinority, notLedWithout } from "./minority.ts"
+import { drawMinority, checkMajorityLeader } from "./minority.ts"
 import { drawProfile } from "./Profile.ts"
 import { leaderOf } from "./quorums.ts"
 import type { Report, RunOptions } from "./Report.ts"
@@ -57,11 +65,11 @@ export const run = (options: RunOptions): Report => {
     try {
       what()
     } catch (cause) {
-      blame(cloud, journal, cause)
+      recordException(cloud, journal, cause)
     }
   }
   const clients = options.clients ?? profile.clients
-  guarded(() => live(cloud, journal, clients, faults, durationMs))
+  guarded(() => runPhases(cloud, journal, clients, faults, durationMs))
   const { network } = cloud
   return {
     seed,
@@ -75,7 +83,7 @@ export const run = (options: RunOptions): Report => {
     clients,
     stats: {
       ...journal.stats,
-      quorumLost: canHeal(cloud) ? 0 : 1,
+      quorumLost: canRecover(cloud) ? 0 : 1,
       messages: network.sent,
       dropped: network.dropped
     }
@@ -95,7 +103,7 @@ export const runTwice = (options: RunOptions): Report => {
   return { ...report, broken: { rule: "RA17", detail, atMs: report.simulatedMs } }
 }
 
-const live = (
+const runPhases = (
   cloud: Cloud,
   journal: Journal,
   clientCount: number,
@@ -105,33 +113,34 @@ const live = (
   const operator = new Operator(cloud)
   const faults = new Faults(cloud, operator, faultList)
   const clients = Array.from({ length: clientCount }, (_, number) => new Client(cloud, number))
-  for (const node of cloud.nodes) if (node.isFounded) node.start()
+  for (const node of cloud.nodes) if (node.isProvisioned) node.start()
   advance(cloud, journal, durationMs)
   faults.heal()
   // If the cluster cannot recover, skip the liveness checks. The safety invariants still apply.
-  const heals = canHeal(cloud)
-  if (heals) heal(cloud, journal, clientCount > 0)
+  const isRecoverable = canRecover(cloud)
+  if (isRecoverable) runLivenessPhase(cloud, journal, clientCount > 0)
   for (const client of clients) client.stop()
   advance(cloud, journal, settleMs)
-  if (heals) {
+  if (isRecoverable) {
     // A follower with a window of one message catches up slowly, so wait as long as there is progress.
-    for (let before = -1; notEqual(cloud) !== undefined && applied(cloud) > before;) {
+    for (let before = -1; checkConverged(cloud) !== undefined && applied(cloud) > before;) {
       before = applied(cloud)
       advance(cloud, journal, settleMs)
     }
-    if (canHeal(cloud)) journal.judge(notEqual(cloud), cloud.nowMs)
+    if (canRecover(cloud)) journal.recordLiveness(checkConverged(cloud), cloud.nowMs)
   }
   if (journal.broken === undefined) cloud.emit({ _tag: "Ended" })
 }
 
 /** Checks RA18. In six of ten runs, a minority is cut off first, and the majority must continue without it. */
-const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
+const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
   const timeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
-  const wait = (ms: number, notLed: () => string | undefined): void => {
+  const wait = (ms: number, checkLeader: () => string | undefined): void => {
     const { acknowledged } = history
-    const problem = () => notLed() ?? (hasClients ? notCommitting(cloud, acknowledged) : undefined)
+    const problem = () =>
+      checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledged) : undefined)
     let term = highestTerm(cloud)
     advance(cloud, journal, ms)
     // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
@@ -142,32 +151,32 @@ const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
       journal.stats.lateElections++
       advance(cloud, journal, ms)
     }
-    judge(problem())
+    recordLiveness(problem())
   }
-  // Check `canHeal` again: a pending change may have produced a configuration whose majority lost its disks.
-  const judge = (problem: string | undefined): void => {
-    if (problem !== undefined && canHeal(cloud)) journal.judge(problem, cloud.nowMs)
+  // Check `canRecover` again: a pending change may have produced a configuration whose majority lost its disks.
+  const recordLiveness = (problem: string | undefined): void => {
+    if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
   }
   // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
-  const isCalm = config.preVote && config.checkQuorum
+  const expectsStableLeader = config.preVote && config.checkQuorum
   const isCut = random.chance(0.6)
   if (isCut) advance(cloud, journal, random.between(0, 2_000))
   const minority = isCut ? drawMinority(cloud, random) : undefined
   let term = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
-    wait(timeoutsMs, () => notLedWithout(cloud, minority))
+    wait(timeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
     term = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minoritiesCut++
   }
-  wait(timeoutsMs, () => notLed(cloud))
-  if (minority !== undefined && isCalm) judge(notCalm(cloud, term))
+  wait(timeoutsMs, () => checkLeader(cloud))
+  if (minority !== undefined && expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
   term = leaderOf(cloud)?.raft?.term ?? 0
-  disturb(cloud, random)
-  advance(cloud, journal, stall(cloud))
-  if (isCalm) judge(notCalm(cloud, term))
-  if (canHeal(cloud)) journal.stats.healed++
+  sendDisruptiveVotes(cloud, random)
+  advance(cloud, journal, scheduleStalls(cloud))
+  if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
+  if (canRecover(cloud)) journal.stats.healed++
 }
 
 const highestTerm = ({ nodes }: Cloud): number =>
@@ -191,10 +200,10 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
 /**
  * Records an exception as a violation: of the rule that an `InvariantViolation` names, or else as "Thrown".
  */
-const blame = (cloud: Cloud, journal: Journal, cause: unknown): void => {
+const recordException = (cloud: Cloud, journal: Journal, cause: unknown): void => {
   const message = cause instanceof Error ? cause.message : String(cause)
   if (cause instanceof BudgetExceeded) return journal.breakRule(cause.name, message, cloud.nowMs)
-  const name = cloud.stepping?.name ?? "nobody"
+  const name = cloud.stepping?.name ?? "an unknown node"
   const isRule = cause instanceof InvariantViolation
   const rule = isRule ? message.slice(0, message.indexOf(":")) : "Thrown"
   const trace = isRule || !(cause instanceof Error) ? "" : `\n${cause.stack}`

@@ -14,7 +14,7 @@ interface Names {
 }
 
 /** Prefers the initial voters, because a spare machine is often not running. */
-const someone = (random: Random, { all, founders }: Names): string =>
+const pickNode = (random: Random, { all, founders }: Names): string =>
   random.pick(random.chance(0.7) ? founders : all)
 
 const crashPoints: ReadonlyArray<CrashPoint> = [
@@ -78,7 +78,7 @@ const crash =
   (random, at, names) => ({
     kind: "crash",
     at,
-    node: someone(random, names),
+    node: pickNode(random, names),
     point: random.pick(crashPoints),
     downMs: random.whole(10, random.pick([100, 1_000, 6_000])),
     keepRatio: random.pick([0, 0, 0.3, 0.6, 1]),
@@ -105,14 +105,14 @@ const pause: Draw = (random, at, names) => ({
   kind: "pause",
   at,
   forMs: random.whole(50, random.pick([500, 4_000])),
-  node: someone(random, names)
+  node: pickNode(random, names)
 })
 
 const slowDisk: Draw = (random, at, names) => ({
   kind: "slowDisk",
   at,
   forMs: random.whole(500, 8_000),
-  node: someone(random, names),
+  node: pickNode(random, names),
   syncMs: random.pick([30, 300, 2_500])
 })
 
@@ -120,23 +120,23 @@ const slowApply: Draw = (random, at, names) => ({
   kind: "slowApply",
   at,
   forMs: random.whole(500, 8_000),
-  node: someone(random, names),
+  node: pickNode(random, names),
   applyMs: random.pick([100, 1_000, 4_000])
 })
 
-const nudge =
+const injectedEvent =
   (kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"): Draw =>
   (random, at, names) => ({
     kind,
     at,
-    node: someone(random, names),
-    peer: someone(random, names)
+    node: pickNode(random, names),
+    peer: pickNode(random, names)
   })
 
 const snapshot: Draw = (random, at, names) => ({
   kind: "snapshot",
   at,
-  node: someone(random, names),
+  node: pickNode(random, names),
   keep: random.pick([0, 0, 3, 30])
 })
 
@@ -172,10 +172,10 @@ const draws: ReadonlyArray<Draw> = [
   pause,
   slowDisk,
   slowApply,
-  nudge("transfer"),
-  nudge("campaign"),
-  nudge("forgetLeader"),
-  nudge("unreachable"),
+  injectedEvent("transfer"),
+  injectedEvent("campaign"),
+  injectedEvent("forgetLeader"),
+  injectedEvent("unreachable"),
   snapshot,
   flood,
   membership,
@@ -196,8 +196,8 @@ export const drawFaults = (
   if (total === 0) return faults
   let drawn = 0
   for (let at = random.next() * 1_000; at < durationMs; at += 2 * everyMs * random.next()) {
-    let place = random.next() * total
-    const kind = weights.findIndex((weight) => (place -= weight) < 0)
+    let roll = random.next() * total
+    const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const own = new Random(seed, `faults/${drawn++}`)
     faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())

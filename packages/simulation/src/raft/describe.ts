@@ -4,7 +4,7 @@ import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"
 import type { Fault } from "./Fault.ts"
 import type { Operation } from "./History.ts"
-import type { Noted } from "./Journal.ts"
+import type { TimedEvent } from "./Journal.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { schedules } from "./Schedule.ts"
 
@@ -66,7 +66,7 @@ const eventText = (event: Event): string => {
       return `was asked for a change: ${transition} ${steps === "" ? "leave joint" : steps}`
     }
     case "Persisted":
-      return `knows batch ${event.batch} to be durable`
+      return `persisted batch ${event.batch}`
     case "Applied":
       return `applied up to ${event.index}`
     case "SnapshotTaken":
@@ -77,7 +77,7 @@ const eventText = (event: Event): string => {
     case "PeerUnreachable":
       return `cannot reach ${event.peer}`
     case "TransferRequested":
-      return `shall hand leadership to ${event.to}`
+      return `was asked to transfer leadership to ${event.to}`
     default:
       return event._tag
   }
@@ -99,7 +99,7 @@ const describeFault = ({ at, kind, ...rest }: Fault): string =>
   `${String(at).padStart(7)} ms  ${kind} ${JSON.stringify(rest)}`
 
 /** Formats an event as one line: time, node, description. */
-export const describeEvent = ({ atMs, event }: Noted): string => {
+export const describeEvent = ({ atMs, event }: TimedEvent): string => {
   const time = atMs.toFixed(3).padStart(11)
   const line = (who: string, what: string) => `${time}  ${who.padEnd(3)} ${what}`
   switch (event._tag) {
@@ -112,13 +112,13 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
         persist === undefined
           ? ""
           : `batch ${persist.batch}: ${persist.snapshot === undefined ? "" : `snapshot ${persist.snapshot.index}, `}` +
-            `${persist.truncateFrom === undefined ? "" : `cut from ${persist.truncateFrom}, `}${entriesText(persist.entries)}, ` +
+            `${persist.truncateFrom === undefined ? "" : `truncate from ${persist.truncateFrom}, `}${entriesText(persist.entries)}, ` +
             `term ${persist.hardState.term} vote ${persist.hardState.vote ?? "-"} commit ${persist.hardState.commit}`
       const applies = commits.length > 0 ? ` commits ${entriesText(commits)}` : ""
       const role =
         status === undefined
           ? ""
-          : ` now ${status.role} of ${status.leader ?? "nobody"} in ${status.term}`
+          : ` now ${status.role}, leader ${status.leader ?? "unknown"}, term ${status.term}`
       return line(event.node.name, `output: ${messages.length} messages ${batch}${applies}${role}`)
     }
     case "Sent":
@@ -132,7 +132,7 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
       const { entry, node, tookEffect } = event
       return line(
         node.name,
-        `machine took ${entry.kind} ${entry.index}/${entry.term}${tookEffect ? "" : " without effect"}`
+        `state machine applied ${entry.kind} ${entry.index}/${entry.term}${tookEffect ? "" : " without effect"}`
       )
     }
     case "SnapshotStored":

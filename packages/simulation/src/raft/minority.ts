@@ -6,7 +6,7 @@ import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Partition } from "./Fault.ts"
 import type { Process } from "./Process.ts"
-import { canDecide, hasAppliedChanges, latestConfiguration, leaderOf } from "./quorums.ts"
+import { hasQuorum, hasAppliedChanges, latestConfiguration, leaderOf } from "./quorums.ts"
 
 export interface Minority {
   readonly nodes: ReadonlyArray<Process>
@@ -31,7 +31,7 @@ export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined
       const process = cloud.node(id)
       return process !== undefined && process !== node && !nodes.includes(process)
     }
-    if (nodes.length < sizeMax && canDecide(configuration, isLeft)) nodes.push(node)
+    if (nodes.length < sizeMax && hasQuorum(configuration, isLeft)) nodes.push(node)
   }
   if (nodes.length === 0) return undefined
   return { nodes, partition: drawPartition(cloud, random, nodes) }
@@ -61,7 +61,7 @@ const drawPartition = (
 }
 
 /** Checks that the majority follows one leader outside the minority. Called after ten election timeouts. */
-export const notLedWithout = (cloud: Cloud, { nodes }: Minority): string | undefined => {
+export const checkMajorityLeader = (cloud: Cloud, { nodes }: Minority): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "the majority has no leader"
   if (nodes.includes(leader)) return `${leader.id} is cut off and leads`
@@ -71,7 +71,7 @@ export const notLedWithout = (cloud: Cloud, { nodes }: Minority): string | undef
     if (isCut && raft?.role === "leader" && cloud.config.checkQuorum)
       return `${id} is cut off and still leads`
     if (!isCut && voters.includes(id) && raft?.leader !== leader.id)
-      return `${id} of the majority follows ${raft?.leader ?? "nobody"}, not ${leader.id}`
+      return `${id} of the majority follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
   }
   return undefined
 }

@@ -11,7 +11,7 @@ const hasMajority = (ids: ReadonlyArray<IncarnationId>, isAlive: (id: Incarnatio
   ids.length === 0 || 2 * ids.filter(isAlive).length > ids.length
 
 /** Whether the voters that satisfy `isAlive` form a quorum, in both halves of a joint configuration. */
-export const canDecide = (
+export const hasQuorum = (
   configuration: Configuration,
   isAlive: (id: IncarnationId) => boolean
 ): boolean =>
@@ -55,8 +55,8 @@ export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
   return (
     configuration !== undefined &&
     configuration.voters.length > 0 &&
-    cloud.nodes.every((node) => !node.isFounded || isUnchanging(node)) &&
-    canDecide(configuration, (id) => id !== process.id && cloud.node(id) !== undefined)
+    cloud.nodes.every((node) => !node.isProvisioned || isUnchanging(node)) &&
+    hasQuorum(configuration, (id) => id !== process.id && cloud.node(id) !== undefined)
   )
 }
 

@@ -96,11 +96,11 @@ export const linearizable = <State, Input, Output>(
 export const stateMachinesAgree: Check<unknown, unknown> = {
   rule: "StateMachinesAgree",
   problem: ({ digests }) => {
-    if (digests.size === 0) return "no node was asked for a digest: the program has none"
+    if (digests.size === 0) return "no digests to compare: the program has no digest option"
     const said = Array.from(digests, ([name, digest]) =>
       Result.match(digest, {
         onSuccess: (state) => `${name} has ${state}`,
-        onFailure: (why) => `${name} has none, since ${why}`
+        onFailure: (why) => `${name} has no digest, because ${why}`
       })
     )
     const states = new Set([...digests.values()].map(Result.getOrUndefined))

@@ -145,9 +145,9 @@ const restart: Draw = (random, at, { nodes }) => ({
 
 const rolling: Draw = (random, at, { nodes }) => {
   const everyMs = random.whole(1_000, 5_000)
-  return nodes.map((node, place) => ({
+  return nodes.map((node, index) => ({
     kind: "restart",
-    at: at + place * everyMs,
+    at: at + index * everyMs,
     node,
     downMs: random.whole(0, 1_000)
   }))
@@ -227,8 +227,8 @@ export const drawFaults = (
     at < durationMs;
     at += 2 * everyMs * random.next()
   ) {
-    let place = random.next() * total
-    const kind = weights.findIndex((weight) => (place -= weight) < 0)
+    let roll = random.next() * total
+    const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const own = new Random(seed, `faults/${drawn++}`)
     faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())

@@ -7,7 +7,7 @@ import type { Fault, Move, Partition, SlowLink, Storm } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Machine } from "./Machine.ts"
 import type { AnyOptions } from "./Options.ts"
-import type { Places } from "./Places.ts"
+import type { AddressPool } from "./AddressPool.ts"
 
 type Lasting = Extract<Fault, { readonly forMs: number }>
 
@@ -15,10 +15,10 @@ export class Faults {
   private readonly net: SimNet
   private readonly journal: Journal
   private readonly machines: ReadonlyMap<string, Machine>
-  private readonly places: Places
+  private readonly addressPool: AddressPool
   private readonly canLose: AnyOptions["canLose"]
-  private readonly lasting = new Set<Lasting>()
-  private isOver = false
+  private readonly active = new Set<Lasting>()
+  private isStopped = false
   /** How many crashes and restarts there were. */
   private ended = 0
 
@@ -26,11 +26,11 @@ export class Faults {
     net: SimNet,
     journal: Journal,
     machines: ReadonlyMap<string, Machine>,
-    places: Places,
+    addressPool: AddressPool,
     faults: ReadonlyArray<Fault>,
     canLose: AnyOptions["canLose"]
   ) {
-    this.places = places
+    this.addressPool = addressPool
     this.canLose = canLose
     this.net = net
     this.journal = journal
@@ -46,8 +46,8 @@ export class Faults {
 
   /** Ends all faults and restarts the machines that are down. */
   heal(): void {
-    for (const fault of this.lasting) this.end(fault)
-    this.isOver = true
+    for (const fault of this.active) this.end(fault)
+    this.isStopped = true
     this.journal.add("", "all faults are over")
     this.kernel.enter(() => {
       for (const machine of this.machines.values()) machine.heal()
@@ -55,10 +55,10 @@ export class Faults {
   }
 
   private begin(fault: Fault): void {
-    if (this.isOver || this.isTooMuch(fault)) return
+    if (this.isStopped || this.isVetoed(fault)) return
     this.journal.add("", `fault ${describeFault(fault)}`)
     if ("forMs" in fault) {
-      this.lasting.add(fault)
+      this.active.add(fault)
       this.kernel.setTimer(this.net.process, fault.forMs, () => this.end(fault))
     }
     switch (fault.kind) {
@@ -83,28 +83,29 @@ export class Faults {
     }
   }
 
-  private isTooMuch(fault: Fault): boolean {
+  private isVetoed(fault: Fault): boolean {
     if (this.canLose === undefined) return false
     if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
     const running = new Map<string, Context.Context<any>>()
-    for (const { name, services, isDoomed } of this.machines.values()) {
-      if (services !== undefined && !isDoomed) running.set(name, services)
+    for (const { name, services, isTerminating } of this.machines.values()) {
+      if (services !== undefined && !isTerminating) running.set(name, services)
     }
     const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
     return !nodes.every((node) => this.canLose!(node, running, this.ended))
   }
 
   private end(fault: Lasting): void {
-    if (!this.lasting.delete(fault)) return
+    if (!this.active.delete(fault)) return
     if (fault.kind === "pause") this.machine(fault.node).resume(fault)
     else this.change(fault, -1)
   }
 
   private move({ by, downMs, isKilled, nodes }: Move): void {
     const machines = nodes.map((node) => this.machine(node))
-    if (machines.some(({ isDoomed, process }) => isDoomed || process === undefined)) return
+    if (machines.some(({ isTerminating, process }) => isTerminating || process === undefined))
+      return
     const hosts = new Map(machines.map(({ host, name }) => [name, host]))
-    if (!this.places.move(hosts, by, isKilled)) return
+    if (!this.addressPool.move(hosts, by, isKilled)) return
     this.ended += nodes.length
     for (const machine of machines) {
       if (isKilled) machine.crash({ afterTasks: 0, downMs, isSilent: true, losesDisk: false })
@@ -133,7 +134,7 @@ export class Faults {
         const link = this.net.link(from, to)
         if (fault.kind === "storm") link.extraMs += sign * fault.extraMs
         else if (isCut(fault, from, to) && sign > 0) link.cut(nowMs)
-        else if (isCut(fault, from, to)) link.mend(nowMs)
+        else if (isCut(fault, from, to)) link.restore(nowMs)
       }
     }
   }

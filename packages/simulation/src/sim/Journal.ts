@@ -22,25 +22,26 @@ export class Journal {
     return Array.from({ length: this.count - first }, (_, at) => this.ring[(first + at) % kept]!)
   }
 
-  add(who: string, what: string): void {
+  /** Records an event. `what` is hashed, so rewording an event changes the hash of every run that has it. */
+  add(machine: string, what: string): void {
     this.kernel.hash.mixText(what)
-    this.note(who, what)
+    this.note(machine, what)
   }
 
   /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
-  logger(who: string): Logger.Logger<unknown, void> {
+  logger(machine: string): Logger.Logger<unknown, void> {
     return Logger.make(({ logLevel, message, cause }) => {
       const words = Array.isArray(message) ? message : [message]
       const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
       const text = `${logLevel}: ${words.map(textOf).join(" ")}${trace}`
-      if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${who} logs ${text}`)
-      this.note(who, `logs ${text}`)
+      if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
+      this.note(machine, `logs ${text}`)
     })
   }
 
-  private note(who: string, what: string): void {
+  private note(machine: string, what: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.ring[this.count++ % kept] = `${time}  ${who.padEnd(5)} ${what}`
+    this.ring[this.count++ % kept] = `${time}  ${machine.padEnd(5)} ${what}`
   }
 }
 

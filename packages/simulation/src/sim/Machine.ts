@@ -50,9 +50,9 @@ export class Machine {
   services: Context.Context<any> | undefined = undefined
   private readonly options: Options
   /** Whether a crash is pending or a graceful shutdown has begun. */
-  isDoomed = false
+  isTerminating = false
   private wallOffsetMs = 0
-  private startsAgainMs: number | undefined = undefined
+  private restartAfterMs: number | undefined = undefined
   private readonly pauses = new Set<object>()
 
   constructor(options: Options) {
@@ -69,16 +69,16 @@ export class Machine {
 
   /** Whether the process has ended and no restart is scheduled. */
   get isDone(): boolean {
-    return this.life > 0 && this.process === undefined && this.startsAgainMs === undefined
+    return this.life > 0 && this.process === undefined && this.restartAfterMs === undefined
   }
 
   boot(): void {
     if (this.process !== undefined) return
     const { net, host, journal, hardware, number, program, onExit } = this.options
-    this.startsAgainMs = undefined
-    this.isDoomed = false
+    this.restartAfterMs = undefined
+    this.isTerminating = false
     this.life++
-    host.isDark = false
+    host.isPoweredOff = false
     const process = new SimProcess(net.kernel, this.name, number * livesMax + this.life)
     process.wallOffsetMs = this.wallOffsetMs
     this.process = process
@@ -87,21 +87,21 @@ export class Machine {
     this.fiber = fiber
     fiber.addObserver((exit) => {
       if (!process.isAlive || this.process !== process) return
-      const isWanted = this.startsAgainMs !== undefined
-      this.gone(process, "has ended")
+      const isWanted = this.restartAfterMs !== undefined
+      this.endProcess(process, "has ended")
       hardware?.onEnd?.("exit")
       if (!isWanted) onExit(this, exit)
     })
   }
 
   /** Forks an additional program in the running process. Returns undefined if the process is down. */
-  more<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
+  fork<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
 
   crash(fault: End): void {
     const { process } = this
-    this.isDoomed = true
+    this.isTerminating = true
     process?.after(fault.afterTasks, () => this.die(process, fault))
     if (fault.afterTasks === 0 && process !== undefined) this.die(process, fault)
   }
@@ -109,10 +109,10 @@ export class Machine {
   /** Asks the process to end by interrupting its program; its finalizers run. */
   stop(downMs: number): void {
     const { process, fiber } = this
-    if (process === undefined || fiber === undefined || this.startsAgainMs !== undefined) return
+    if (process === undefined || fiber === undefined || this.restartAfterMs !== undefined) return
     this.options.journal.add(this.name, "is asked to end")
-    this.startsAgainMs = downMs
-    this.isDoomed = true
+    this.restartAfterMs = downMs
+    this.isTerminating = true
     process.kernel.enter(() => process.deliver(() => fiber.interruptUnsafe()))
   }
 
@@ -134,9 +134,9 @@ export class Machine {
   /** Cancels a pending crash, ends all pauses, and starts the process if it is waiting to restart. */
   heal(): void {
     this.process?.after(Infinity, () => {})
-    this.isDoomed = this.startsAgainMs !== undefined
+    this.isTerminating = this.restartAfterMs !== undefined
     for (const by of this.pauses) this.resume(by)
-    if (this.process === undefined && this.startsAgainMs !== undefined) this.boot()
+    if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
   }
 
   private run<A, E>(process: SimProcess, effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> {
@@ -165,14 +165,14 @@ export class Machine {
   private die(process: SimProcess, fault: End): void {
     if (!process.isAlive || this.process !== process) return
     const { host, hardware } = this.options
-    host.isDark = fault.isSilent
-    this.startsAgainMs = fault.downMs
-    this.gone(process, "crashes")
+    host.isPoweredOff = fault.isSilent
+    this.restartAfterMs = fault.downMs
+    this.endProcess(process, "crashes")
     hardware?.onEnd?.(fault.losesDisk ? "diskLost" : fault.isSilent ? "powerLoss" : "kill")
   }
 
   /** Ends the process, releases its sockets, and schedules the restart, if any. */
-  private gone(process: SimProcess, why: string): void {
+  private endProcess(process: SimProcess, why: string): void {
     const { net, host, journal } = this.options
     this.process = undefined
     this.fiber = undefined
@@ -180,9 +180,9 @@ export class Machine {
     process.end()
     net.end({ host, process })
     journal.add(this.name, why)
-    const { life, startsAgainMs } = this
-    if (startsAgainMs === undefined) return
-    net.kernel.setTimer(net.process, startsAgainMs, () => {
+    const { life, restartAfterMs } = this
+    if (restartAfterMs === undefined) return
+    net.kernel.setTimer(net.process, restartAfterMs, () => {
       if (this.life === life) this.boot()
     })
   }

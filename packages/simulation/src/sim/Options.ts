@@ -31,6 +31,8 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
    * The simulated duration of the liveness phase, in which the programs recover without faults. Afterwards,
    * clients get up to twice this time to stop, and nodes to finish starting. Default 20 s.
    */
+  readonly livenessPhase?: Duration.Input
+  /** @deprecated Use `livenessPhase`. */
   readonly healing?: Duration.Input
   /** The kinds of faults to draw, or an explicit list. Default: no faults. */
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
@@ -58,7 +60,7 @@ export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
   problem: Schema.String
 }) {
   override get message() {
-    return `this run cannot be: ${this.problem}`
+    return `invalid simulation options: ${this.problem}`
   }
 }
 
@@ -74,8 +76,11 @@ export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients"
 export const durationMs = ({ duration = "60 seconds" }: Pick<AnyOptions, "duration">): number =>
   Duration.toMillis(Duration.fromInputUnsafe(duration))
 
-export const healingMs = ({ healing = "20 seconds" }: Pick<AnyOptions, "healing">): number =>
-  Duration.toMillis(Duration.fromInputUnsafe(healing))
+export const livenessPhaseMs = ({
+  healing = "20 seconds",
+  livenessPhase = healing
+}: Pick<AnyOptions, "healing" | "livenessPhase">): number =>
+  Duration.toMillis(Duration.fromInputUnsafe(livenessPhase))
 
 const isList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
   Array.isArray(faults)
@@ -102,14 +107,14 @@ export const problemOf = (options: AnyOptions): string | undefined => {
   if (!(rounds >= 0)) return `rounds has to be a number of 0 or more, and is ${rounds}`
   for (const [name, ms] of Object.entries({
     duration: durationMs(options),
-    healing: healingMs(options)
+    [options.livenessPhase === undefined ? "healing" : "livenessPhase"]: livenessPhaseMs(options)
   })) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
   return isList(faults) ? faultsProblem(faults, namesOf(options).all) : undefined
 }
 
-const startedAgain = (fault: Fault): ReadonlyArray<string> =>
+const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
   fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
     ? machinesOf(fault)
     : []
@@ -127,10 +132,10 @@ export const faultsProblem = (
     if (Result.isFailure(decoded)) return `${where}: ${decoded.failure.message}`
     const unknown = machinesOf(decoded.success).find((name) => !names.includes(name))
     if (unknown !== undefined) {
-      return `${where} names ${unknown}, and there are ${names.join(", ")}`
+      return `${where} names ${unknown}, but the machines are ${names.join(", ")}`
     }
-    const client = startedAgain(decoded.success).find((name) => !name.startsWith("n"))
-    if (client !== undefined) return `${where}: ${client} is a client, and only nodes start again`
+    const client = restartedMachines(decoded.success).find((name) => !name.startsWith("n"))
+    if (client !== undefined) return `${where}: ${client} is a client, and only nodes can restart`
   }
   return undefined
 }

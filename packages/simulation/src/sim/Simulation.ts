@@ -3,35 +3,35 @@
  * option that limits each phase.
  *
  * ```
- *   faults and clients | faults are over, clients go on |   clients end   | verify | digests | checks
- *        duration      |            healing             | up to 2 healing | healing
+ *   fault phase | liveness phase |   clients stop    |    verify     | digests | checks
+ *    duration   | livenessPhase  | 2 * livenessPhase | livenessPhase |
  * ```
  *
  * A run depends only on its options (SIM1). The real clock is read only to enforce the budget.
  */
 import { Random } from "../random/Random.ts"
-import { type Check, noStalls, type World } from "./Check.ts"
+import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { digestsOf } from "./digests.ts"
 import { Faults } from "./Faults.ts"
-import { type AnyOptions, durationMs, faultsOf, healingMs } from "./Options.ts"
+import { type AnyOptions, durationMs, faultsOf, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
-import { Stage } from "./Stage.ts"
+import { World } from "./World.ts"
 import { stalled } from "./stalls.ts"
 
 const checkEveryMs = 100
 
 /** The report of a run, and the fibers and tasks that have been woken from outside the simulation so far. */
-export interface Ran {
+export interface RunResult {
   readonly report: Report<any, any>
   readonly strays: () => ReadonlyArray<string>
 }
 
-export const simulate = (options: AnyOptions): Ran => {
+export const simulate = (options: AnyOptions): RunResult => {
   const { check = [noStalls] } = options
-  const stage = new Stage(options)
-  const { kernel, journal, recorder, nodes, clients, broken } = stage
+  const world = new World(options)
+  const { kernel, journal, recorder, nodes, clients, broken } = world
   const faultList = faultsOf(options)
-  const world: World<any, any> = {
+  const view: WorldView<any, any> = {
     get nowMs() {
       return kernel.nowMs
     },
@@ -40,14 +40,14 @@ export const simulate = (options: AnyOptions): Ran => {
     digests: new Map(),
     errors: journal.errors
   }
-  live(stage, options, faultList, check, world)
-  if (!stage.isOver) {
-    const { isVerified, ...ended } = conclude(stage, options)
-    if (!stage.isOver) judge(stage, check, { ...world, ...ended })
-    if (!stage.isOver && !isVerified)
-      stage.breakRule("Verify", "it did not run, since some client has not ended")
+  runPhases(world, options, faultList, check, view)
+  if (!world.hasFailed) {
+    const { isVerified, ...ended } = conclude(world, options)
+    if (!world.hasFailed) runChecks(world, check, { ...view, ...ended })
+    if (!world.hasFailed && !isVerified)
+      world.breakRule("Verify", "verify did not run, because a client has not ended")
   }
-  if (kernel.stopped !== undefined) stage.breakRule(kernel.stopped.rule, kernel.stopped.detail)
+  if (kernel.stopped !== undefined) world.breakRule(kernel.stopped.rule, kernel.stopped.detail)
   const report: Report<any, any> = {
     seed: options.seed,
     interleave: options.interleave ?? options.seed,
@@ -66,94 +66,94 @@ export const simulate = (options: AnyOptions): Ran => {
 }
 
 /** Runs the fault phase and the liveness phase, then waits for the clients to stop. */
-const live = (
-  stage: Stage,
+const runPhases = (
+  world: World,
   options: AnyOptions,
   faultList: Report["faults"],
   check: ReadonlyArray<Check<any, any>>,
-  world: World<any, any>
+  view: WorldView<any, any>
 ): void => {
-  const { net, journal, recorder, nodes, clients, places } = stage
+  const { net, journal, recorder, nodes, clients, addressPool } = world
   // Without clients, the nodes run for the full duration.
   const areDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const faults = new Faults(net, journal, machines, places, faultList, options.canLose)
-  watch(
-    stage,
+  const faults = new Faults(net, journal, machines, addressPool, faultList, options.canLose)
+  checkPeriodically(
+    world,
     check.filter(({ when }) => when === "always"),
-    world
+    view
   )
-  start(stage, options)
-  stage.advance(durationMs(options), areDone)
+  start(world, options)
+  world.advance(durationMs(options), areDone)
   faults.heal()
-  stage.advance(healingMs(options))
+  world.advance(livenessPhaseMs(options))
   recorder.isEnding = true
   // A node that crashed repeatedly may have to wait before the cluster admits it again.
-  stage.advance(
-    2 * healingMs(options),
+  world.advance(
+    2 * livenessPhaseMs(options),
     () => areDone() && nodes.every(({ services }) => services !== undefined)
   )
 }
 
 /** Starts the machines at random times, so that the start order depends on the seed. */
-const start = ({ net, kernel, nodes, clients }: Stage, { seed }: AnyOptions): void => {
+const start = ({ net, kernel, nodes, clients }: World, { seed }: AnyOptions): void => {
   const random = new Random(seed, "start")
   for (const machine of [...nodes, ...clients]) {
     kernel.setTimer(net.process, random.between(0, 50), () => machine.boot())
   }
 }
 
-const watch = (
-  stage: Stage,
+const checkPeriodically = (
+  world: World,
   check: ReadonlyArray<Check<any, any>>,
-  world: World<any, any>
+  view: WorldView<any, any>
 ): void => {
   if (check.length === 0) return
-  const { kernel, net } = stage
-  const look = () => {
-    judge(stage, check, world)
-    if (!stage.isOver) kernel.setTimer(net.process, checkEveryMs, look)
+  const { kernel, net } = world
+  const poll = () => {
+    runChecks(world, check, view)
+    if (!world.hasFailed) kernel.setTimer(net.process, checkEveryMs, poll)
   }
-  kernel.setTimer(net.process, checkEveryMs, look)
+  kernel.setTimer(net.process, checkEveryMs, poll)
 }
 
 /** Finds stalls, runs `verify` and collects the digests, for the final checks. */
 const conclude = (
-  stage: Stage,
+  world: World,
   options: AnyOptions
-): Pick<World<any, any>, "stalled" | "digests"> & { readonly isVerified: boolean } => {
-  const standing = stalled(stage)
-  const isVerified = verify(stage, options)
+): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerified: boolean } => {
+  const stalls = stalled(world)
+  const isVerified = verify(world, options)
   const { digest } = options
-  const digests = digest === undefined || stage.isOver ? new Map() : digestsOf(stage, digest)
-  return { stalled: standing, digests, isVerified }
+  const digests = digest === undefined || world.hasFailed ? new Map() : digestsOf(world, digest)
+  return { stalled: stalls, digests, isVerified }
 }
 
 /**
  * Runs the `verify` client, if any. Returns false if it cannot run because other clients are still running.
  */
-const verify = (stage: Stage, options: AnyOptions): boolean => {
-  const { clients, recorder } = stage
+const verify = (world: World, options: AnyOptions): boolean => {
+  const { clients, recorder } = world
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false
   const { length } = clients
-  const last = stage.makeClient(`c${length + 1}`, length, options.verify, "Verify")
+  const last = world.makeClient(`c${length + 1}`, length, options.verify, "Verify")
   recorder.isEnding = false
   last.boot()
-  stage.advance(healingMs(options), () => last.isDone)
-  if (!stage.isOver && !last.isDone) {
-    stage.breakRule("Verify", `it did not end within ${healingMs(options)} ms`)
+  world.advance(livenessPhaseMs(options), () => last.isDone)
+  if (!world.hasFailed && !last.isDone) {
+    world.breakRule("Verify", `verify did not end within ${livenessPhaseMs(options)} ms`)
   }
   return true
 }
 
-const judge = (
-  stage: Stage,
+const runChecks = (
+  world: World,
   check: ReadonlyArray<Check<any, any>>,
-  world: World<any, any>
+  view: WorldView<any, any>
 ): void => {
   for (const { rule, problem } of check) {
-    const detail = problem(world)
-    if (detail !== undefined) stage.breakRule(rule, detail)
+    const detail = problem(view)
+    if (detail !== undefined) world.breakRule(rule, detail)
   }
 }

@@ -30,7 +30,7 @@ const describeTrace = ({ nodes, clients, faults, lastEvents }: Report<any, any>)
 /** Formats the result of shrinking a failure. */
 export const describeSmallest = ({ options: { rounds }, report, runs }: Smallest): string =>
   [
-    `the smallest that breaks it, of ${runs} that were tried:`,
+    `the smallest failing run, of ${runs} tried:`,
     `Sim.run({ ...options, ${textOf({ ...choices(report), rounds }).slice(1, -1)} })`,
     ...report.broken.map(({ rule, detail }) => `${rule}: ${detail}`),
     ...describeTrace(report)

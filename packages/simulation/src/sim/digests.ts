@@ -6,34 +6,34 @@ import * as Result from "effect/Result"
 import type { AnyOptions } from "./Options.ts"
 import type { Digest } from "./Check.ts"
 import type { Machine } from "./Machine.ts"
-import type { Stage } from "./Stage.ts"
+import type { World } from "./World.ts"
 
 /** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
 const triesMax = 10
 
 export const digestsOf = (
-  stage: Stage,
+  world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
-  let digests = once(stage, digest)
-  for (let tries = 1; tries < triesMax && !areOne(digests); tries++) {
-    stage.advance(1_000)
-    digests = once(stage, digest)
+  let digests = once(world, digest)
+  for (let tries = 1; tries < triesMax && !allEqual(digests); tries++) {
+    world.advance(1_000)
+    digests = once(world, digest)
   }
   return digests
 }
 
-const areOne = (digests: ReadonlyMap<string, Digest>): boolean => {
+const allEqual = (digests: ReadonlyMap<string, Digest>): boolean => {
   const all = [...digests.values()]
   return all.every(Result.isSuccess) && new Set(all.map(Result.getOrThrow)).size === 1
 }
 
 const once = (
-  stage: Stage,
+  world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
-  const asked = stage.nodes.map((node) => ({ name: node.name, answer: ask(node, digest) }))
-  stage.advance(1_000, () => asked.every(({ answer }) => answer() !== undefined))
+  const asked = world.nodes.map((node) => ({ name: node.name, answer: ask(node, digest) }))
+  world.advance(1_000, () => asked.every(({ answer }) => answer() !== undefined))
   return new Map(
     asked.map(({ name, answer }) => [name, answer() ?? Result.fail("it does not answer")])
   )
@@ -45,7 +45,7 @@ const ask = (
   digest: NonNullable<AnyOptions["digest"]>
 ): (() => Digest | undefined) => {
   const { services } = node
-  const fiber = services === undefined ? undefined : node.more(Effect.provide(digest, services))
+  const fiber = services === undefined ? undefined : node.fork(Effect.provide(digest, services))
   if (fiber === undefined) return () => Result.fail("it is not built")
   return () => {
     const exit = fiber.pollUnsafe()

@@ -5,41 +5,43 @@
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamed } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"
-import type { Stage } from "./Stage.ts"
+import type { World } from "./World.ts"
 
 /** Describes each node that has not finished starting and each stalled client. Called at the end of a run. */
-export const stalled = (stage: Stage): ReadonlyArray<string> =>
+export const stalled = (world: World): ReadonlyArray<string> =>
   [
-    ...stage.nodes.map(unbuilt),
-    ...stage.clients.map((client) => (client.isDone ? undefined : stallOf(stage, client)))
+    ...world.nodes.map(unbuilt),
+    ...world.clients.map((client) => (client.isDone ? undefined : stallOf(world, client)))
   ].filter((problem) => problem !== undefined)
 
 const unbuilt = ({ fiber, name, services }: Machine): string | undefined =>
   fiber === undefined || services !== undefined
     ? undefined
-    : `${name} is still not built, in ${whereabouts(fiber)}`
+    : `${name} is still not built, in ${innermostName(fiber)}`
 
-const stallOf = ({ kernel, recorder }: Stage, client: Machine): string | undefined => {
+const stallOf = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
   if (fiber === undefined || process === undefined) return undefined
-  const where = `in ${whereabouts(fiber)}`
+  const where = `in ${innermostName(fiber)}`
   const open = [...recorder.open].findLast((one) => one.client === name)
   if (open !== undefined) {
     const sinceMs = Math.round(open.sinceMs)
-    return `${name} waits since ${sinceMs} ms for the end of ${open.what}, ${where}`
+    return `${name} has been waiting since ${sinceMs} ms for the end of ${open.what}, ${where}`
   }
   // A client may be designed to run forever. It is stalled only if it has no pending timer.
-  if (kernel.awaits(process)) return undefined
+  if (kernel.hasTimer(process)) return undefined
   return `${name} waits for something outside of the simulation, ${where}`
 }
 
-interface Family extends Fiber.Fiber<unknown, unknown> {
-  readonly children: () => Iterable<Family>
+interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
+  readonly children: () => Iterable<ParentFiber>
 }
 
 /** The name of the innermost named fiber, following the first running child at each level. */
-const whereabouts = (fiber: Fiber.Fiber<unknown, unknown>): string => {
-  const [child] = [...(fiber as Family).children()].filter((one) => one.pollUnsafe() === undefined)
-  const inner = child === undefined ? unnamed : whereabouts(child)
+const innermostName = (fiber: Fiber.Fiber<unknown, unknown>): string => {
+  const [child] = [...(fiber as ParentFiber).children()].filter(
+    (one) => one.pollUnsafe() === undefined
+  )
+  const inner = child === undefined ? unnamed : innermostName(child)
   return inner === unnamed ? fiberName(fiber) : inner
 }

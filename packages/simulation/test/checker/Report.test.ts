@@ -78,7 +78,7 @@ describe("a report as text", () => {
     ])
     assert.strictEqual(
       Linearizability.describe(model, report),
-      "no history: an operation of client ann is called at 2 and returns at 1"
+      "malformed history: an operation of client ann is called at 2 and returns at 1"
     )
   })
 

@@ -34,13 +34,13 @@ describe("calls and returns", () => {
         const lifted = [...new Set(picks)].filter((event) => before.includes(event))
         let left = before
         for (const event of lifted) {
-          timeline.lift(event)
+          timeline.unlink(event)
           left = left.filter((other) => other !== event)
           assert.deepStrictEqual(listed(timeline), left)
           const next = before.slice(before.indexOf(event)).find((other) => left.includes(other))
-          assert.strictEqual(timeline.afterLifted(event), next ?? timeline.head)
+          assert.strictEqual(timeline.afterUnlinked(event), next ?? timeline.head)
         }
-        for (const event of lifted.toReversed()) timeline.putBack(event)
+        for (const event of lifted.toReversed()) timeline.relink(event)
         assert.deepStrictEqual(listed(timeline), before)
       }),
       runs(300)

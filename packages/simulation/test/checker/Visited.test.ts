@@ -16,7 +16,7 @@ const wander = (
     const n = Math.floor(draw() * draw() * size)
     if (placed.length > 0 && (draw() < 0.45 || placed.includes(n))) {
       const last = placed.pop()!
-      visited.takeBack(last < sizes.required ? last : visited.optionalBit(last - sizes.required))
+      visited.undo(last < sizes.required ? last : visited.optionalBit(last - sizes.required))
     } else {
       placed.push(n)
       visited.place(n < sizes.required ? n : visited.optionalBit(n - sizes.required))
@@ -65,7 +65,7 @@ describe("the memory of a search", () => {
     // Among them all words around the end of the first arguments, and those in the middle and at the end.
     const words = Array.from({ length: 8 }, (_, at) => 8184 + at)
     for (const n of [...words.map((word) => 16 * word), 200_000, 399_999]) {
-      visited.takeBack(n)
+      visited.undo(n)
       assert.isTrue(visited.add(state), `${n}`)
       visited.place(n)
       assert.isFalse(visited.add(state), `${n}`)

@@ -3,7 +3,7 @@ import { Disk } from "@distri/core/log/storage/Disk"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { type Engine, laws } from "../../src/contract/ReplicatedLogContract.ts"
+import { type Engine, tests } from "../../src/contract/ReplicatedLogContract.ts"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { engine } from "./raftEngine.ts"
@@ -36,5 +36,5 @@ const engines: ReadonlyArray<readonly [string, Engine]> = [
 
 for (const [name, subject] of engines)
   describe(`laws of RaftLog: ${name}`, { timeout }, () => {
-    for (const { law, name } of laws(subject)) it.effect(name, () => Effect.scoped(law))
+    for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
   })

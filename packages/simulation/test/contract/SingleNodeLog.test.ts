@@ -6,7 +6,7 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import { laws, type Limits } from "../../src/contract/ReplicatedLogContract.ts"
+import { tests, type Limits } from "../../src/contract/ReplicatedLogContract.ts"
 
 const open = (limits: Limits = {}) =>
   Layer.build(
@@ -22,6 +22,6 @@ const open = (limits: Limits = {}) =>
   )
 
 describe("laws of SingleNodeLog", () => {
-  for (const { law, name } of laws({ open, reopen: open(), setTime: TestClock.setTime }))
-    it.effect(name, () => Effect.scoped(law))
+  for (const { name, run } of tests({ open, reopen: open(), setTime: TestClock.setTime }))
+    it.effect(name, () => Effect.scoped(run))
 })

@@ -59,7 +59,10 @@ describe("SimKernel", () => {
     start(kernel, Effect.forever(Effect.yieldNow).pipe(Effect.withSpan("Spinning.top")))
     kernel.runUntil(1_000)
     assert.strictEqual(kernel.stopped?.rule, "Livelock")
-    assert.match(kernel.stopped!.detail, /1000 tasks at 0 ms, the last of "Spinning.top" of p/)
+    assert.match(
+      kernel.stopped!.detail,
+      /1000 tasks at 0 ms; the last task ran "Spinning.top" of p/
+    )
   })
 
   const endless = Effect.forever(Effect.sleep(1))
@@ -73,7 +76,7 @@ describe("SimKernel", () => {
             (ms += 40_000)
         )(0)
       },
-      /more than 60000 ms of real time; it came to \d+ simulated ms in \d+ events/
+      /more than 60000 ms of real time; it reached \d+ simulated ms in \d+ events/
     ]
   ])("stops a run that takes too much: %s", (_, options, detail) => {
     const kernel = makeKernel(options)

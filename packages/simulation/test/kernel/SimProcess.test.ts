@@ -102,6 +102,6 @@ describe("SimProcess", () => {
     const { fiber, process } = start(kernel, Effect.timeoutOption(Effect.sleep(5), "1 hour"))
     kernel.runUntil(10)
     assert.isDefined(fiber.pollUnsafe())
-    assert.isFalse(kernel.awaits(process))
+    assert.isFalse(kernel.hasTimer(process))
   })
 })

@@ -31,7 +31,7 @@ describe("SimNet", () => {
       outcome(refused.fiber),
       "cannot connect to 127.0.0.2:7400: nothing listens there"
     )
-    hosts.right.isDark = true
+    hosts.right.isPoweredOff = true
     const lost = dial(ask("x"))
     kernel.runUntil(5_000)
     assert.strictEqual(outcome(lost.fiber), "waits")
@@ -45,7 +45,7 @@ describe("SimNet", () => {
     there.cut(0)
     const { fiber } = dial(ask("late"))
     kernel.runUntil(2_900)
-    there.mend(2_900)
+    there.restore(2_900)
     kernel.runUntil(3_100)
     assert.strictEqual(outcome(fiber), "late")
   })
@@ -58,7 +58,7 @@ describe("SimNet", () => {
     back.cut(0)
     const { fiber } = dial(ask("once"))
     kernel.runUntil(2_000)
-    back.mend(2_000)
+    back.restore(2_000)
     kernel.runUntil(4_000)
     assert.strictEqual(outcome(fiber), "once")
     assert.strictEqual(accepted, 1)
@@ -83,7 +83,7 @@ describe("SimNet", () => {
     there.cut(150)
     kernel.runUntil(1_000)
     assert.deepStrictEqual(arrived, ["a", "b"])
-    there.mend(1_000)
+    there.restore(1_000)
     kernel.runUntil(3_000)
     assert.deepStrictEqual(arrived, ["a", "b", "c", "d"])
   })
@@ -109,7 +109,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), "waits")
     kernel.runUntil(6_000)
     assert.strictEqual(outcome(fiber), "the connection to 127.0.0.2:7400 is over: it was cut")
-    there.mend(6_000)
+    there.restore(6_000)
     kernel.runUntil(600_000)
     assert.deepStrictEqual(served, [])
   })
@@ -182,12 +182,12 @@ describe("SimNet", () => {
       Effect.andThen(Effect.sleep(60_000), ask("x")(connection))
     )
     kernel.runUntil(100)
-    hosts.right.isDark = true
+    hosts.right.isPoweredOff = true
     process.end()
     net.end({ host: hosts.right, process })
     kernel.runUntil(59_000)
     assert.strictEqual(outcome(fiber), "waits")
-    hosts.right.isDark = false
+    hosts.right.isPoweredOff = false
     kernel.runUntil(61_000)
     assert.match(outcome(fiber), /is over: it was cut/)
   })

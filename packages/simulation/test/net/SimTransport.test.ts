@@ -11,14 +11,14 @@ import { contract } from "../../../core/test/transport/TransportContract.ts"
 import { SimProcess } from "../../src/kernel/SimProcess.ts"
 import { dial } from "../../src/net/dial.ts"
 import { drawNetProfile } from "../../src/net/NetProfile.ts"
-import type { Place } from "../../src/net/SimConnection.ts"
+import type { Endpoint } from "../../src/net/SimConnection.ts"
 import { SimNet } from "../../src/net/SimNet.ts"
 import * as SimTransport from "../../src/net/SimTransport.ts"
 import { Random } from "../../src/random/Random.ts"
 import { makeKernel, valueOf } from "../kernel/kernel.ts"
 
 /** A socket that says what no connection would say. */
-const rawNetwork = (net: SimNet, place: Place) =>
+const rawNetwork = (net: SimNet, place: Endpoint) =>
   Layer.succeed(
     RawNetwork,
     RawNetwork.of({

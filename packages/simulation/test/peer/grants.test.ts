@@ -130,7 +130,7 @@ it.effect.each([0, 15, 30, 60])(
       },
       {
         nodes: 3,
-        healing: "10 seconds",
+        livenessPhase: "10 seconds",
         faults: [
           {
             kind: "crash",
@@ -277,7 +277,7 @@ it.effect("[PE13] the stream of a list misses no change while all nodes restart 
     },
     {
       nodes: 3,
-      healing: "10 seconds",
+      livenessPhase: "10 seconds",
       faults: [1, 2, 3].map((n) => ({ kind: "restart", node: `n${n}`, at: 8000 * n, downMs: 1000 }))
     }
   )

@@ -40,7 +40,7 @@ export const story = (
     nodes: 1,
     clients: 1,
     duration: "10 minutes",
-    healing: 0,
+    livenessPhase: 0,
     hardware: Sim.disksThatSyncWithin(2),
     network: { delayMinMs: 1, delayMaxMs: 5, lossRatio: 0 },
     node: (node) => Layer.provide(peerNode(node), Limits),

@@ -4,7 +4,7 @@ import type { Batch } from "@distri/raft/Output"
 import { joining } from "@distri/raft/Restored"
 import * as fc from "fast-check"
 import { Disk } from "../../src/raft/Disk.ts"
-import { emptyImage } from "../../src/raft/Machine.ts"
+import { emptyImage } from "../../src/raft/StateMachine.ts"
 
 const empty = joining
 const disk = () => new Disk(empty, emptyImage(0), {})

@@ -19,7 +19,7 @@ import type {
   Check,
   DiskImage,
   Invariant,
-  MachineView,
+  StateMachineView,
   SimNode,
   World
 } from "../../src/raft/Invariant.ts"
@@ -122,7 +122,7 @@ class HandDisk extends List implements DiskImage {
   snapshot: SnapshotMeta = joining.snapshot
 }
 
-class HandMachine implements MachineView {
+class HandMachine implements StateMachineView {
   applied = 0
   digest = 0
   readonly sessions = new Map<number, { seq: number; effects: number }>()

@@ -121,16 +121,19 @@ describe("Sim.run", () => {
   it.effect("takes no answer for an answer, however alike all nodes fail", () =>
     Effect.gen(function* () {
       const failing = yield* digests(Effect.fail("no database"))
-      assert.match(failing.broken[0]!.detail, /n1 has none, since .*no database.*, n2 has none/)
+      assert.match(
+        failing.broken[0]!.detail,
+        /n1 has no digest, because .*no database.*, n2 has no digest/
+      )
       const silent = yield* digests(Effect.never)
-      assert.match(silent.broken[0]!.detail, /n1 has none, since it does not answer/)
+      assert.match(silent.broken[0]!.detail, /n1 has no digest, because it does not answer/)
       const { broken } = yield* Sim.run({
         ...options({ nodes: 3, check: [Sim.stateMachinesAgree] }),
         node: ({ name }) => (name === "n2" ? Layer.effectDiscard(Effect.never) : Layer.empty),
         client: () => Effect.void,
         digest: Effect.succeed("the same")
       })
-      assert.match(broken[0]!.detail, /n2 has none, since it is not built/)
+      assert.match(broken[0]!.detail, /n2 has no digest, because it is not built/)
     })
   )
 
@@ -181,7 +184,7 @@ describe("what comes from outside", () => {
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
       assert.match(
         report.broken[0]!.detail,
-        /^c1 waits since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
+        /^c1 has been waiting since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
       )
       assert.match(
         report.broken[1]!.detail,
@@ -201,7 +204,10 @@ describe("what comes from outside", () => {
   it.effect("[SIM2] so does a call that nobody answers", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: stuck, clients: 2 }))
-      assert.match(report.broken[0]!.detail, /c1 waits since .* "Client.ask"; c2 waits since/)
+      assert.match(
+        report.broken[0]!.detail,
+        /c1 has been waiting since .* "Client.ask"; c2 has been waiting since/
+      )
     })
   )
 
@@ -221,7 +227,7 @@ describe("what comes from outside", () => {
         const { broken } = yield* Sim.run(options({ ...client, verify: () => Effect.void }))
         assert.deepStrictEqual(
           broken.map(({ detail, rule }) => `${rule}: ${detail}`),
-          ["Verify: it did not run, since some client has not ended"]
+          ["Verify: verify did not run, because a client has not ended"]
         )
       }
     })
@@ -280,12 +286,15 @@ describe("options that make no run", () => {
     [{ rounds: Number.NaN }, /rounds has to be/],
     [{ duration: -5 }, /duration|negative/],
     [{ duration: Infinity }, /duration has to be finite/],
-    [{ faults: [{ ...pause, node: "n9" }] }, /fault 1 of 1 names n9, and there are n1, c1, c2, c3/],
+    [
+      { faults: [{ ...pause, node: "n9" }] },
+      /fault 1 of 1 names n9, but the machines are n1, c1, c2, c3/
+    ],
     [{ faults: [pause, { ...pause, at: -1 }] }, /fault 2 of 2: .*greater than or equal to 0/],
     [{ faults: [{ kind: "flood" } as never] }, /fault 1 of 1: /],
     [
       { faults: [{ kind: "restart", at: 0, node: "c1", downMs: 1 }] },
-      /fault 1 of 1: c1 is a client, and only nodes start again/
+      /fault 1 of 1: c1 is a client, and only nodes can restart/
     ]
   ])("are refused before anything runs: %j", ([changes, problem]) =>
     Effect.gen(function* () {
@@ -345,7 +354,7 @@ describe("Sim.search", () => {
       const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
       const { smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
       assert.isUndefined(smallest)
-      assert.notInclude(text, "the smallest that breaks it")
+      assert.notInclude(text, "the smallest failing run")
       assert.strictEqual(runs, 6)
     })
   )
@@ -365,7 +374,7 @@ describe("Sim.search", () => {
       )
       assert.strictEqual(error._tag, "SimulationFailed")
       assert.include(error.message, "not linearizable")
-      assert.include(error.message, "the smallest that breaks it, of 3 that were tried")
+      assert.include(error.message, "the smallest failing run, of 3 tried")
     })
   )
 

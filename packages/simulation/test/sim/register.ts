@@ -84,7 +84,7 @@ export const options = (
   nodes: 1,
   clients: 3,
   duration: "3 seconds",
-  healing: "3 seconds",
+  livenessPhase: "3 seconds",
   node: node(),
   client,
   check: [Sim.noStalls, Sim.linearizable(model)],

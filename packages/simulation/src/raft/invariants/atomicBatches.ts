@@ -12,7 +12,7 @@ import type { LogView } from "@distri/raft/RaftView"
 import type { DiskImage, Invariant } from "../Invariant.ts"
 
 /** The disk after a batch. */
-interface Border {
+interface Boundary {
   readonly batch: number
   readonly last: LogIndex
   readonly lastTerm: Term | undefined
@@ -27,11 +27,11 @@ export const atomicBatches: Invariant = {
   on: ["Took", "Synced", "Started", "DiskLost"],
   make: () => {
     // Per node: the synced state, followed by the state after each unsynced batch.
-    const borders: Array<Array<Border>> = []
+    const boundaries: Array<Array<Boundary>> = []
     return (_, event) => {
       if (!("node" in event)) return undefined
       const { number, name, raft, disk } = event.node
-      const possible = (borders[number] ??= [])
+      const possible = (boundaries[number] ??= [])
       if (event._tag === "Took") {
         const { persist } = event.output
         if (persist === undefined || raft === undefined) return undefined
@@ -48,16 +48,14 @@ export const atomicBatches: Invariant = {
       const known =
         event._tag === "DiskLost" ||
         possible.length === 0 ||
-        possible.some((border) => isAt(disk, border))
-      borders[number] = [present(disk)]
-      return known
-        ? undefined
-        : `${name} comes back with a part of a batch, up to ${disk.lastIndex}`
+        possible.some((boundary) => isAt(disk, boundary))
+      boundaries[number] = [present(disk)]
+      return known ? undefined : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
     }
   }
 }
 
-const after = ({ batch, hardState }: Batch, log: LogView): Border => ({
+const after = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
   batch,
   last: log.lastIndex,
   lastTerm: log.lastTerm,
@@ -66,7 +64,7 @@ const after = ({ batch, hardState }: Batch, log: LogView): Border => ({
   commit: hardState.commit
 })
 
-const present = (disk: DiskImage): Border => ({
+const present = (disk: DiskImage): Boundary => ({
   batch: 0,
   last: disk.lastIndex,
   lastTerm: disk.term(disk.lastIndex),
@@ -75,13 +73,13 @@ const present = (disk: DiskImage): Border => ({
   commit: disk.hardState.commit
 })
 
-const isAt = (disk: DiskImage, border: Border): boolean => {
+const isAt = (disk: DiskImage, boundary: Boundary): boolean => {
   const { term, vote, commit } = disk.hardState
   return (
-    disk.lastIndex === border.last &&
-    disk.term(disk.lastIndex) === border.lastTerm &&
-    term === border.term &&
-    vote === border.vote &&
-    commit === border.commit
+    disk.lastIndex === boundary.last &&
+    disk.term(disk.lastIndex) === boundary.lastTerm &&
+    term === boundary.term &&
+    vote === boundary.vote &&
+    commit === boundary.commit
   )
 }

@@ -16,16 +16,16 @@ export const boundedQueues: Invariant = {
   make: () => (_, event) => {
     if (event._tag === "Sent") {
       const { message, node } = event
-      return message._tag === "App" ? overlong(message, node.limits) : undefined
+      return message._tag === "App" ? checkMessageSize(message, node.limits) : undefined
     }
     if (event._tag !== "Stepped" || event.node.raft?.role !== "leader") return undefined
     const { limits, name, raft } = event.node
-    const problem = overfull(raft, limits)
+    const problem = checkQueues(raft, limits)
     return problem === undefined ? undefined : `${name}: ${problem}`
   }
 }
 
-const overlong = ({ from, to, entries }: App, limits: RaftConfig): string | undefined => {
+const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): string | undefined => {
   if (entries.length < 2) return undefined
   let bytes = 0
   for (const entry of entries) bytes += entryBytes(entry)
@@ -34,13 +34,13 @@ const overlong = ({ from, to, entries }: App, limits: RaftConfig): string | unde
     : undefined
 }
 
-const overfull = (raft: RaftView, limits: RaftConfig): string | undefined => {
+const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
   const messageMaxBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headMaxBytes)
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)
-      return `${inflights.count} messages under way to ${id}`
+      return `${inflights.count} messages in flight to ${id}`
     if (inflights.bytes >= limits.inflightMaxBytes + messageMaxBytes) {
-      return `${inflights.bytes} bytes under way to ${id}`
+      return `${inflights.bytes} bytes in flight to ${id}`
     }
   }
   // Allow for two entries that are never rejected: the leader's no-op, and the change that leaves a joint

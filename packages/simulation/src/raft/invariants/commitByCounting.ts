@@ -18,8 +18,9 @@ export const commitByCounting: Invariant = {
       const { log } = raft
       const before = commits[number]
       commits[number] = log.commit
-      const isNews = event._tag === "Stepped" && before !== undefined && log.commit > before
-      if (!isNews || raft.role !== "leader" || log.term(log.commit) === raft.term) return undefined
+      const hasAdvanced = event._tag === "Stepped" && before !== undefined && log.commit > before
+      if (!hasAdvanced || raft.role !== "leader" || log.term(log.commit) === raft.term)
+        return undefined
       return `${name} leads term ${raft.term} and committed ${log.commit} of term ${log.term(log.commit)} by counting`
     }
   }

@@ -28,13 +28,13 @@ export const committedIsDurable: Invariant = {
       switch (event._tag) {
         case "Stepped":
           if (event.event._tag === "Persisted") {
-            const mistake = mistaken(event.node)
+            const mistake = checkDurableIndex(event.node)
             if (mistake !== undefined) return mistake
           }
           if (!committed.learn(event.node)) return undefined
           inForce = event.node.raft!.configuration
           return checkCommit(
-            (id) => isOn(world.node(id)?.disk ?? lost.get(id), committed),
+            (id) => hasCommitted(world.node(id)?.disk ?? lost.get(id), committed),
             committed,
             inForce,
             event.node
@@ -44,7 +44,7 @@ export const committedIsDurable: Invariant = {
           return checkLoss(world, committed, inForce, event.node)
         case "Synced":
         case "Started":
-          return isOn(event.node.disk, committed)
+          return hasCommitted(event.node.disk, committed)
             ? undefined
             : checkLoss(world, committed, inForce, event.node)
         default:
@@ -54,17 +54,17 @@ export const committedIsDurable: Invariant = {
   }
 }
 
-const mistaken = ({ name, raft, disk }: SimNode): string | undefined => {
+const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined => {
   const { log } = raft!
   const { durable } = log
   if (durable < log.firstIndex || disk.snapshot.index >= durable) return undefined
   return disk.term(durable) === log.term(durable)
     ? undefined
-    : `${name} takes entry ${durable} of term ${log.term(durable)} for durable, and its disk has ${disk.term(durable)} there`
+    : `${name} considers entry ${durable} of term ${log.term(durable)} durable, but its disk has term ${disk.term(durable)} there`
 }
 
 /** Whether the disk has all committed entries. By log matching, checking the last one is enough. */
-const isOn = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
+const hasCommitted = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
   disk !== undefined &&
   (disk.snapshot.index >= committed.last ||
     disk.term(committed.last) === committed.term(committed.last))
@@ -88,10 +88,10 @@ const checkLoss = (
 ): string | undefined => {
   const lacks = (id: string) => {
     const node = world.node(id)
-    return node !== undefined && !isOn(node.disk, committed)
+    return node !== undefined && !hasCommitted(node.disk, committed)
   }
   if (configuration.voters.length === 0 || voteResult(configuration, lacks) !== "won") {
     return undefined
   }
-  return `with the disk of ${name}, a quorum is without the committed entry ${committed.last}`
+  return `with the disk of ${name}, a quorum lacks the committed entry ${committed.last}`
 }

@@ -7,7 +7,7 @@ import { type Command, decodeCommand } from "../Command.ts"
 import type { Operation } from "../History.ts"
 import type { Invariant, SimNode } from "../Invariant.ts"
 
-interface Place {
+interface Seen {
   readonly command: Command
   readonly tookEffect: boolean
 }
@@ -17,7 +17,7 @@ export const exactlyOnce: Invariant = {
   title: "ExactlyOnce",
   on: ["Applied", "Answered", "Ended"],
   make: () => {
-    const places = new Map<LogIndex, Place>()
+    const seenByIndex = new Map<LogIndex, Seen>()
     const effects = new Map<string, LogIndex>()
     const acknowledged: Array<Operation> = []
     return (world, event) => {
@@ -25,20 +25,20 @@ export const exactlyOnce: Invariant = {
         case "Applied": {
           const { entry, node, tookEffect } = event
           if (entry.kind !== "command") return undefined
-          const place = places.get(entry.index)
-          if (place !== undefined) {
-            return place.tookEffect === tookEffect
+          const seen = seenByIndex.get(entry.index)
+          if (seen !== undefined) {
+            return seen.tookEffect === tookEffect
               ? undefined
               : `the command at ${entry.index} took effect on some nodes, and ${tookEffect ? "again" : "not"} on ${node.name}`
           }
           const command = decodeCommand(entry.data)
-          places.set(entry.index, { command, tookEffect })
+          seenByIndex.set(entry.index, { command, tookEffect })
           return tookEffect ? repeated(effects, command, entry.index) : undefined
         }
         case "Answered":
           if (event.operation.kind === "read") return undefined
           acknowledged.push(event.operation)
-          return unfounded(places, event.operation)
+          return checkApplied(seenByIndex, event.operation)
         case "Ended":
           for (const node of world.nodes) {
             const problem = node.raft === undefined ? undefined : missing(acknowledged, node)
@@ -65,11 +65,11 @@ const repeated = (
     : `command ${seq} of session ${session} took effect at ${before} and at ${index}`
 }
 
-const unfounded = (
-  places: ReadonlyMap<LogIndex, Place>,
+const checkApplied = (
+  seenByIndex: ReadonlyMap<LogIndex, Seen>,
   { session, seq, index }: Operation
 ): string | undefined => {
-  const command = places.get(index ?? 0)?.command
+  const command = seenByIndex.get(index ?? 0)?.command
   if (command?.session === session && command.seq === seq) return undefined
   return `command ${seq} of session ${session} was acknowledged at ${index}, where no node applied it`
 }
@@ -85,7 +85,7 @@ const missing = (
       return `${name} lacks the acknowledged command ${seq} of session ${session}`
     }
     if (state.effects > state.seq)
-      return `${name} did more for session ${session} than it asked for`
+      return `${name} applied more commands of session ${session} than its client sent`
   }
   return undefined
 }

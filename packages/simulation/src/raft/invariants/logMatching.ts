@@ -11,7 +11,7 @@ import type { LogView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
 import { sameEntry } from "./sameEntry.ts"
 
-interface Place {
+interface Seen {
   readonly entry: Entry
   readonly termBefore: Term | undefined
 }
@@ -27,7 +27,7 @@ export const logMatching: Invariant = {
   title: "LogMatching",
   on: ["Stepped", "Started"],
   make: () => {
-    const places = new Map<LogIndex, Array<Place>>()
+    const seenByIndex = new Map<LogIndex, Array<Seen>>()
     const mirrors: Array<Mirror> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
@@ -42,7 +42,7 @@ export const logMatching: Invariant = {
         const before = log.entry(index - 1)
         if (before !== undefined && before.time > entry.time)
           return `${name}: time goes back at ${index}`
-        const problem = compare(places, entry, index, log.term(index - 1))
+        const problem = compare(seenByIndex, entry, index, log.term(index - 1))
         if (problem !== undefined) return `${name} at ${index} in term ${entry.term}: ${problem}`
       }
       mirror.last = log.lastIndex
@@ -60,24 +60,24 @@ const firstNew = (mirror: Mirror, log: LogView): LogIndex => {
 }
 
 const compare = (
-  places: Map<LogIndex, Array<Place>>,
+  seenByIndex: Map<LogIndex, Array<Seen>>,
   entry: Entry,
   index: LogIndex,
   termBefore: Term | undefined
 ): string | undefined => {
-  if (entry.index !== index) return `the entry says it is ${entry.index}`
+  if (entry.index !== index) return `the entry has index ${entry.index}`
   if (termBefore !== undefined && termBefore > entry.term) {
     return `terms go back along the log, from ${termBefore}`
   }
-  const known = places.get(index)
-  const place = known?.find((place) => place.entry.term === entry.term)
-  if (place === undefined) {
-    if (known === undefined) places.set(index, [{ entry, termBefore }])
+  const known = seenByIndex.get(index)
+  const seen = known?.find((seen) => seen.entry.term === entry.term)
+  if (seen === undefined) {
+    if (known === undefined) seenByIndex.set(index, [{ entry, termBefore }])
     else known.push({ entry, termBefore })
     return undefined
   }
-  if (!sameEntry(place.entry, entry)) return "another log holds another entry there"
-  return place.termBefore === termBefore
+  if (!sameEntry(seen.entry, entry)) return "another log holds another entry there"
+  return seen.termBefore === termBefore
     ? undefined
-    : `another log has term ${place.termBefore} before it, not ${termBefore}`
+    : `another log has term ${seen.termBefore} before it, not ${termBefore}`
 }

@@ -21,15 +21,15 @@ export const membershipSafety: Invariant = {
   title: "MembershipSafety",
   on: ["Stepped", "Started"],
   make: () => {
-    const lives: Array<Before> = []
+    const previousByNode: Array<Before> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
       if (raft === undefined) return undefined
       const { configuration, log } = raft
-      const before = lives[number]
+      const before = previousByNode[number]
       if (event._tag === "Started" || before === undefined) {
-        lives[number] = { configuration, last: log.lastIndex, applied: log.applied }
+        previousByNode[number] = { configuration, last: log.lastIndex, applied: log.applied }
         return undefined
       }
       const { configuration: old, last, applied } = before
@@ -39,7 +39,7 @@ export const membershipSafety: Invariant = {
       const problem =
         (raft.role === "leader" ? twoPending(raft, last) : undefined) ??
         (old !== configuration && changes(log, applied) === 1
-          ? tooFar(old, configuration)
+          ? checkQuorumOverlap(old, configuration)
           : undefined)
       return problem === undefined ? undefined : `${name}: ${problem}`
     }
@@ -68,20 +68,20 @@ const twoPending = ({ log }: RaftView, lastBefore: LogIndex): string | undefined
   return undefined
 }
 
-const tooFar = (old: Configuration, now: Configuration): string | undefined => {
+const checkQuorumOverlap = (old: Configuration, now: Configuration): string | undefined => {
   if (old.voters.length === 0) return undefined
   if (now.voters.length === 0) return "the last voter is gone"
   const oldHalves = [old.voters, old.votersOutgoing]
   const nowHalves = [now.voters, now.votersOutgoing]
   // A joint quorum needs a majority of both halves, so one overlapping pair of halves is enough.
-  const meets = oldHalves.some((left) => nowHalves.some((right) => alwaysMeet(left, right)))
-  return meets
+  const overlaps = oldHalves.some((left) => nowHalves.some((right) => alwaysOverlap(left, right)))
+  return overlaps
     ? undefined
-    : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} need not meet`
+    : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} may not overlap`
 }
 
 /** Two majorities must overlap if their sizes add up to more than the union of the voters. */
-const alwaysMeet = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
+const alwaysOverlap = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
   if (left.length === 0 || right.length === 0) return false
   const union = left.length + right.filter((id) => !left.includes(id)).length
   return majority(left.length) + majority(right.length) > union

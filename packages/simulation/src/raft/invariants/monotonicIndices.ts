@@ -20,17 +20,17 @@ export const monotonicIndices: Invariant = {
   title: "MonotonicIndices",
   on: ["Stepped", "Started"],
   make: () => {
-    const lives: Array<Before> = []
+    const previousByNode: Array<Before> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name, disk } = event.node
       if (raft === undefined) return undefined
-      const before = lives[number]
+      const before = previousByNode[number]
       const isNewLife = event._tag === "Started" || before === undefined
       const problem =
-        outOfOrder(raft) ?? (isNewLife ? forgotten(disk, raft) : wentBack(before, raft))
+        outOfOrder(raft) ?? (isNewLife ? checkRestored(disk, raft) : checkMonotonic(before, raft))
       if (problem !== undefined) return `${name}: ${problem}`
-      if (isNewLife) lives[number] = positions(raft)
+      if (isNewLife) previousByNode[number] = positions(raft)
       else remember(before, raft)
       return undefined
     }
@@ -60,7 +60,7 @@ const outOfOrder = ({ log }: RaftView): string | undefined => {
     : `first ${firstIndex}, applied ${applied}, commit ${commit}, last ${lastIndex} are out of order`
 }
 
-const wentBack = (before: Before, { term, vote, log }: RaftView): string | undefined => {
+const checkMonotonic = (before: Before, { term, vote, log }: RaftView): string | undefined => {
   if (term < before.term) return `the term went from ${before.term} to ${term}`
   if (term === before.term && before.vote !== undefined && vote !== before.vote) {
     return `the vote of term ${term} went from ${before.vote} to ${vote}`
@@ -70,7 +70,7 @@ const wentBack = (before: Before, { term, vote, log }: RaftView): string | undef
   return undefined
 }
 
-const forgotten = ({ hardState }: DiskImage, { term, log }: RaftView): string | undefined => {
+const checkRestored = ({ hardState }: DiskImage, { term, log }: RaftView): string | undefined => {
   if (term !== hardState.term) return `the disk has term ${hardState.term}, the node ${term}`
   return log.commit < hardState.commit
     ? `the disk has commit ${hardState.commit}, the node ${log.commit}`

@@ -18,12 +18,12 @@ export const noCampaignUnapplied: Invariant = {
   title: "NoCampaignUnapplied",
   on: ["Stepped", "Started"],
   make: () => {
-    const lives: Array<Before> = []
+    const previousByNode: Array<Before> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
       if (raft === undefined) return undefined
-      const before = (lives[number] ??= { role: raft.role, term: raft.term })
+      const before = (previousByNode[number] ??= { role: raft.role, term: raft.term })
       const campaigns =
         raft.role !== "follower" && (raft.role !== before.role || raft.term !== before.term)
       before.role = raft.role

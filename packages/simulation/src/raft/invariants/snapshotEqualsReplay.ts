@@ -4,7 +4,7 @@
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { decodeCommand } from "../Command.ts"
-import type { Invariant, MachineView } from "../Invariant.ts"
+import type { Invariant, StateMachineView } from "../Invariant.ts"
 
 /** The log indexes and sequence numbers of a session's effective commands, in order. */
 interface Effects {
@@ -27,10 +27,10 @@ export const snapshotEqualsReplay: Invariant = {
         const problem =
           digest !== undefined && digest !== machine.digest
             ? "the digest differs"
-            : otherSession(sessions, machine)
+            : checkSessions(sessions, machine)
         return problem === undefined
           ? undefined
-          : `${name} stands at the snapshot of ${machine.applied}, and ${problem}`
+          : `${name} restored the snapshot at ${machine.applied}, and ${problem}`
       }
       if (event._tag !== "Applied" || event.entry.index <= replayed) return undefined
       const { entry, node, tookEffect } = event
@@ -54,9 +54,9 @@ const remember = (
 }
 
 /** Describes the first session that differs. Searches backwards, because snapshots are usually recent. */
-const otherSession = (
+const checkSessions = (
   sessions: ReadonlyMap<number, Effects>,
-  machine: MachineView
+  machine: StateMachineView
 ): string | undefined => {
   for (const [id, { indexes, seqs }] of sessions) {
     let count = indexes.length

@@ -2,13 +2,13 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { emptyImage, type MachineImage } from "../Machine.ts"
+import { emptyImage, type StateMachineImage } from "../StateMachine.ts"
 import type { Process } from "../Process.ts"
 
 export class Applier {
   private queue: Array<Entry> = []
-  private isSet = false
-  private isTaking = false
+  private isScheduled = false
+  private isSnapshotting = false
   private reported: LogIndex = 0
   private readonly process: Process
 
@@ -18,7 +18,7 @@ export class Applier {
 
   add(entries: ReadonlyArray<Entry>): void {
     for (const entry of entries) this.queue.push(entry)
-    this.set()
+    this.schedule()
   }
 
   /** Restores the state machine from a received snapshot, and drops the queued entries. */
@@ -38,7 +38,7 @@ export class Applier {
     const { machine, disk } = process
     const log = process.raft!.log
     const index = log.applied
-    if (this.isTaking || index <= disk.snapshot.index || index !== machine.applied) return
+    if (this.isSnapshotting || index <= disk.snapshot.index || index !== machine.applied) return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
     const image = imageToTake(process)
@@ -51,14 +51,14 @@ export class Applier {
       bytes: 100,
       digest: String(machine.digest)
     }
-    this.isTaking = true
+    this.isSnapshotting = true
     process.after(process.cloud.profile.snapshotMs, () => this.store(snapshot, image, keep))
   }
 
-  private store(snapshot: SnapshotMeta, image: MachineImage, keep: number): void {
+  private store(snapshot: SnapshotMeta, image: StateMachineImage, keep: number): void {
     const { process } = this
     const { disk } = process
-    this.isTaking = false
+    this.isSnapshotting = false
     if (disk.snapshot.index >= snapshot.index) return
     const keepFrom = Math.max(1, snapshot.index + 1 - keep)
     disk.store(snapshot, image)
@@ -67,29 +67,29 @@ export class Applier {
     process.step({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
 
-  private set(): void {
-    if (this.isSet || this.queue.length === 0) return
-    this.isSet = true
-    this.process.after(this.process.pace.applyMs(), () => this.run())
+  private schedule(): void {
+    if (this.isScheduled || this.queue.length === 0) return
+    this.isScheduled = true
+    this.process.after(this.process.speed.applyMs(), () => this.run())
   }
 
   private run(): void {
     const { process } = this
-    this.isSet = false
+    this.isScheduled = false
     if (this.queue.length === 0) return
-    const entries = this.queue.splice(0, process.pace.applyCount(this.queue.length))
+    const entries = this.queue.splice(0, process.speed.applyCount(this.queue.length))
     const results = entries.map((entry) => {
       const applied = process.machine.apply(entry)
       const { tookEffect } = applied
       process.cloud.emit({ _tag: "Applied", node: process, entry, tookEffect })
       return applied
     })
-    if (process.passes("beforeAnswer")) return
+    if (process.crashesAt("beforeAnswer")) return
     entries.forEach((entry, at) => process.requests.onApplied(entry, results[at]!.result))
     const index = process.machine.applied
     if (process.cloud.profile.reportMaxMs === 0) this.report(index)
-    else process.after(process.pace.reportMs(), () => this.report(index))
-    this.set()
+    else process.after(process.speed.reportMs(), () => this.report(index))
+    this.schedule()
   }
 
   /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */
@@ -106,13 +106,13 @@ export class Applier {
 }
 
 /** Reads the contents of a snapshot from the disk. */
-const imageOf = (process: Process, snapshot: SnapshotMeta): MachineImage => {
+const imageOf = (process: Process, snapshot: SnapshotMeta): StateMachineImage => {
   const image = process.disk.image(snapshot.reference)
   if (image === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
   return image
 }
 
-const imageToTake = (process: Process): MachineImage => {
+const imageToTake = (process: Process): StateMachineImage => {
   const image = process.machine.image()
   const { sessions } = emptyImage(0)
   return process.breaks.snapshotWithoutSessions === true ? { ...image, sessions } : image

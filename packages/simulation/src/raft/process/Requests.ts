@@ -36,7 +36,7 @@ export class Requests {
   private proposals: Array<Request> = []
   private readonly proposed = new Map<number, ReadonlyArray<Request>>()
   private readonly waiters = new Map<LogIndex, Array<Waiter>>()
-  private readonly asked = new Map<number, Read>()
+  private readonly pendingReads = new Map<number, Read>()
   private indexed: Array<{ readonly request: Request; readonly index: LogIndex }> = []
   private readonly process: Process
 
@@ -46,10 +46,10 @@ export class Requests {
 
   /** Accepts a request. Writes that arrive within one event loop tick are batched into one proposal. */
   add(request: Request): void {
-    if (request.operation.kind === "read") return this.ask(request)
+    if (request.operation.kind === "read") return this.requestReadIndex(request)
     this.proposals.push(request)
     if (this.proposals.length === 1) {
-      this.process.after(this.process.pace.turnMs(), () => this.propose())
+      this.process.after(this.process.speed.turnMs(), () => this.propose())
     }
   }
 
@@ -70,9 +70,9 @@ export class Requests {
     for (const { token, leader } of refused) {
       const answer: Answer = { _tag: "Refused", leader: leader?.split("/")[0] }
       for (const request of this.proposed.get(token) ?? []) request.reply(answer)
-      this.asked.get(token)?.request.reply(answer)
+      this.pendingReads.get(token)?.request.reply(answer)
       this.proposed.delete(token)
-      this.asked.delete(token)
+      this.pendingReads.delete(token)
     }
     for (const { token, index } of reads) this.onIndexed(token, index)
   }
@@ -99,9 +99,9 @@ export class Requests {
     this.serve()
   }
 
-  private ask(request: Request): void {
+  private requestReadIndex(request: Request): void {
     const token = this.process.cloud.nextToken()
-    this.asked.set(token, { request, acknowledged: this.process.cloud.history.acknowledged })
+    this.pendingReads.set(token, { request, acknowledged: this.process.cloud.history.acknowledged })
     this.process.step({ _tag: "ReadRequested", token })
   }
 
@@ -130,9 +130,9 @@ export class Requests {
   }
 
   private onIndexed(token: number, index: LogIndex): void {
-    const read = this.asked.get(token)
+    const read = this.pendingReads.get(token)
     if (read === undefined) return
-    this.asked.delete(token)
+    this.pendingReads.delete(token)
     const { request, acknowledged } = read
     this.process.cloud.emit({ _tag: "ReadIndexed", node: this.process, index, acknowledged })
     this.indexed.push({ request, index })

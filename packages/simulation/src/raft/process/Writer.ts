@@ -20,10 +20,10 @@ export class Writer {
   write(batch: Batch): void {
     const { disk, breaks } = this.process
     disk.write(batch)
-    const isBehindNone = this.confirmed === this.written
+    const areEarlierConfirmed = this.confirmed === this.written
     this.written = batch.batch
     if (breaks.answerBeforeSync === true && !this.process.sendAll(batch.afterPersist)) return
-    if ((!batch.mustSync && isBehindNone) || breaks.persistedBeforeSync === true) {
+    if ((!batch.mustSync && areEarlierConfirmed) || breaks.persistedBeforeSync === true) {
       this.confirm(batch)
     } else this.startSync()
   }
@@ -33,12 +33,12 @@ export class Writer {
     this.isSyncing = true
     const { disk } = this.process
     const count = disk.waiting
-    this.process.after(this.process.pace.syncMs(), () => this.finishSync(count))
+    this.process.after(this.process.speed.syncMs(), () => this.finishSync(count))
   }
 
   private finishSync(count: number): void {
     const { process } = this
-    if (process.passes("beforeSync")) return
+    if (process.crashesAt("beforeSync")) return
     this.isSyncing = false
     const synced: Array<Batch> = []
     for (let left = count; left > 0; left--) {
@@ -46,7 +46,7 @@ export class Writer {
       process.cloud.emit({ _tag: "Synced", node: process, batch })
       if (batch.batch > this.confirmed) synced.push(batch)
     }
-    if (process.passes("afterSync")) return
+    if (process.crashesAt("afterSync")) return
     if (process.cloud.profile.mergesBatches) this.confirmAll(synced)
     else for (const batch of synced) if (!this.confirm(batch)) return
     if (this.written > this.confirmed) this.startSync()

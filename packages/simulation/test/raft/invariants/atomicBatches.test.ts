@@ -32,12 +32,12 @@ describe("atomicBatches", () => {
     }
   })
 
-  it("[RA16] finds a disk that comes back with a part of a batch", () => {
+  it("[RA16] finds a disk that comes back with a partial batch", () => {
     const cloud = started()
     cloud.a.raft.log.list = entries(1, 1)
     cloud.took(cloud.a, batch({ entries: cloud.a.raft.log.list }))
     cloud.a.disk.list = entries(1)
-    assert.match(cloud.started(cloud.a)!, /a part of a batch, up to 1/)
+    assert.match(cloud.started(cloud.a)!, /a partial batch, up to 1/)
   })
 
   it("[RA16] lets a disk be lost, and begin anew", () => {
@@ -56,7 +56,7 @@ describe("atomicBatches", () => {
     const written = batch({ entries: cloud.a.raft.log.list })
     cloud.took(cloud.a, written)
     cloud.synced(cloud.a, written)
-    assert.match(cloud.started(cloud.a)!, /a part of a batch, up to 0/)
+    assert.match(cloud.started(cloud.a)!, /a partial batch, up to 0/)
   })
 
   it("[RA16] finds a disk that comes back with entries, and the vote from before them", () => {
@@ -65,7 +65,7 @@ describe("atomicBatches", () => {
     const hardState = { term: 2, vote: "b", commit: 0 }
     cloud.took(cloud.a, batch({ entries: cloud.a.raft.log.list, hardState }))
     cloud.a.disk.list = entries(2)
-    assert.match(cloud.started(cloud.a)!, /a part of a batch/)
+    assert.match(cloud.started(cloud.a)!, /a partial batch/)
   })
 })
 

@@ -11,9 +11,9 @@ describe("boundedQueues", () => {
 
   it("[RA15] finds too many messages, too many bytes, and too much that is not committed", () => {
     const many = leading(257, 0)
-    assert.match(many.stepped(many.a)!, /257 messages under way to b/)
+    assert.match(many.stepped(many.a)!, /257 messages in flight to b/)
     const large = leading(1, 6 * 1024 * 1024)
-    assert.match(large.stepped(large.a)!, /6291456 bytes under way to b/)
+    assert.match(large.stepped(large.a)!, /6291456 bytes in flight to b/)
     const uncommitted = leading(0, 0)
     uncommitted.a.raft.uncommittedBytes = 17 * 1024 * 1024
     assert.match(uncommitted.stepped(uncommitted.a)!, /17825792 bytes are uncommitted/)

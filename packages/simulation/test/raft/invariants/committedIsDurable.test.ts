@@ -49,14 +49,14 @@ describe("committedIsDurable", () => {
     }
   })
 
-  it("[RA9] finds a disk that loses it when a quorum is without it then", () => {
+  it("[RA9] finds a disk that loses it when a quorum lacks it then", () => {
     const cloud = written()
     cloud.b.disk.list = entries(1, 2)
     cloud.stepped(cloud.a)
     cloud.c.disk.list = entries(1, 1)
     assert.isUndefined(cloud.synced(cloud.c))
     cloud.b.disk.list = []
-    assert.match(cloud.synced(cloud.b)!, /with the disk of b, a quorum is without/)
+    assert.match(cloud.synced(cloud.b)!, /with the disk of b, a quorum lacks/)
   })
 
   it("[RA9] lets a disk be lost together with its id", () => {
@@ -67,7 +67,7 @@ describe("committedIsDurable", () => {
     cloud.b.disk.list = []
     assert.isUndefined(cloud.diskLost(cloud.b, "b"))
     cloud.b.id = "b"
-    assert.match(cloud.diskLost(cloud.b, "b")!, /a quorum is without/)
+    assert.match(cloud.diskLost(cloud.b, "b")!, /a quorum lacks/)
   })
 
   it("[RA9] finds a node that takes another term's entry on its disk for the one in its log", () => {
@@ -80,7 +80,7 @@ describe("committedIsDurable", () => {
     raft.log.durable = 2
     assert.match(
       cloud.stepped(cloud.b, { _tag: "Persisted", batch: 2 })!,
-      /takes entry 2 of term 2 for durable, and its disk has 1 there/
+      /considers entry 2 of term 2 durable, but its disk has term 1 there/
     )
   })
 })

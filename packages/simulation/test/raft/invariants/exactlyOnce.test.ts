@@ -42,7 +42,7 @@ describe("exactlyOnce", () => {
     cloud.b.machine.applied = 1
     assert.match(cloud.ended()!, /b lacks the acknowledged command 1/)
     cloud.b.machine.sessions.set(1, { seq: 1, effects: 2 })
-    assert.match(cloud.ended()!, /b did more for session 1/)
+    assert.match(cloud.ended()!, /b applied more commands of session 1/)
   })
 })
 

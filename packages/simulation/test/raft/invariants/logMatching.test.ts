@@ -56,6 +56,6 @@ describe("logMatching", () => {
     cloud.a.raft.log.list = entries(1, 3, 2)
     assert.match(cloud.stepped(cloud.a)!, /terms go back/)
     cloud.b.raft.log.list = [entry(1, 1), entry(3, 1)]
-    assert.match(cloud.stepped(cloud.b)!, /the entry says it is 3/)
+    assert.match(cloud.stepped(cloud.b)!, /the entry has index 3/)
   })
 })

@@ -44,10 +44,10 @@ describe("membershipSafety", () => {
     assert.isUndefined(change([], ["a", "b", "c"]))
   })
 
-  it("[RA10] finds majorities that need not meet, and the loss of all voters", () => {
-    assert.match(change(["a", "b", "c"], ["a", "b", "c", "d", "e"])!, /need not meet/)
-    assert.match(change(["a", "b", "c"], ["a", "b", "d"])!, /need not meet/)
-    assert.match(change(["a"], ["b"])!, /need not meet/)
+  it("[RA10] finds majorities that may not overlap, and the loss of all voters", () => {
+    assert.match(change(["a", "b", "c"], ["a", "b", "c", "d", "e"])!, /may not overlap/)
+    assert.match(change(["a", "b", "c"], ["a", "b", "d"])!, /may not overlap/)
+    assert.match(change(["a"], ["b"])!, /may not overlap/)
     assert.match(change(["a"], [])!, /the last voter is gone/)
   })
 

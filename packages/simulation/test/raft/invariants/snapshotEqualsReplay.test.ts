@@ -12,7 +12,7 @@ describe("snapshotEqualsReplay", () => {
   it("[RA14] finds another digest", () => {
     const cloud = replayed()
     cloud.b.machine.digest = 13
-    assert.match(cloud.installed(cloud.b)!, /b stands at the snapshot of 2, and the digest differs/)
+    assert.match(cloud.installed(cloud.b)!, /b restored the snapshot at 2, and the digest differs/)
   })
 
   it("[RA14] finds sessions that are missing, behind, or ahead", () => {

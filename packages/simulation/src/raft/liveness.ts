@@ -8,7 +8,7 @@ import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Process } from "./Process.ts"
-import { canDecide, latestConfiguration, leaderOf } from "./quorums.ts"
+import { hasQuorum, latestConfiguration, leaderOf } from "./quorums.ts"
 
 /** The members of the leader's configuration, including the leader. */
 const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
@@ -21,12 +21,12 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
 /**
  * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts forever.
  */
-export const canHeal = (cloud: Cloud): boolean => {
+export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
     configuration !== undefined &&
-    canDecide(configuration, (id) => cloud.node(id) !== undefined) &&
-    !isDisturbed(cloud, configuration)
+    hasQuorum(configuration, (id) => cloud.node(id) !== undefined) &&
+    !isDisrupted(cloud, configuration)
   )
 }
 
@@ -34,7 +34,7 @@ export const canHeal = (cloud: Cloud): boolean => {
  * A node that is unaware of its removal keeps raising the term. With pre-vote or check-quorum the other nodes
  * ignore it; with neither, Raft has no defence (Ongaro §4.2.3).
  */
-const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
+const isDisrupted = (cloud: Cloud, configuration: Configuration): boolean => {
   if (cloud.config.preVote || cloud.config.checkQuorum) return false
   const known = members(configuration)
   return cloud.nodes.some(
@@ -43,21 +43,21 @@ const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
 }
 
 /** Checks that all members follow one leader. Called after ten election timeouts. */
-export const notLed = (cloud: Cloud): string | undefined => {
+export const checkLeader = (cloud: Cloud): string | undefined => {
   const leaders = cloud.nodes.filter(({ raft }) => raft?.role === "leader")
   const [leader] = leaders
   if (leader === undefined) return "there is no leader"
   if (leaders.length > 1) return `${leaders.map(({ id }) => id).join(" and ")} lead`
   for (const { id, raft } of membersOf(cloud, leader)) {
     if (raft?.leader !== leader.id)
-      return `${id} follows ${raft?.leader ?? "nobody"}, not ${leader.id}`
+      return `${id} follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
     if (raft.term !== leader.raft!.term) return `${id} is in another term than its leader`
   }
   return undefined
 }
 
 /** Checks that a write after index `acknowledged` was acknowledged. Called after ten election timeouts. */
-export const notCommitting = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
+export const checkCommits = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
   cloud.history.acknowledged > acknowledged ? undefined : "no proposal commits"
 
 /** The time slot for one node's stalls. */
@@ -67,7 +67,7 @@ const stallEveryMs = 2_200
  * Schedules event loop stalls on each node in turn, each shorter than an election timeout. Returns how many
  * milliseconds to wait for all of them.
  */
-export const stall = (cloud: Cloud): number => {
+export const scheduleStalls = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs
   const gapMs = 0.1 * cloud.profile.tickMs
   const running = cloud.nodes.filter(({ isUp }) => isUp)
@@ -85,7 +85,7 @@ export const stall = (cloud: Cloud): number => {
  * Sends vote requests for the next term, like a node that timed out and skips pre-vote. Voters that have a
  * live leader must ignore them (Ongaro §4.2.3).
  */
-export const disturb = (cloud: Cloud, random: Random): void => {
+export const sendDisruptiveVotes = (cloud: Cloud, random: Random): void => {
   const leader = leaderOf(cloud)
   if (leader === undefined || !cloud.config.checkQuorum) return
   const { voters } = leader.raft!.configuration
@@ -110,16 +110,16 @@ export const disturb = (cloud: Cloud, random: Random): void => {
 }
 
 /** Checks that the leader of `term` still leads, for example after the vote requests and stalls. */
-export const notCalm = (cloud: Cloud, term: Term): string | undefined => {
+export const checkLeaderStable = (cloud: Cloud, term: Term): string | undefined => {
   const leader = leaderOf(cloud)
-  if (leader === undefined) return "a leader stepped down although all followed it"
+  if (leader === undefined) return "a leader stepped down although all members followed it"
   return leader.raft!.term === term
     ? undefined
-    : `term ${term} had a leader whom all followed, and now it is term ${leader.raft!.term}`
+    : `term ${term} had a stable leader, but the term is now ${leader.raft!.term}`
 }
 
 /** Checks that all members have applied the leader's whole log and have the same state. */
-export const notEqual = (cloud: Cloud): string | undefined => {
+export const checkConverged = (cloud: Cloud): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "there is no leader at the end"
   const { applied, digest } = leader.machine

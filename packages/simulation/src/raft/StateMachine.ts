@@ -9,7 +9,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "./Command.ts"
-import type { MachineView } from "./Invariant.ts"
+import type { StateMachineView } from "./Invariant.ts"
 
 interface Session {
   readonly seq: number
@@ -18,7 +18,7 @@ interface Session {
 }
 
 /** The contents of a snapshot: a copy of the state machine at an index. */
-export interface MachineImage {
+export interface StateMachineImage {
   readonly applied: LogIndex
   /** The rolling hash of all entries and results up to `applied`. */
   readonly history: number
@@ -35,7 +35,7 @@ export interface Applied {
 export const registersMax = 4
 
 /** An empty state machine whose applied index is `index`. */
-export const emptyImage = (index: LogIndex): MachineImage => ({
+export const emptyImage = (index: LogIndex): StateMachineImage => ({
   applied: index,
   history: index,
   registers: Array.from({ length: registersMax }, () => 0),
@@ -44,7 +44,7 @@ export const emptyImage = (index: LogIndex): MachineImage => ({
 
 const noEffect: Applied = { tookEffect: false, result: undefined }
 
-export class Machine implements MachineView {
+export class StateMachine implements StateMachineView {
   applied: LogIndex = 0
   digest = 0
   private history = 0
@@ -53,11 +53,11 @@ export class Machine implements MachineView {
   private digests: Array<number> = []
   private digestsFrom: LogIndex = 0
 
-  constructor(image: MachineImage) {
+  constructor(image: StateMachineImage) {
     this.install(image)
   }
 
-  install(image: MachineImage): void {
+  install(image: StateMachineImage): void {
     this.applied = image.applied
     this.history = image.history
     this.registers = [...image.registers]
@@ -67,7 +67,7 @@ export class Machine implements MachineView {
     this.digestsFrom = image.applied
   }
 
-  image(): MachineImage {
+  image(): StateMachineImage {
     return {
       applied: this.applied,
       history: this.history,
@@ -91,14 +91,14 @@ export class Machine implements MachineView {
 
   apply(entry: Entry): Applied {
     this.applied = entry.index
-    const applied = entry.kind === "command" ? this.carryOut(decodeCommand(entry.data)) : noEffect
+    const applied = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
     this.history = withEntry(this.history, entry, applied)
     this.digest = withRegisters(this.history, this.registers)
     this.digests.push(this.digest)
     return applied
   }
 
-  private carryOut(command: Command): Applied {
+  private execute(command: Command): Applied {
     const { session, seq, key, value } = command
     const before = this.sessions.get(session)
     if (before !== undefined && seq <= before.seq) {

@@ -12,22 +12,22 @@ import { Random } from "../random/Random.ts"
 import { Journal } from "./Journal.ts"
 import { Machine } from "./Machine.ts"
 import { type AnyOptions, faultsOf, numbered } from "./Options.ts"
-import { ipOf, Places } from "./Places.ts"
-import { Recorder } from "./Recorder.ts"
+import { ipOf, AddressPool } from "./AddressPool.ts"
+import { HistoryRecorder } from "./HistoryRecorder.ts"
 import type { Broken } from "./Report.ts"
 
 /** The real clock, even if the calling test uses a `TestClock`. */
 const realClock = Clock.Clock.defaultValue()
 
-export class Stage {
+export class World {
   readonly kernel: SimKernel
   readonly net: SimNet
   readonly journal: Journal
-  readonly recorder: Recorder<any, any>
+  readonly recorder: HistoryRecorder<any, any>
   readonly nodes: ReadonlyArray<Machine>
   readonly clients: ReadonlyArray<Machine>
   readonly broken: Array<Broken> = []
-  readonly places: Places
+  readonly addressPool: AddressPool
   private readonly options: AnyOptions
   /** The node addresses that clients are given. */
   private readonly addresses: ReadonlyArray<string>
@@ -43,18 +43,18 @@ export class Stage {
     const profile = drawNetProfile(new Random(seed, "network"))
     this.net = new SimNet(this.kernel, seed, { ...profile, ...options.network })
     this.journal = new Journal(this.kernel)
-    this.recorder = new Recorder(this.kernel, this.journal, rounds)
+    this.recorder = new HistoryRecorder(this.kernel, this.journal, rounds)
     const names = numbered("n", options.nodes)
-    this.places = new Places(this.net, names)
+    this.addressPool = new AddressPool(this.net, names)
     const isMoved = faultsOf(options).some(({ kind }) => kind === "move")
-    this.addresses = isMoved ? this.places.all : names.map((name) => this.places.of(name))
+    this.addresses = isMoved ? this.addressPool.all : names.map((name) => this.addressPool.of(name))
     this.nodes = names.map((name, number) => this.makeNode(name, number))
     this.clients = numbered("c", options.clients).map((name, number) =>
       this.makeClient(name, number, options.client)
     )
   }
 
-  get isOver(): boolean {
+  get hasFailed(): boolean {
     return this.broken.length > 0 || this.kernel.stopped !== undefined
   }
 
@@ -65,7 +65,7 @@ export class Stage {
   /** Advances simulated time by `ms`. Returns early if `isEnough` returns true or the run has failed. */
   advance(ms: number, isEnough: () => boolean = () => false): void {
     const { kernel } = this
-    kernel.runUntil(kernel.nowMs + ms, () => this.isOver || isEnough())
+    kernel.runUntil(kernel.nowMs + ms, () => this.hasFailed || isEnough())
   }
 
   /** `rule`: the name under which a failure of this client is reported. */
@@ -89,8 +89,8 @@ export class Stage {
     return this.makeMachine(name, number, {
       program: (machine) =>
         Effect.suspend(() => {
-          const address = this.places.of(name)
-          const others = this.places.others(name)
+          const address = this.addressPool.of(name)
+          const others = this.addressPool.others(name)
           const { life } = machine
           return Layer.build(node({ name, address, others, life }) as Layer.Layer<unknown, unknown>)
         }).pipe(

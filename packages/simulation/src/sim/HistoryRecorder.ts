@@ -10,15 +10,15 @@ import { type Journal, textOf } from "./Journal.ts"
 import type { SimClient } from "./Program.ts"
 
 /** A client's call or round that is in progress. */
-export interface Open {
+export interface PendingCall {
   readonly client: string
   readonly what: string
   readonly sinceMs: number
 }
 
-export class Recorder<Input, Output> {
+export class HistoryRecorder<Input, Output> {
   readonly history = new History<Input, Output>()
-  readonly open = new Set<Open>()
+  readonly open = new Set<PendingCall>()
   /** When true, `untilEnd` starts no further round. */
   isEnding = false
   /** The highest number of rounds that any client has begun. */
@@ -72,7 +72,7 @@ export class Recorder<Input, Output> {
   }
 
   private during<A, E, R>(client: string, what: string, effect: Effect.Effect<A, E, R>) {
-    const open: Open = { client, what, sinceMs: this.kernel.nowMs }
+    const open: PendingCall = { client, what, sinceMs: this.kernel.nowMs }
     this.open.add(open)
     return Effect.ensuring(
       effect,

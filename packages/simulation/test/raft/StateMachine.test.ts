@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import type { Entry } from "@distri/raft/Entry"
 import { encodeCommand } from "../../src/raft/Command.ts"
 import type { Operation } from "../../src/raft/History.ts"
-import { emptyImage, Machine } from "../../src/raft/Machine.ts"
+import { emptyImage, StateMachine } from "../../src/raft/StateMachine.ts"
 
 const write = (index: number, fields: Partial<Operation>): Entry => ({
   index,
@@ -29,14 +29,14 @@ const write = (index: number, fields: Partial<Operation>): Entry => ({
 })
 
 const digest = (...entries: ReadonlyArray<Entry>): number => {
-  const machine = new Machine(emptyImage(0))
+  const machine = new StateMachine(emptyImage(0))
   for (const entry of entries) machine.apply(entry)
   return machine.digest
 }
 
 describe("Machine", () => {
   it("[RA12] makes one effect of a command that stands in the log twice", () => {
-    const machine = new Machine(emptyImage(0))
+    const machine = new StateMachine(emptyImage(0))
     assert.deepStrictEqual(machine.apply(write(1, {})), { tookEffect: true, result: 1 })
     machine.apply(write(2, { session: 2, value: 8 }))
     assert.deepStrictEqual(machine.apply(write(3, {})), { tookEffect: false, result: 1 })
@@ -45,7 +45,7 @@ describe("Machine", () => {
   })
 
   it("does nothing for a command behind the last one of its session", () => {
-    const machine = new Machine(emptyImage(0))
+    const machine = new StateMachine(emptyImage(0))
     machine.apply(write(1, { seq: 2 }))
     const late = machine.apply(write(2, { seq: 1, value: 9 }))
     assert.deepStrictEqual(late, { tookEffect: false, result: undefined })
@@ -53,7 +53,7 @@ describe("Machine", () => {
   })
 
   it("sets a register only where it holds what is expected", () => {
-    const machine = new Machine(emptyImage(0))
+    const machine = new StateMachine(emptyImage(0))
     const compare = { kind: "compareAndSet", expected: 5 } as const
     assert.strictEqual(machine.apply(write(1, compare)).result, 0)
     assert.strictEqual(machine.read(2), 0)
@@ -62,7 +62,7 @@ describe("Machine", () => {
   })
 
   it("[RA14] goes on from a snapshot as the machine does that it was taken of", () => {
-    const [first, second] = [new Machine(emptyImage(0)), new Machine(emptyImage(0))]
+    const [first, second] = [new StateMachine(emptyImage(0)), new StateMachine(emptyImage(0))]
     first.apply(write(1, {}))
     second.install(first.image())
     for (const machine of [first, second]) {
@@ -76,11 +76,11 @@ describe("Machine", () => {
   })
 
   it("[RA14] has another digest after a snapshot that lost a register, or a result", () => {
-    const machine = new Machine(emptyImage(0))
+    const machine = new StateMachine(emptyImage(0))
     machine.apply(write(1, {}))
-    const emptied = new Machine({ ...machine.image(), registers: emptyImage(0).registers })
+    const emptied = new StateMachine({ ...machine.image(), registers: emptyImage(0).registers })
     assert.notStrictEqual(emptied.digest, machine.digest)
-    const forgetful = new Machine({ ...machine.image(), sessions: new Map() })
+    const forgetful = new StateMachine({ ...machine.image(), sessions: new Map() })
     assert.strictEqual(forgetful.digest, machine.digest)
     for (const one of [machine, forgetful]) one.apply(write(2, {}))
     assert.notStrictEqual(forgetful.digest, machine.digest)

@@ -2,27 +2,36 @@
 import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { append, barrier, distinct, read, words } from "../log.ts"
-import { type Engine, type Law, law, must, same } from "../Law.ts"
+import { append, barrier, distinct, read, commands } from "../log.ts"
+import {
+  type Engine,
+  type ContractTest,
+  contractTest,
+  assert,
+  assertEqual
+} from "../ContractTest.ts"
 
-export const ofReading = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Law<R>> => [
-  law("[RL6] entries begin where asked and wait at the end", function* () {
-    const { leader, other } = yield* open()
-    for (const word of ["a", "b"]) yield* append(leader, word)
-    const from = (yield* barrier(other)) + 1
-    const waiting = yield* Effect.forkChild(read(other, from, from), { startImmediately: true })
-    const index = yield* append(leader, "c")
-    const [entry] = yield* Fiber.join(waiting)
-    same(entry!.index, from, "it begins where asked")
-    must(from <= index, "and was there before")
-  }),
-  law("[RL6] a consumer gets each entry once, and the next ones when it is done", function* () {
+export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
+  contractTest(
+    "[RL6] a read starts at the requested index and waits for new entries",
+    function* () {
+      const { leader, other } = yield* open()
+      for (const word of ["a", "b"]) yield* append(leader, word)
+      const from = (yield* barrier(other)) + 1
+      const waiting = yield* Effect.forkChild(read(other, from, from), { startImmediately: true })
+      const index = yield* append(leader, "c")
+      const [entry] = yield* Fiber.join(waiting)
+      assertEqual(entry!.index, from, "the read starts at the requested index")
+      assert(from <= index, "the read starts at or before the new entry")
+    }
+  ),
+  contractTest("[RL6] a consumer gets each entry once, one batch at a time", function* () {
     const { leader, other } = yield* open()
     const taken: Array<number> = []
     let isBusy = false
     yield* Effect.forkChild(
       consume(other, LogIndex.make(1), (entries) => {
-        must(!isBusy, "it is given no more before it is done")
+        assert(!isBusy, "a busy consumer receives no entries")
         taken.push(...entries.map(({ index }) => index))
         if (taken.length % 3 === 0) return undefined
         isBusy = true
@@ -35,13 +44,13 @@ export const ofReading = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Law<R>
     for (let word = 0; word < 20; word += 1) yield* append(leader, `${word}`)
     const last = yield* barrier(other)
     yield* Effect.repeat(Effect.yieldNow, { until: () => taken.at(-1)! >= last })
-    same(
+    assertEqual(
       taken,
       taken.map((_, at) => at + 1),
-      "each comes once, in order"
+      "each entry arrives once, in order"
     )
   }),
-  law("[RL7] time never goes back, even when the clock does", function* () {
+  contractTest("[RL7] time never goes back, even when the clock does", function* () {
     const { leader } = yield* open()
     const setClock = setTime ?? (() => Effect.void)
     yield* setClock(100_000)
@@ -49,24 +58,24 @@ export const ofReading = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Law<R>
     yield* setClock(1000)
     yield* append(leader, "earlier")
     const times = (yield* read(leader, 1, yield* barrier(leader))).map(({ time }) => time)
-    same(
+    assertEqual(
       times,
       times.toSorted((a, b) => a - b),
       "time never goes back"
     )
-    must(setTime === undefined || times.at(-1)! >= 100_000, "it is the clock's")
+    assert(setTime === undefined || times.at(-1)! >= 100_000, "timestamps come from the clock")
   }),
-  law("[RL9] a refused entry never appears", function* () {
+  contractTest("[RL9] a rejected entry never appears", function* () {
     const { leader, other } = yield* open({ retainedMaxBytes: 8192 })
     const tooLarge = yield* Effect.flip(other.append(new Uint8Array(1024 * 1024 + 1), { id: "1" }))
-    same(tooLarge._tag, "TooLarge", "the size is refused")
+    assertEqual(tooLarge._tag, "TooLarge", "an oversized entry is rejected")
     let acknowledged = 0
     const fill = Effect.suspend(() => append(leader, `${acknowledged}`.padEnd(1000))).pipe(
       Effect.tap(() => Effect.sync(() => void (acknowledged += 1)))
     )
     const full = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
-    same(full._tag, "Overloaded", "a full log refuses")
-    const found = distinct(words(yield* read(leader, 1, yield* barrier(leader))))
-    same(found.length, acknowledged, "all that is there was acknowledged")
+    assertEqual(full._tag, "Overloaded", "a full log rejects appends")
+    const found = distinct(commands(yield* read(leader, 1, yield* barrier(leader))))
+    assertEqual(found.length, acknowledged, "the log holds only acknowledged entries")
   })
 ]

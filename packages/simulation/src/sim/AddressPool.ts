@@ -13,7 +13,7 @@ const port = 7400
 export const ipOf = (name: string): string =>
   `127.0.${name.startsWith("n") ? 0 : 1}.${Number(name.slice(1))}`
 
-export class Places {
+export class AddressPool {
   private readonly net: SimNet
   /** Maps each node name to the index of its address in the pool. */
   private readonly numbers: Map<string, number>
@@ -53,10 +53,10 @@ export class Places {
     const isFree = (number: number) =>
       !taken.has(number) && (left.has(number) || !net.listening.has(addressAt(number)))
     if (!moved.every(({ to }) => isFree(to))) return false
-    for (const number of left) net.settle(ipAt(number))
+    for (const number of left) net.assignIp(ipAt(number))
     for (const { host, name, to } of moved) {
       numbers.set(name, to)
-      net.settle(ipAt(to), host)
+      net.assignIp(ipAt(to), host)
     }
     return true
   }

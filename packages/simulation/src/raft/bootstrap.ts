@@ -1,11 +1,11 @@
 /** Builds the state from which the initial voters of a simulated cluster start. */
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { founding as core, type Restored } from "@distri/raft/Restored"
+import { founding as bootstrapState, type Restored } from "@distri/raft/Restored"
 
 /** The initial disk contents: an empty snapshot at `index`, with `founders` voters in its configuration. */
 export const founding = (founders: number, index: number): Restored => {
   const names = Array.from({ length: founders }, (_, number) => `n${number + 1}/1`)
-  const { hardState, snapshot, entries } = core(withVoters(names))
+  const { hardState, snapshot, entries } = bootstrapState(withVoters(names))
   return {
     hardState: { ...hardState, commit: index },
     snapshot: { ...snapshot, index, reference: "founding", digest: String(index) },

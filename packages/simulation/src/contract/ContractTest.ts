@@ -35,26 +35,26 @@ export interface Engine<R = never> {
 }
 
 /** @category models */
-export interface Law<R = never> {
+export interface ContractTest<R = never> {
   readonly name: string
-  readonly law: Effect.Effect<void, unknown, Scope.Scope | R>
+  readonly run: Effect.Effect<void, unknown, Scope.Scope | R>
 }
 
-export const law = <R>(
+export const contractTest = <R>(
   name: string,
   body: () => Generator<Effect.Effect<unknown, unknown, Scope.Scope | R>, void, never>
-): Law<R> => ({ name, law: Effect.gen(body as never) })
+): ContractTest<R> => ({ name, run: Effect.gen(body as never) })
 
 /** Thrown when an assertion of a contract test fails. */
-class LawBroken extends Error {
-  override readonly name = "LawBroken"
+class ContractViolation extends Error {
+  override readonly name = "ContractViolation"
 }
 
-export function must(holds: boolean, what: string): asserts holds {
-  if (!holds) throw new LawBroken(what)
+export function assert(holds: boolean, what: string): asserts holds {
+  if (!holds) throw new ContractViolation(what)
 }
 
-export const same = (found: unknown, expected: unknown, what: string): void => {
+export const assertEqual = (found: unknown, expected: unknown, what: string): void => {
   const [one, two] = [JSON.stringify(found), JSON.stringify(expected)]
-  must(one === two, `${what}: expected ${two}, found ${one}`)
+  assert(one === two, `${what}: expected ${two}, found ${one}`)
 }

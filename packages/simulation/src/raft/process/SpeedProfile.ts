@@ -2,7 +2,7 @@
 import { Random } from "../../random/Random.ts"
 import type { Profile } from "../Profile.ts"
 
-export class Pace {
+export class SpeedProfile {
   /** The extra delay per sync and per apply, set by faults. */
   slowSyncMs = 0
   slowApplyMs = 0

@@ -1,0 +1,87 @@
+/** Contract tests for log compaction (`trim`). */
+import { Compacted, LogIndex } from "@distri/core/log/ReplicatedLog"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import {
+  append,
+  barrier,
+  bytes,
+  distinct,
+  awaitReadError,
+  read,
+  withRetry,
+  commands,
+  writeSnapshot
+} from "../log.ts"
+import {
+  type Engine,
+  type ContractTest,
+  contractTest,
+  assert,
+  assertEqual
+} from "../ContractTest.ts"
+
+export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
+  contractTest("[RL6] a reader that needs compacted entries fails with Compacted", function* () {
+    const { leader } = yield* open()
+    const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
+    const at = indexes[1]!
+    yield* writeSnapshot(leader, at, Stream.make(bytes("state")))
+    yield* leader.trim(at)
+    const error = yield* awaitReadError(leader, at)
+    assert(error instanceof Compacted, "the read fails instead of skipping entries")
+    assertEqual(
+      [error.first, error.snapshot.index],
+      [at + 1, at],
+      "the error names the first index and the snapshot"
+    )
+    const rest = yield* read(leader, at + 1, yield* barrier(leader))
+    assertEqual(distinct(commands(rest)), ["c"], "the remaining entries are readable")
+  }),
+  contractTest("[RL10] trim stops at the latest complete snapshot", function* () {
+    const { leader } = yield* open()
+    const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
+    const [first, , last] = indexes
+    yield* leader.trim(last!)
+    assertEqual(
+      distinct(commands(yield* read(leader, 1, last!))),
+      ["a", "b", "c"],
+      "without a snapshot, no entry is compacted"
+    )
+    yield* writeSnapshot(leader, first!, Stream.make(bytes("state")))
+    yield* leader.trim(last!)
+    const error = yield* awaitReadError(leader, first!)
+    assert(error instanceof Compacted, "entries covered by the snapshot are compacted")
+    assert(error.snapshot.index >= error.first - 1, "the snapshot reaches the first entry")
+    assertEqual(
+      distinct(commands(yield* read(leader, first! + 1, last!))),
+      ["b", "c"],
+      "later entries remain"
+    )
+  }),
+  contractTest(
+    "[RL13] a full log rejects appends at once, and accepts them after compaction",
+    function* () {
+      const { leader } = yield* open({ retainedMaxBytes: 8192 })
+      const before = yield* barrier(leader)
+      // A stalled reader must not block compaction.
+      yield* Effect.forkChild(
+        Stream.runForEach(leader.entries(LogIndex.make(1)), () => Effect.never),
+        { startImmediately: true }
+      )
+      const fill = withRetry(leader.append(new Uint8Array(960), { id: "id" }))
+      const error = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
+      assertEqual(error._tag, "Overloaded", "a full log rejects appends")
+      const all = yield* barrier(leader)
+      assert(all - before <= 10, "memory stays bounded")
+      yield* writeSnapshot(leader, all, Stream.make(bytes("state")))
+      yield* leader.trim(all)
+      const again = Effect.retry(append(leader, "again"), {
+        while: ({ _tag }) => _tag === "Overloaded",
+        schedule: Schedule.spaced("20 millis")
+      })
+      assert((yield* again) > all, "appends succeed after compaction")
+    }
+  )
+]

@@ -1,0 +1,76 @@
+/** Contract tests for restarting and closing a log, and for interrupted calls. */
+import { Unavailable } from "@distri/core/log/ReplicatedLog"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Scope from "effect/Scope"
+import { append, barrier, bytes, distinct, read, withRetry, commands } from "../log.ts"
+import {
+  type Engine,
+  type ContractTest,
+  contractTest,
+  assert,
+  assertEqual
+} from "../ContractTest.ts"
+
+export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
+  contractTest(
+    "[RL12] a restarted log has every acknowledged entry, or a new identity",
+    function* () {
+      const { leader } = yield* open()
+      const acknowledged = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
+      const identity = yield* withRetry(leader.identity)
+      if (reopen === undefined) return
+      const before = commands(yield* read(leader, 1, yield* barrier(leader)))
+      const again = yield* reopen
+      if ((yield* withRetry(again.leader.identity)) !== identity) return
+      const last = yield* barrier(again.leader)
+      assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")
+      const found = yield* read(again.leader, 1, last)
+      assertEqual(commands(found), before, "the restart preserves the commands")
+      assertEqual(distinct(before), ["a", "b", "c"], "the log holds the appended commands")
+    }
+  ),
+  contractTest("[RL14] an interrupted call leaves no partial entry", function* () {
+    const { leader, other } = yield* open()
+    for (const log of [leader, other]) {
+      const start = yield* barrier(log)
+      const calls = Effect.all(
+        [
+          read(log, start + 1, start + 1000),
+          log.append(bytes("half"), { id: "half" }),
+          log.barrier
+        ],
+        { concurrency: "unbounded" }
+      )
+      for (let at = 0; at < 50; at += 1) {
+        const fiber = yield* Effect.forkChild(calls, { startImmediately: at % 2 === 0 })
+        if (at % 3 === 0) yield* Effect.yieldNow
+        yield* Fiber.interrupt(fiber)
+      }
+      const index = yield* append(log, "whole")
+      const found = commands(yield* read(log, 1, index))
+      assert(
+        found.every((word) => word === "half" || word === "whole"),
+        "every entry is complete"
+      )
+    }
+  }),
+  contractTest("[RL16] when the log closes, pending calls fail with a typed error", function* () {
+    const scope = yield* Scope.make()
+    const { leader, other } = yield* Scope.provide(open(), scope)
+    const last = yield* append(leader, "a")
+    const waiting = yield* Effect.forEach([leader, other], (log) =>
+      Effect.forkChild(Effect.flip(read(log, last + 1, last + 1000)), { startImmediately: true })
+    )
+    yield* Effect.yieldNow
+    yield* Scope.close(scope, Exit.void)
+    const stopping = new Unavailable({ reason: "Stopping" })
+    for (const [at, log] of [leader, other].entries()) {
+      assertEqual(yield* Fiber.join(waiting[at]!), stopping, "a pending read fails")
+      assertEqual(yield* Effect.flip(log.barrier), stopping, "a barrier fails")
+      const { _tag } = yield* Effect.flip(log.append(bytes("b"), { id: "b" }))
+      assert(_tag === "Unavailable" || _tag === "Ambiguous", "an append fails")
+    }
+  })
+]

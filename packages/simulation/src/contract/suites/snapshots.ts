@@ -1,0 +1,62 @@
+/** Contract tests for writing and reading snapshots. */
+import { LogIndex } from "@distri/core/log/ReplicatedLog"
+import * as Deferred from "effect/Deferred"
+import * as Bytes from "effect/Bytes"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { append, bytes, bytesEqual, withRetry, writeSnapshot } from "../log.ts"
+import {
+  type Engine,
+  type ContractTest,
+  contractTest,
+  assert,
+  assertEqual
+} from "../ContractTest.ts"
+
+export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
+  contractTest("[RL11] a snapshot reads back byte for byte, from any offset", function* () {
+    const { leader } = yield* open()
+    const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
+    assert(Option.isNone(yield* withRetry(leader.snapshots.latest)), "a new log has no snapshot")
+    const pieces = Array.from({ length: 5 }, (_, at) => new Uint8Array(200_000).fill(at))
+    yield* writeSnapshot(leader, LogIndex.make(indexes[2]!), Stream.fromIterable(pieces))
+    const older = yield* writeSnapshot(
+      leader,
+      LogIndex.make(indexes[0]!),
+      Stream.make(bytes("old"))
+    )
+    assertEqual(older.index, indexes[2], "an older snapshot does not replace the latest")
+    const latest = Option.getOrThrow(yield* withRetry(leader.snapshots.latest))
+    assertEqual(
+      [latest.index, latest.bytes],
+      [indexes[2], 1_000_000],
+      "the latest snapshot has the written index and size"
+    )
+    const whole = Bytes.concat(pieces)
+    for (const offset of [0, 1, 199_999, 200_000, 999_999]) {
+      const found = yield* Stream.runCollect(leader.snapshots.read(latest, offset))
+      assert(
+        bytesEqual(Bytes.concat(found), whole.subarray(offset)),
+        `the snapshot reads back from offset ${offset}`
+      )
+    }
+  }),
+  contractTest("[RL11] an interrupted snapshot is never visible", function* () {
+    const { leader } = yield* open()
+    const at = yield* append(leader, "a")
+    const begun = yield* Deferred.make<void>()
+    const endless = Stream.concat(
+      Stream.make(bytes("half")),
+      Stream.fromEffectDrain(Effect.andThen(Deferred.succeed(begun, undefined), Effect.never))
+    )
+    const writing = yield* Effect.forkChild(writeSnapshot(leader, at, endless))
+    yield* Deferred.await(begun)
+    yield* Fiber.interrupt(writing)
+    assert(
+      Option.isNone(yield* withRetry(leader.snapshots.latest)),
+      "a partial snapshot is not visible"
+    )
+  })
+]
