@@ -1,6 +1,6 @@
 /**
- * Searches for every rule-breaking build, each within its budget of seeds, and prints what found it as a
- * table in Markdown. Exits with 1 if a build was not found, or by a rule that does not stand for it.
+ * Searches for every injected bug within its seed budget, and prints a Markdown table of the rules that
+ * detected them. Exits with 1 if a bug goes undetected, or is detected by an unexpected rule.
  */
 import { isBreak } from "../src/raft/Breaks.ts"
 import { builds, find, type Switch, switches } from "./raft/builds.ts"
@@ -34,7 +34,7 @@ const seedsMax =
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
-/** Those that some build has to be found by stand for all that can fire. */
+/** The known rules: all those that are expected to detect some injected bug. */
 const rules = [...new Set(Object.values(builds).flatMap((build) => build.rules))].toSorted(
   (left, right) => Number(left.slice(2)) - Number(right.slice(2))
 )

@@ -1,5 +1,5 @@
 /**
- * Judges Porcupine's recorded histories, and compares with their known verdicts.
+ * Checks Porcupine's recorded histories, and compares the results with their known verdicts.
  *
  * Run by `node packages/simulation/test/porcupine.ts DIR`. Without DIR, in a checkout without the
  * recordings, it skips.
@@ -10,7 +10,7 @@ const slowMs = 2_000
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
-/** Time is told and judges nothing: a busy machine makes no verdict wrong. */
+/** The time is only reported, so that a busy machine cannot fail the check. */
 const judgeAll = (directory: string): void => {
   let wrong = 0
   let operations = 0

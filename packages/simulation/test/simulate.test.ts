@@ -14,7 +14,7 @@ const simulate = (...options: ReadonlyArray<string>) => {
 const failure = (text: string) => text.slice(text.indexOf("npx "))
 
 describe("simulate", () => {
-  it("says what it can do", () => {
+  it("prints its help", () => {
     const { status, stdout } = simulate("raft", "--help")
     assert.strictEqual(status, 0)
     for (const option of ["--seeds", "--seed", "--nodes", "--break", "--shrink", "--faults"]) {
@@ -23,13 +23,13 @@ describe("simulate", () => {
     assert.include(stdout, "voteTwice")
   }, 30_000)
 
-  it("runs seeds in several processes, and is content when no rule breaks", () => {
+  it("runs seeds in several processes, and succeeds if no rule is violated", () => {
     const { status, stdout } = simulate("raft", "--seeds", "12", "--seconds", "3", "--jobs", "2")
     assert.strictEqual(status, 0, stdout)
     assert.match(stdout, /^12 of 12 seeds, .* simulated hours, /m)
   }, 30_000)
 
-  it("[SIM9] fails with the first broken rule, and its line repeats it", () => {
+  it("[SIM9] reports the first violation, with a command that reproduces it", () => {
     const found = simulate("raft", "--seeds", "3", "--break", "voteTwice")
     assert.strictEqual(found.status, 1)
     const line = found.stdout

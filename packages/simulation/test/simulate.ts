@@ -12,7 +12,7 @@ const help = `Searches seeds for broken rules, or repeats one seed.
 Each says its options with --help.
 `
 
-/** Loaded when asked for: the core alone starts at once. */
+/** Loaded lazily, so that `simulate raft` starts fast. */
 const subjects = {
   raft: () => import("./simulate/raft.ts"),
   cloud: () => import("./simulate/cloud.ts")
@@ -21,8 +21,8 @@ const subjects = {
 const isSubject = (name: string): name is keyof typeof subjects => Object.hasOwn(subjects, name)
 
 /**
- * Effect keeps the async context of every fiber that waits, for whoever traces them. In here nobody does,
- * and it costs a run a twentieth of its time: it is loaded as where there is no such thing.
+ * Effect saves the async context of every suspended fiber for tracing. The simulator does not use it, and it
+ * costs 5% of a run, so Effect is loaded as on a platform without async contexts.
  */
 const withoutAsyncContext = async <A>(load: () => Promise<A>): Promise<A> => {
   const { getBuiltinModule } = process
@@ -42,7 +42,7 @@ const subjectOf = (name: string) =>
         `what to simulate is "raft" or "cloud", not ${JSON.stringify(name)}; see raft --help and cloud --help`
       )
 
-// A child is told its tasks, and asks for the next one by telling what came of the last.
+// A child process receives one task at a time. Sending a result requests the next task.
 if (process.send === undefined) {
   const [name = "--help", ...args] = process.argv.slice(2)
   if (name === "--help" || name === "-h") {

@@ -17,7 +17,7 @@ describe("a history", () => {
     ])
   })
 
-  it("forgets what was refused, and knows an answer that is nothing", () => {
+  it("drops rejected calls, and records undefined as a result", () => {
     const history = new History<string, undefined>()
     history.call("a", "refused").refused()
     history.call("a", "done").returned(undefined)
@@ -26,7 +26,7 @@ describe("a history", () => {
     ])
   })
 
-  it("does not change what it gave out", () => {
+  it("does not mutate operations that it has returned", () => {
     const history = new History<string, number>()
     const call = history.call("a", "one")
     const before = history.operations
@@ -35,7 +35,7 @@ describe("a history", () => {
     assert.deepStrictEqual(history.operations[0]?.outcome, { value: 1 })
   })
 
-  it("refuses a second call of a client whose first has not ended", () => {
+  it("throws if a client calls while its previous call is pending", () => {
     const history = new History<string, number>()
     const call = history.call("a", "one")
     history.call("b", "other")
@@ -45,17 +45,20 @@ describe("a history", () => {
     assert.lengthOf(history.operations, 3)
   })
 
-  it.each(["returned", "refused", "lost"] as const)("refuses an end after %s", (first) => {
-    for (const second of ["returned", "refused", "lost"] as const) {
-      const history = new History<string, number>()
-      const call = history.call("a", "one")
-      call[first](1)
-      const before = history.operations
-      assert.throws(() => call[second](2), HistoryMisuse, /ends twice/)
-      assert.deepStrictEqual(history.operations, before)
-      history.call("a", "two")
-      assert.throws(() => call[second](2), HistoryMisuse)
-      assert.throws(() => history.call("a", "three"), HistoryMisuse)
+  it.each(["returned", "refused", "lost"] as const)(
+    "throws if a call is ended again after %s",
+    (first) => {
+      for (const second of ["returned", "refused", "lost"] as const) {
+        const history = new History<string, number>()
+        const call = history.call("a", "one")
+        call[first](1)
+        const before = history.operations
+        assert.throws(() => call[second](2), HistoryMisuse, /ends twice/)
+        assert.deepStrictEqual(history.operations, before)
+        history.call("a", "two")
+        assert.throws(() => call[second](2), HistoryMisuse)
+        assert.throws(() => history.call("a", "three"), HistoryMisuse)
+      }
     }
-  })
+  )
 })

@@ -20,7 +20,7 @@ import {
 
 const model = Register.model<number>(0)
 
-/** Without what makes the search fast. */
+/** The same model without its search optimizations. */
 const bare: Model<number, Input, Output> = { initial: model.initial, step: model.step }
 
 const seeingLog = AppendLog.model<number>()
@@ -28,7 +28,7 @@ const seeingLog = AppendLog.model<number>()
 const verdict = (history: Operations) => check(model, history)._tag
 
 describe("the verdict", () => {
-  it("[SIM7] is that of all orders tried one by one", () => {
+  it("[SIM7] matches a brute-force search", () => {
     let linearizable = 0
     let judged = 0
     fc.assert(
@@ -45,7 +45,7 @@ describe("the verdict", () => {
     assert.isBelow(linearizable, (judged * 9) / 10)
   })
 
-  it("[SIM7] is good for what a working object answered, and finds a changed answer as all orders do", () => {
+  it("[SIM7] accepts a correct object, and matches brute force when one result is altered", () => {
     let found = 0
     const { numRuns } = runs(2000)
     for (let seed = 1; seed <= numRuns; seed++) {
@@ -59,7 +59,7 @@ describe("the verdict", () => {
     assert.isAbove(found, numRuns / 5)
   })
 
-  it("[SIM7] is that of all orders for logs and sets, with many operations lost", () => {
+  it("[SIM7] matches brute force for logs and sets with many unknown outcomes", () => {
     const { numRuns } = runs(1000)
     let found = 0
     for (let seed = 1; seed <= numRuns; seed++) {
@@ -85,7 +85,7 @@ describe("the verdict", () => {
     assert.isAbove(found, numRuns / 5)
   })
 
-  it("[SIM7] is that of all orders for objects of any kind", () => {
+  it("[SIM7] matches brute force for random models", () => {
     let linearizable = 0
     let judged = 0
     fc.assert(
@@ -115,14 +115,14 @@ describe("the verdict", () => {
     )
   })
 
-  it("is good for no operations", () => {
+  it("accepts an empty history", () => {
     assert.deepStrictEqual(check(model, []), { _tag: "Linearizable", steps: 0 })
   })
 })
 
 const quarter = fc.integer({ min: 0, max: 3 })
 
-/** An object of four states and four operations: each has a random answer and a random end in each state. */
+/** A model with four states and four operations, and a random table of results and transitions. */
 const machine: fc.Arbitrary<Model<number, number, boolean>> = fc
   .array(fc.tuple(quarter, fc.boolean()), { minLength: 16, maxLength: 16 })
   .map((table) => {
@@ -140,7 +140,7 @@ const machine: fc.Arbitrary<Model<number, number, boolean>> = fc
     }
   })
 
-/** Up to 7 operations of such an object; of about every second one, nobody heard. */
+/** Up to 7 operations on such a model. About half have an unknown outcome. */
 const calls: fc.Arbitrary<ReadonlyArray<Operation<number, boolean>>> = fc
   .array(fc.tuple(quarter, fc.nat({ max: 9 }), fc.nat({ max: 6 }), fc.boolean(), quarter), {
     maxLength: 7,
@@ -203,7 +203,7 @@ const smallSet = (seed: number, isBroken: boolean) => {
   })
 }
 
-/** Another answer for one read or compare-and-set, where there is one. */
+/** Alters the result of one read or compare-and-set, if there is one. */
 const change = (history: Operations, draw: () => number): Operations => {
   const answered = history.filter(({ input, outcome }) => outcome && input.kind !== "write")
   const target = answered[Math.floor(draw() * answered.length)]
@@ -220,8 +220,8 @@ const change = (history: Operations, draw: () => number): Operations => {
 const sorted = (operations: Operations): Operations =>
   operations.toSorted((left, right) => left.called - right.called)
 
-describe("a report of what is not linearizable", () => {
-  it("has an order that is explained, and names what can not come next", () => {
+describe("a NotLinearizable report", () => {
+  it("has a valid prefix, and lists the operations that cannot follow it", () => {
     fc.assert(
       fc.property(small, (history) => {
         const report = check(model, history.toReversed())

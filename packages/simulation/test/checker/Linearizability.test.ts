@@ -87,7 +87,10 @@ describe("real time", () => {
   })
 })
 
-/** Writes that overlap each other, and a read of what nobody wrote: all their subsets have to be tried. */
+/**
+ * Overlapping writes and a read of a value that was never written, which forces the search to try every
+ * subset.
+ */
 const hard = (size: number): Operations => [
   ...Array.from({ length: size }, (_, at) => op(`w${at}`, 0, 10, write(at))),
   op("r", 0, 10, read, -1)
@@ -107,7 +110,7 @@ const name = (name: string, history: Operations) =>
   }))
 
 describe("budgets", () => {
-  it("[SIM7] thousands of operations at once are unknown, not a guess, when the steps are used up", () => {
+  it("[SIM7] returns Unknown if thousands of concurrent operations exhaust the steps", () => {
     for (const history of [hard(4000), hard(4000).map((each) => ({ ...each, returned: 0 }))]) {
       const report = check(model, history, { maxSteps: 30_000 })
       assert.deepInclude(report, { _tag: "Unknown", partitions: [""] })
@@ -115,7 +118,7 @@ describe("budgets", () => {
     }
   })
 
-  it("a thousand appends at once are judged by the longest list that was read", () => {
+  it("orders a thousand concurrent appends by the longest read", () => {
     const tokens = Array.from({ length: 1000 }, (_, token) => token)
     const appends = tokens.map((token) => ({
       client: `c${token}`,
@@ -143,7 +146,7 @@ describe("budgets", () => {
     assert("steps" in report && report.steps < 10_200)
   })
 
-  it("what was lost and changes nothing costs a step wherever it may be", () => {
+  it("a lost operation that changes no state costs one step per position", () => {
     const nothing = { kind: "compareAndSet", expected: 5, value: 6 } as const
     const history = [
       ...Array.from({ length: 100 }, (_, at) => lost(`l${at}`, at, nothing)),
@@ -154,7 +157,7 @@ describe("budgets", () => {
     assert.deepInclude(check(model, history), { _tag: "NotLinearizable", steps: 3 * 100 + 3 })
   })
 
-  it("a partition that is unknown is named, and one that is settled is not", () => {
+  it("lists only the undecided partitions", () => {
     const history = [...name("open", hard(40)), ...name("done", hard(3).slice(0, 3))]
     const report = check(named, history, { maxSteps: 20_000 })
     assert.deepInclude(report, { _tag: "Unknown", partitions: ["open"] })
@@ -164,7 +167,7 @@ describe("budgets", () => {
     assert.strictEqual(verdict([op("a", 0, 1, write(1))], { maxSteps }), "Unknown")
   })
 
-  it("2,000 operations of ten clients in one partition are judged, good or bad", () => {
+  it("decides valid and invalid partitions of 2,000 operations by ten clients", () => {
     for (const values of [5, 1000]) {
       const options = { seed: 1, operations: 2000, clients: 10, values, lostRatio: 0 }
       const history = register(options)
@@ -179,7 +182,7 @@ describe("budgets", () => {
     }
   })
 
-  it("2,000 operations of ten clients, of which a hundred are lost, are judged good", () => {
+  it("accepts 2,000 operations by ten clients, a hundred with unknown outcomes", () => {
     const options = { seed: 2, operations: 2000, clients: 10, values: 50, lostRatio: 0.025 }
     const history = register(options)
     assert.isAbove(history.filter(({ returned }) => returned === Infinity).length, 70)
@@ -222,13 +225,13 @@ describe("a model that throws", () => {
     assert.deepInclude(report, { _tag: "ModelFailed", cause: boom })
   })
 
-  it("is as one that says of a write that it only reads", () => {
+  it("also fails the check if onlyReads is true for a write", () => {
     const report = check({ ...model, onlyReads: () => true }, history)
     assert.strictEqual(report._tag, "ModelFailed")
   })
 })
 
-describe("what cannot be a history", () => {
+describe("a malformed history", () => {
   it.each<[string, Operations]>([
     ["overlapping calls of one client", [op("a", 0, 5, write(1)), op("a", 4, 6, read, 1)]],
     ["a call inside another one", [op("a", 0, 9, write(1)), op("a", 4, 4, read, 1)]],
@@ -251,8 +254,8 @@ describe("what cannot be a history", () => {
   })
 })
 
-describe("a report of what is not linearizable", () => {
-  it("has the longest order, of a long history that goes wrong at its end", () => {
+describe("a NotLinearizable report", () => {
+  it("has the longest prefix of a long history with a violation at its end", () => {
     const history = register({ seed: 3, operations: 300, clients: 5, values: 1000, lostRatio: 0 })
     const end = Math.max(...history.map(({ returned }) => returned))
     const report = check(model, [...history, op("z", end + 1, end + 2, read, -1)])

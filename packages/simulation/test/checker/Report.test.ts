@@ -58,20 +58,20 @@ describe("a report as text", () => {
     assert.isBelow(text.length, 6000)
   })
 
-  it("says how many steps did not suffice for what", () => {
+  it("shows the step count and the undecided partitions", () => {
     assert.strictEqual(
       describeCheck(stale(), 1),
       'unknown: 2 steps did not suffice for partition "x"'
     )
   })
 
-  it("says that all is well", () => {
+  it("shows a linearizable verdict", () => {
     const history = new History<KeyValue.Input<number>, KeyValue.Output<number>>()
     history.call("ann", { kind: "write", key: "x", value: 1 }).returned(undefined)
     assert.strictEqual(describeCheck(history), "linearizable, 1 steps")
   })
 
-  it("says what is wrong with a history", () => {
+  it("shows why a history is malformed", () => {
     const operation = { client: "ann", called: 2, returned: 1, outcome: undefined } as const
     const report = Linearizability.check(model, [
       { ...operation, input: { kind: "read", key: "x" } }
@@ -82,7 +82,7 @@ describe("a report as text", () => {
     )
   })
 
-  it("shows where the model threw, for a model that describes nothing, not even as JSON", () => {
+  it("shows where the model threw, even for values that JSON cannot represent", () => {
     const broken: Model<bigint, bigint, bigint> = {
       initial: () => 1n,
       step: () => {

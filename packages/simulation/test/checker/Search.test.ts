@@ -7,7 +7,7 @@ import { runs, small } from "./histories.ts"
 const model = Register.model<number>(0)
 
 describe("a search", () => {
-  it("[SIM7] that forgets everything at once comes to the same verdict, later", () => {
+  it("[SIM7] without a cache reaches the same verdict in more steps", () => {
     let forgetful = 0
     let usual = 0
     fc.assert(

@@ -21,12 +21,12 @@ const operation = (called: number, returned: number) => ({
 })
 
 describe("calls and returns", () => {
-  it("are in time order, calls before returns at one instant, with no return of what may be left out", () => {
+  it("are sorted by time, calls first, and optional operations have no return", () => {
     const operations = [operation(0, 2), operation(2, 2), operation(1, Infinity), operation(2, 3)]
     assert.deepStrictEqual(listed(new Timeline(operations, isOptional)), [0, 4, 2, 6, 1, 3, 7])
   })
 
-  it("are where they were, when they are put back in reverse", () => {
+  it("regain their positions when relinked in reverse order", () => {
     fc.assert(
       fc.property(small, fc.array(fc.nat({ max: 20 })), (operations, picks) => {
         const timeline = new Timeline(operations, isOptional)

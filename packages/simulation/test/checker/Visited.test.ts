@@ -2,7 +2,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Visited } from "../../src/checker/Visited.ts"
 import { random } from "./histories.ts"
 
-/** Places and takes back at random, as a search does; `judge` hears of each set, as text, and of the answer. */
+/**
+ * Places and undoes operations at random. Calls `judge` with each set, as a string, and the result of `add`.
+ */
 const wander = (
   seed: number,
   sizes: { readonly required: number; readonly optional: number; readonly limit?: number },
@@ -27,14 +29,14 @@ const wander = (
   }
 }
 
-describe("the memory of a search", () => {
+describe("the search cache", () => {
   it.each([
     { required: 5, optional: 0 },
     { required: 0, optional: 5 },
     { required: 16, optional: 3 },
     { required: 17, optional: 16 },
     { required: 70, optional: 20 }
-  ])("knows what it has seen and nothing else, of %o", (sizes) => {
+  ])("recognizes exactly the sets that were added: %o", (sizes) => {
     const seen = new Set<string>()
     let again = 0
     wander(1, sizes, (key, isNew) => {
@@ -45,7 +47,7 @@ describe("the memory of a search", () => {
     assert.isAbove(again, 50)
   })
 
-  it("[SIM7] forgets rather than grow, and never takes for known what is not", () => {
+  it("[SIM7] clears itself at its limit, and has no false positives", () => {
     const seen = new Set<string>()
     let forgotten = 0
     wander(2, { required: 40, optional: 4, limit: 2000 }, (key, isNew) => {
@@ -56,13 +58,13 @@ describe("the memory of a search", () => {
     assert.isAbove(forgotten, 50)
   })
 
-  it("knows sets of more operations than a call takes arguments", () => {
+  it("handles keys longer than the argument limit of a call", () => {
     const visited = new Visited(400_000, 10)
     for (let n = 1; n < 400_000; n++) visited.place(n)
     const state = visited.stateId(0)
     assert.isTrue(visited.add(state))
     assert.isFalse(visited.add(state))
-    // Among them all words around the end of the first arguments, and those in the middle and at the end.
+    // Covers the words around the first chunk boundary, in the middle and at the end.
     const words = Array.from({ length: 8 }, (_, at) => 8184 + at)
     for (const n of [...words.map((word) => 16 * word), 200_000, 399_999]) {
       visited.undo(n)

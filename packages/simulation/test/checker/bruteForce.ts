@@ -2,8 +2,8 @@ import { impossible, type Model } from "../../src/checker/Model.ts"
 import type { Operation } from "../../src/checker/Operation.ts"
 
 /**
- * Whether any order of the operations, with any of those that nobody heard of left out, keeps real time
- * and is explained. Goes through all orders, remembers nothing, and knows nothing of reads.
+ * The reference checker: tries every order, with and without each operation of unknown outcome. It uses no
+ * cache and no optimization for reads.
  */
 export const hasOrder = <State, Input, Output>(
   model: Model<State, Input, Output>,

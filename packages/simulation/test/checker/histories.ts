@@ -1,10 +1,10 @@
-/** Histories to judge: random ones, and those of an object that works. */
+/** Generates histories for the checker's tests: random ones, and those of a correct object. */
 import * as fc from "fast-check"
 import { type Call, History } from "../../src/checker/History.ts"
 import type * as Register from "../../src/checker/models/Register.ts"
 import type { Operation } from "../../src/checker/Operation.ts"
 
-/** `RUNS=20000` looks further, at other inputs each time. */
+/** Set `RUNS=20000` to test more inputs, which then differ on every run. */
 export const runs = (few: number) =>
   process.env["RUNS"] === undefined
     ? { numRuns: few, seed: 1 }
@@ -22,13 +22,15 @@ const input: fc.Arbitrary<Input> = fc.oneof(
   fc.record({ kind: fc.constant("compareAndSet" as const), expected: value, value })
 )
 
-/** A value for a read, a yes or no for a compare-and-set: right or wrong. */
+/** A result that may be wrong: a value for a read, a boolean for a compare-and-set. */
 const answer = (of: Input): fc.Arbitrary<Output> =>
   of.kind === "read" ? value : of.kind === "write" ? fc.constant(undefined) : fc.boolean()
 
 const maybe = (percent: number) => fc.integer({ min: 0, max: 99 }).map((drawn) => drawn < percent)
 
-/** Small times, so that many are equal; and every mix of never returning and of outcomes unknown. */
+/**
+ * Times are small, so that many are equal. Covers all combinations of missing returns and unknown outcomes.
+ */
 const operation = input.chain((of) =>
   fc.record({
     input: fc.constant(of),
@@ -69,11 +71,11 @@ export interface Workload<Input, Output> {
   readonly lostRatio: number
   /** The n-th operation. */
   readonly input: (draw: () => number, n: number) => Input
-  /** The object: changes itself at the instant at which the operation takes effect. */
+  /** Applies an operation to the object, at the instant at which it takes effect. */
   readonly apply: (input: Input) => Output
 }
 
-/** What clients see of an object whose operations take effect one after another, within their calls. */
+/** The history of an object whose operations each take effect atomically between call and return. */
 export const record = <Input, Output>(
   workload: Workload<Input, Output>
 ): ReadonlyArray<Operation<Input, Output>> => {
@@ -139,7 +141,7 @@ export const op = (
   input,
   outcome: outcome === undefined && input.kind !== "write" ? undefined : { value: outcome }
 })
-/** An operation that nobody heard of. */
+/** An operation that never returned. */
 export const lost = (client: string, called: number, input: Input): Operation<Input, Output> => ({
   client,
   called,

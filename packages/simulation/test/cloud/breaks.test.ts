@@ -1,4 +1,4 @@
-/** A simulator that finds nothing looks like a cloud without bugs: builds with one rule broken are found. */
+/** Checks that the simulator detects injected bugs. Otherwise a passing run would prove nothing. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/sim/Sim.ts"
@@ -7,7 +7,7 @@ import { type CloudBreaks, cloudOptions } from "./cloud.ts"
 import { makeCrowd } from "./crowd.ts"
 
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
-/** With so many clients, some read while others write. */
+/** Enough clients for reads and writes to overlap. */
 const inMemory = { nodes: 3, seconds: 10, clients: 8, rounds: 200, faults }
 /** The power fails for all nodes at once, again and again. */
 const blackouts = [7_000, 8_500, 10_000, 11_500, 18_000, 24_000, 30_000].flatMap((at) =>
@@ -22,7 +22,7 @@ const blackouts = [7_000, 8_500, 10_000, 11_500, 18_000, 24_000, 30_000].flatMap
   }))
 )
 
-/** The first seed of so many, counted from `first`, at which the clients see what is broken. */
+/** Searches from seed `first` for a seed in which the clients observe the bug. */
 const firstBroken = Effect.fnUntraced(function* <A, B, E>(
   run: (seed: number) => Effect.Effect<Sim.Report<A, B>, E>,
   seedsMax: number,
@@ -38,9 +38,9 @@ const firstBroken = Effect.fnUntraced(function* <A, B, E>(
 describe("the simulated cloud finds", () => {
   it.effect.each([
     ["readLocally", ["Linearizable", "Fresh"], 1],
-    // One seed in ten shows it. The search begins at one that did.
+    // One seed in ten exposes this bug, so the search starts at a known one.
     ["joinRunningRound", ["Linearizable", "Fresh"], 11],
-    // A write that takes effect twice shows in the history, or a client hears that what it adds is there.
+    // A duplicated write shows in the history, or as an error that the added document already exists.
     ["skipSessions", ["Linearizable", "ClientFailed"], 1]
   ] as const)(
     "[SIM8] a build that breaks a rule of the log: %s",
@@ -57,13 +57,13 @@ describe("the simulated cloud finds", () => {
   )
 
   it.effect(
-    "[SIM8] a build that acknowledges what its disk may still lose",
+    "[SIM8] a build that acknowledges writes before they are durable",
     () =>
       Effect.gen(function* () {
         const run = blackedOut({ acknowledgeBeforeSync: true })
         const { broken, seed } = yield* firstBroken(run, 10)
-        // A writer finds another count than it was told, while it writes or in the end; or a node does not find
-        // what had been committed, and ends.
+        // Either a writer reads a count that differs from the acknowledged one, or a node stops because
+        // committed entries are missing.
         const { detail, rule } = broken[0]!
         if (rule === "NodeEnded") assert.include(detail, "RA4")
         else assert.include(["Verify", "ClientFailed"], rule)
@@ -73,7 +73,7 @@ describe("the simulated cloud finds", () => {
   )
 })
 
-/** Many writers are surprised by the end of all nodes. */
+/** Crashes all nodes while many writes are in flight. */
 const blackedOut = (breaks: CloudBreaks) => (seed: number) => {
   const crowd = makeCrowd(6)
   const cloud = { seed, nodes: 3, seconds: 32, clients: 1, hasDisk: true, breaks }

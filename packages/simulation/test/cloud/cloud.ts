@@ -1,4 +1,4 @@
-/** The simulation of a whole cloud: CloudNodes, and clients that judge them. */
+/** Builds the simulation of a whole cloud: CloudNodes, client workloads and checks. */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import type { Disk } from "@distri/core/log/storage/Disk"
@@ -30,12 +30,12 @@ export interface CloudRun {
   readonly hasDisk?: boolean
   /** The clients are peers, and the nodes have disks: see `peerOptions`. */
   readonly hasPeers?: boolean
-  /** Rules that the nodes break, to see whether that is found. */
+  /** Bugs to inject into the nodes, to test that the checks detect them. */
   readonly breaks?: CloudBreaks
   readonly faults: FaultPlan | ReadonlyArray<Fault>
 }
 
-/** By the names that `--kinds` takes. */
+/** Keyed by the values of `--kinds`. */
 export const faultKinds = {
   partitions: { partitions: true },
   slowness: { slowness: true },
@@ -47,7 +47,7 @@ export const faultKinds = {
   moves: { moves: true },
   pauses: { pauses: true },
   clocks: { clocks: true },
-  /** Also while the cloud is founded. */
+  /** These faults may also occur during bootstrap. */
   early: { fromMs: 0 }
 } as const satisfies Record<string, FaultPlan>
 
@@ -56,7 +56,7 @@ export const isFaultKind = (name: string): name is keyof typeof faultKinds =>
 
 type RaftBreaks = NonNullable<RaftConfig["breaks"]>
 
-/** Rules that nodes may break on purpose: of what is around the consensus core, and of the core. */
+/** The bugs that can be injected, in the Raft core and in the code around it. */
 export type CloudBreaks = Breaks & RaftBreaks
 
 const raftBreaks: Record<keyof RaftBreaks, true> = {
@@ -91,16 +91,16 @@ export const breakNames: ReadonlyArray<string> = [
 
 const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks"
 
-/** What is only in memory promises nothing where the power fails for all. */
+/** Blackouts need disks: an in-memory cloud cannot survive a power loss on all nodes. */
 export const defaultKindsOf = (hasDisk: boolean): string =>
   hasDisk ? `${defaultKinds},blackouts` : defaultKinds
 
-/** By then a cloud is founded, where nothing goes wrong. */
+/** Without faults, bootstrap has finished by this time. */
 export const foundedMs = 6_000
 
 class Services extends RpcGroup.make() {}
 
-/** A simulated disk keeps every byte in memory; and so a run has more than one of them. */
+/** Small segments save memory on the simulated disk, and make a run use several segments. */
 const segmentBytes = 256 * 1024
 
 const node =
@@ -121,7 +121,7 @@ const program = (profile: Profile) => (client: CloudClient) =>
     yield* client.number < profile.watchers ? watchDuring(rounds) : rounds
   }).pipe(Effect.provide(Client.layer({ seeds: client.nodes })))
 
-/** The cloud is well: writes are taken and found. */
+/** Checks that the recovered cloud accepts writes and reads them back. */
 const verify = (client: CloudClient) =>
   Effect.gen(function* () {
     const { documents } = yield* Client
@@ -141,8 +141,8 @@ const digest = Effect.gen(function* () {
 })
 
 /**
- * A node that ends is a voter that is gone, in memory and where a disk may go with it, so the others have to be
- * there: as far as the leader hears them, and as far as they have come back from the last time.
+ * In memory, or with disk loss, a crash loses a voter permanently. Allow it only if the leader reports that
+ * the cloud survives another failure, and all voters are running.
  */
 const canLose: NonNullable<Sim.Options<Input, Output>["canLose"]> = (_node, running) => {
   const standings = Array.from(running.values(), (services) =>
@@ -157,7 +157,7 @@ const canLose: NonNullable<Sim.Options<Input, Output>["canLose"]> = (_node, runn
   )
 }
 
-/** In memory the first one may go at any moment, also while the cloud is founded. */
+/** In memory, the first crash is allowed at any time, even during bootstrap. */
 const canLoseInMemory: typeof canLose = (node, running, ended) =>
   ended === 0 || canLose(node, running, ended)
 
@@ -179,7 +179,7 @@ export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> =>
     client: program(profile),
     verify,
     digest,
-    // The machine that searches may be busy with other things.
+    // Allow extra real time, because the host may be busy.
     budget: { realMs: 600_000 },
     check: [
       Sim.noStalls,

@@ -1,11 +1,11 @@
-/** What the clients of a simulated cloud write and read. */
+/** The collections that the clients of a simulated cloud use. */
 import { Client } from "@distri/core/client/Client"
 import * as Collection from "@distri/core/database/Collection"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { isExpected } from "./outcomes.ts"
 
-/** Creates a collection without types, unless it is there, as soon as the cloud can. */
+/** Creates an untyped collection if it does not exist, retrying until the cloud is available. */
 export const create = (collection: string) =>
   Client.use(({ documents }) =>
     Effect.retry(documents.execute({ _tag: "CreateCollection", collection }), { while: isExpected })

@@ -1,4 +1,6 @@
-/** Many writers in one client, whose writes travel together: each knows what became of its own. */
+/**
+ * A workload of many writers in one client. Their writes are batched, and each writer checks its own results.
+ */
 import { Client } from "@distri/core/client/Client"
 import type { LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
@@ -8,12 +10,12 @@ import type { CloudClient } from "./workload.ts"
 import { create } from "./collections.ts"
 import { isExpected, isRefused } from "./outcomes.ts"
 
-/** How often a writer has counted up, as far as it knows. */
+/** The increments that a writer knows of. */
 interface Count {
   readonly name: string
   done: number
   unknown: number
-  /** Which its last write came to, if it knows: nobody else writes there. */
+  /** From the writer's last write, if its outcome is known. No other writer uses this document. */
   rev: LogIndex | undefined
 }
 
@@ -21,7 +23,7 @@ type Errors = { readonly _tag: string; readonly idempotencyKey?: string; readonl
 
 const collection = "crowd"
 
-/** The writers of one run: what its clients do, and what has to be there in the end. */
+/** The client program of one run, and the check of the final state. */
 export const makeCrowd = (writers: number) => {
   const counts: Array<Count> = []
 
@@ -38,7 +40,7 @@ export const makeCrowd = (writers: number) => {
     const send = (options: { readonly idempotencyKey?: string }) =>
       documents.execute(operation, { timeout: 3_000, ...options })
     count.unknown += 1
-    // Who hears that nobody knows asks under the key it was told, until it knows.
+    // If the outcome is unknown, retry with the key from the error until the outcome is known.
     const again = (error: Errors) => {
       const key = error.idempotencyKey ?? error.id
       return key === undefined || isRefused(error)
@@ -61,7 +63,7 @@ export const makeCrowd = (writers: number) => {
     Effect.suspend(() => {
       const count: Count = { name: `${client.name}/${at}`, done: 0, unknown: 0, rev: undefined }
       counts.push(count)
-      // Those that were answered together often begin together again.
+      // Writers of one batch often start their next writes together.
       const pause = Effect.flatMap(Random.next, (drawn) => Effect.sleep(drawn < 0.5 ? 50 : 100))
       return client.untilEnd(Effect.andThen(countUp(count), pause))
     })

@@ -1,4 +1,4 @@
-/** How long no write is answered when the process of the leader ends. */
+/** Measures how long writes are unavailable after the leader's process is killed. */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { assert, it } from "@effect/vitest"
@@ -12,13 +12,13 @@ import type { CloudClient } from "./workload.ts"
 
 const killedMs = 10_000
 
-// Where voters asked when chance told them, these took half a second.
+// These seeds take half a second if voters campaign at random times.
 it.effect.each([2, 5, 6, 12, 16])(
   "[LM25] writes are answered again soon after the leader was killed: seed %i",
   (seed) =>
     Effect.gen(function* () {
       const answeredMs: Array<number> = []
-      // At different times between two ticks.
+      // Kill the leader at different offsets between two ticks.
       const at = killedMs + seed * 37
       const faults = ["n1", "n2", "n3"].map((node) => ({ ...killed, at, node }))
       const options = cloudOptions({ seed, nodes: 3, seconds: 12, clients: 1, faults })
@@ -26,7 +26,7 @@ it.effect.each([2, 5, 6, 12, 16])(
         ...options,
         network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
         client: writes(answeredMs),
-        // Of the three only the one that leads.
+        // Of the three crashes, allow only the leader's.
         canLose: (node, running) => {
           const services = running.get(node)
           return services !== undefined && roleOf(services) === "leader"
@@ -53,7 +53,7 @@ const roleOf = (services: Context.Context<CloudNode>) =>
 
 const collection = "written"
 
-/** Begins a write every 10 ms, whatever became of those before it, and notes when one is answered. */
+/** Starts a write every 10 ms without waiting for earlier ones, and records when each is acknowledged. */
 const writes = (answeredMs: Array<number>) => (client: CloudClient) =>
   Effect.gen(function* () {
     const { documents } = yield* Client

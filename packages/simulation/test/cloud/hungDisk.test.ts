@@ -1,4 +1,4 @@
-/** A leader whose disk stops answering, while everything else about it is well. */
+/** Tests a leader whose disk hangs while the node is otherwise healthy. */
 import { Client } from "@distri/core/client/Client"
 import { Disk } from "@distri/core/log/storage/Disk"
 import { assert, it } from "@effect/vitest"
@@ -45,7 +45,7 @@ const diskOf = (isHung: () => boolean): Sim.Hardware<Disk> => {
 
 const collection = "written"
 
-/** Writes before the disk of the leader hangs, while it does, and after it goes on. */
+/** Writes before, during and after the hang of the leader's disk. */
 const writes = (hung: Set<string>) => (client: CloudClient) =>
   Effect.gen(function* () {
     const { collectStats, documents } = yield* Client

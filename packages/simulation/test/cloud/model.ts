@@ -1,4 +1,4 @@
-/** What the documents of the clients are, one after the other: registers, counters, and a set of tokens. */
+/** The sequential model of the clients' documents: registers, counters, and a set of tokens. */
 import { impossible, type Model, Register, TokenSet } from "../../src/checker/index.ts"
 import type { Ask, Told } from "./versions.ts"
 
@@ -25,7 +25,7 @@ const counter: Model<number, Counter, Output> = {
   describe: ({ kind }, outcome) => `${kind} -> ${outcome === undefined ? "?" : outcome.value}`
 }
 
-/** Not all that is asked is linearizable: `versionsAreFresh` judges it. */
+/** Some reads are not linearizable by design; `versionsAreFresh` checks those. */
 const versions: Model<undefined, Ask, Output> = {
   initial: () => undefined,
   step: () => undefined,
@@ -41,7 +41,7 @@ const models = {
 
 const nameOf = (input: Input): string => `${input.on} ${"key" in input ? input.key : ""}`
 
-/** Of which kind a partition is, its name says; of which kind a state is, the operations on it. */
+/** The partition's name selects the initial state, and each operation's kind selects the model. */
 const describing = (state: unknown): string =>
   typeof state === "bigint" ? models.tokens.describeState!(state) : String(state)
 

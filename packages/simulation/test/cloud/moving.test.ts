@@ -12,10 +12,10 @@ const move = (
   isKilled = true
 ): Move => ({ kind: "move", at, nodes, by, downMs: 200, isKilled })
 
-/** Of six addresses the first three are taken at first. */
+/** Initially the nodes have the first three of six addresses. */
 const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: CloudRun["faults"]]> = [
   ["all at once", true, [move(8_000, 3), move(16_000, 3)]],
-  // Each but one has the address that another one had.
+  // All nodes but one move to another node's former address.
   ["swapped among them", true, [move(8_000, 1), move(16_000, 5)]],
   [
     "one after the other",
@@ -31,12 +31,12 @@ const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: Clou
 ]
 
 describe("nodes that come back at other addresses", { timeout: 60_000 }, () => {
-  it.effect.each(moves)("[SE12] are the same nodes, and have all: %s", ([, hasDisk, faults]) =>
+  it.effect.each(moves)("[SE12] keep their identity and their data: %s", ([, hasDisk, faults]) =>
     Effect.gen(function* () {
       const run = { seed: 3, nodes: 3, seconds: 26, clients: 2, hasDisk, faults }
       const { broken, history } = yield* Sim.run(cloudOptions(run))
       assert.deepStrictEqual(broken, [])
-      // Until the first of them moves there are 60.
+      // Only 60 operations complete before the first move.
       assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 200)
     })
   )

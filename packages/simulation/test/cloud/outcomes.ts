@@ -4,7 +4,7 @@ interface Tagged {
   readonly _tag: string
 }
 
-/** The operation did nothing and never will: so the documentation says. */
+/** Errors that are documented to mean that the operation had no effect and never will. */
 const refused = [
   "Unavailable",
   "Overloaded",
@@ -16,13 +16,13 @@ const refused = [
   "CursorExpired"
 ]
 
-/** Nobody knows. */
+/** Errors after which the outcome is unknown. */
 const unknown = ["Ambiguous", "UnknownOutcome", "DeadlineExceeded"]
 
 export const isRefused = (error: Tagged): boolean =>
   refused.includes(error._tag) ||
   (error._tag === "DeadlineExceeded" && (error as { started?: boolean }).started === false)
 
-/** What can happen where networks and nodes fail. Anything else is a bug of somebody. */
+/** Errors that network and node faults can cause. Any other error is a bug. */
 export const isExpected = (error: Tagged): boolean =>
   refused.includes(error._tag) || unknown.includes(error._tag)

@@ -1,9 +1,9 @@
-/** What the clients of one run do, and how much of it: drawn, so that runs differ in kind. */
+/** Draws the client workload of a run from its seed, so that runs cover different mixes of operations. */
 import { Random } from "../../src/random/Random.ts"
 
 export interface Profile {
   readonly clients: number
-  /** Of each kind: few documents are contended, many are not. */
+  /** Documents per kind. Fewer documents mean more contention. */
   readonly documents: number
   readonly kinds: ReadonlyArray<"register" | "counter" | "tokens" | "versions">
   readonly thinkMs: number

@@ -12,9 +12,9 @@ const collection = "numbers"
 const ids = ["a", "b", "c", "d", "e"]
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
 
-/** One client that counts documents up, and again and again reads all of them in one turn. */
+/** A client that increments documents, and repeatedly reads all of them in one event loop tick. */
 const makeReaders = () => {
-  /** How often each was counted up, as far as that was acknowledged. */
+  /** The acknowledged increments of each document. */
   const known = ids.map(() => 0)
   const seen = { reads: 0 }
 
@@ -78,7 +78,7 @@ const run = Effect.fnUntraced(function* (seed: number, breaks: CloudBreaks = {})
 
 describe("many reads in one client", () => {
   it.effect.each([1, 3])(
-    "[DB10] each sees all that was acknowledged before, under faults: seed %i",
+    "[DB10] each read sees all earlier acknowledged writes under faults: seed %i",
     (seed) =>
       Effect.gen(function* () {
         const { broken, reads } = yield* run(seed)
@@ -89,7 +89,7 @@ describe("many reads in one client", () => {
   )
 
   it.effect(
-    "[SIM8] a node that serves them from what it has is found",
+    "[SIM8] the check detects a node that serves stale local reads",
     () =>
       Effect.gen(function* () {
         const { broken } = yield* run(1, { readLocally: true })

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import type { Operation } from "../../src/checker/Operation.ts"
 import { type Ask, type Consistency, type Told, versionsAreFresh } from "./versions.ts"
 
-/** Client c1 writes version 7, and is told so at 1,000 ms; then somebody reads at 1,500 ms. */
+/** Client c1's write of version 7 is acknowledged at 1,000 ms. A read follows at 1,500 ms. */
 const judged = (client: string, kind: Consistency, version: number, maxLagMs = 0) => {
   const call = { called: 0, returned: 1 }
   const history: ReadonlyArray<Operation<Ask, Told>> = [
@@ -34,7 +34,7 @@ describe("versionsAreFresh", () => {
     ["c2", "linearizable", 0],
     ["c1", "session", 0],
     ["c2", "bounded", 400]
-  ] as const)("holds %s to a %s read (lag %i)", (client, kind, maxLagMs) => {
+  ] as const)("reports a stale version for %s in a %s read (lag %i)", (client, kind, maxLagMs) => {
     assert.match(judged(client, kind, 6, maxLagMs)!, /is told version 6 at 1600 ms, after c1 asks/)
     assert.isUndefined(judged(client, kind, 7, maxLagMs))
   })
@@ -43,7 +43,7 @@ describe("versionsAreFresh", () => {
     ["c2", "session", 0],
     ["c2", "bounded", 500],
     ["c1", "local", 0]
-  ] as const)("asks no more of %s than a %s read promises (lag %i)", (client, kind, maxLagMs) => {
+  ] as const)("allows an older version for %s in a %s read (lag %i)", (client, kind, maxLagMs) => {
     assert.isUndefined(judged(client, kind, 6, maxLagMs))
   })
 })

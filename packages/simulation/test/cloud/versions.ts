@@ -1,7 +1,7 @@
 /**
- * Reads say which version they saw, so each kind of read is held to what it promises: `linearizable` sees what
- * anyone was told before it began, `session` what its own client was told, `bounded` what anyone was told more
- * than `maxLag` before.
+ * Checks the version that each read returns against its consistency level. A `linearizable` read must see
+ * every version that any client received before the read began, a `session` read those that its own client
+ * received, and a `bounded` read those that any client received more than `maxLag` earlier.
  */
 import type { Check } from "../../src/sim/Check.ts"
 
@@ -28,7 +28,7 @@ interface Answered {
   readonly told: Told
 }
 
-/** Whether the asker of `later` may rely on what `earlier` was told. */
+/** Whether `later` must see the version that `earlier` returned. */
 const isPromised = (later: Answered, earlier: Answered): boolean => {
   const { atMs, kind, maxLagMs } = later.input
   if (earlier.returned > later.called) return false

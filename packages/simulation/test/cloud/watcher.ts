@@ -1,6 +1,6 @@
 /**
- * Follows the registers by watching them, loses the connection now and then, and goes on from its last token:
- * what it holds plus what it is told has to be what is stored, without a gap and without a repeat (ST16).
+ * Keeps a copy of the registers through a watch, and resumes from the last token after each disconnect. The
+ * copy must end up equal to the stored documents, with no missed or repeated event (ST16).
  */
 import { Client } from "@distri/core/client/Client"
 import type { ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
@@ -51,7 +51,7 @@ class Copy {
 
 const endMax = 30
 
-/** Watches until `others` has ended, and then until the copy is what a read finds. */
+/** Watches until `others` has ended and the copy matches a read. */
 export const watchDuring = <A, E, R>(others: Effect.Effect<A, E, R>) =>
   Effect.gen(function* () {
     const registers = (yield* Client).collection(Registers)
@@ -64,7 +64,7 @@ export const watchDuring = <A, E, R>(others: Effect.Effect<A, E, R>) =>
       Effect.catchIf(
         (error) => isExpected(error) || error._tag === "ResumeInvalid",
         ({ _tag }) => {
-          // Nobody remembers, or it was told only a part of the start.
+          // Start over if the token cannot be resumed, or the initial state arrived only in part.
           if (_tag.startsWith("Resume") || copy.token === undefined) copy.forget()
           return Effect.sleep("300 millis")
         }

@@ -1,4 +1,4 @@
-/** One client of a simulated cloud: what it does in a round, drawn from its own random numbers. */
+/** The workload of one client of a simulated cloud: one random operation per round. */
 import { Client } from "@distri/core/client/Client"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -20,7 +20,7 @@ type Operation = (key: string) => Effect.Effect<unknown, Errors>
 const oneOf = <A>(list: ReadonlyArray<A>) =>
   Effect.map(Random.nextIntBetween(0, list.length - 1), (at) => list[at]!)
 
-/** Creates what all clients need, however long that takes. */
+/** Creates the data that all clients need, retrying without a limit. */
 export const createAll = Effect.gen(function* () {
   const client = yield* Client
   for (const collection of [Registers, Counters, Tokens]) {
@@ -48,12 +48,12 @@ export const makeRound = Effect.fnUntraced(function* (
   let numbers = 0
   const mine: Array<string> = []
 
-  /** Unique in the whole run, so that a value says who wrote it. */
+  /** Unique within the run, so that a value identifies its write. */
   const fresh = () => numbers++ * 100 + Number(name.slice(1))
 
   /**
-   * Under one key, again and again until somebody knows what became of it; at random once more after that.
-   * All of it is one operation. Many of unknown outcome would be more than a checker can try out.
+   * Retries a write with one idempotency key until its outcome is known, and sometimes once more. All
+   * attempts count as one operation. Many unknown outcomes would exhaust the checker's budget.
    */
   const repeated = <E extends Errors>(
     send: (idempotencyKey: string) => Effect.Effect<unknown, E>
@@ -85,7 +85,7 @@ export const makeRound = Effect.fnUntraced(function* (
     )
   }
 
-  /** Of what was read just before; the revision stands for the value. */
+  /** Uses the preceding read, and compares its revision instead of its value. */
   const compareAndSet = Effect.fnUntraced(function* (key: string) {
     const found = yield* registers.get(key, { timeout })
     if (Option.isNone(found)) return
@@ -136,7 +136,7 @@ export const makeRound = Effect.fnUntraced(function* (
         Effect.catchTag(
           tokens.delete(token, { timeout, idempotencyKey }),
           "DocumentNotFound",
-          // Its adding had an unknown outcome.
+          // Adding the token had an unknown outcome.
           () => Effect.void
         )
       )
@@ -167,7 +167,7 @@ export const makeRound = Effect.fnUntraced(function* (
         ),
         isRefused
       ).pipe(
-        // There was a time before the collection, and these two may be that old.
+        // These two kinds of reads may see a state from before the collection was created.
         Effect.catchIf(
           ({ _tag }) => _tag === "CollectionNotFound" && (kind === "bounded" || kind === "local"),
           () => Effect.void
@@ -205,7 +205,7 @@ export const makeRound = Effect.fnUntraced(function* (
       Effect.catchIf(isExpected, () => Effect.void),
       Effect.orDie
     )
-    // Often at once: what was just written is asked of another node.
+    // Often skip the pause, so that another node is asked for a value that was just written.
     if (yield* Random.nextBoolean) yield* Effect.sleep(4 * thinkMs * (yield* Random.next))
   })
 })

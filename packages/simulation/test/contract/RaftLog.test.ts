@@ -10,7 +10,7 @@ import { engine } from "./raftEngine.ts"
 
 const timeout = 30_000
 
-/** A disk for each node, which outlives it. */
+/** One disk per node, kept across restarts. */
 const makeDisks = () => {
   const images = new Map<string, DiskImage>()
   return (node: string) => {
@@ -35,6 +35,6 @@ const engines: ReadonlyArray<readonly [string, Engine]> = [
 ]
 
 for (const [name, subject] of engines)
-  describe(`laws of RaftLog: ${name}`, { timeout }, () => {
+  describe(`contract of RaftLog: ${name}`, { timeout }, () => {
     for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
   })

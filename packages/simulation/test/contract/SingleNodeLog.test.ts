@@ -21,7 +21,7 @@ const open = (limits: Limits = {}) =>
     })
   )
 
-describe("laws of SingleNodeLog", () => {
+describe("contract of SingleNodeLog", () => {
   for (const { name, run } of tests({ open, reopen: open(), setTime: TestClock.setTime }))
     it.effect(name, () => Effect.scoped(run))
 })

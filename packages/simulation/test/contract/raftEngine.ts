@@ -1,4 +1,4 @@
-/** RaftLog as an engine for the contract: nodes that call each other directly, in time that passes by itself. */
+/** Runs RaftLog for the contract tests. Nodes call each other directly, and time advances automatically. */
 import type { LogStorage } from "@distri/core/log/storage/LogStorage"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -10,7 +10,7 @@ import type { Engine, Limits, Subject } from "../../src/contract/ReplicatedLogCo
 
 type Storage = Layer.Layer<LogStorage, never, SecureRandom.SecureRandom>
 
-/** `makeDisks`: what nodes have kept when they start. Without it they keep nothing. */
+/** `makeDisks` provides the nodes' persistent storage. Without it, a restart loses all state. */
 export const engine = (nodes: number, makeDisks?: () => (name: string) => Storage): Engine => {
   const names = Array.from({ length: nodes }, (_, at) => `node-${at}`)
   let running: ReadonlyArray<Running> = []
@@ -25,7 +25,7 @@ export const engine = (nodes: number, makeDisks?: () => (name: string) => Storag
       ...(storage !== undefined && { storage: storage(name) })
     }))
     const leader = yield* leaderOf(running)
-    // Of five the last one is no member, and asks others for everything.
+    // With five nodes, the last is not a member and forwards every request.
     const other = running.findLast((node) => node !== leader) ?? leader
     return { leader: leader.log, other: other.log } satisfies Subject
   })

@@ -1,6 +1,6 @@
 /**
- * What a storage should hold, and what a log core might do to it next. A plain list of entries: slow,
- * and easy to believe.
+ * A reference model of log storage (a plain list of entries), and a generator of the writes that Raft might
+ * issue next.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
@@ -9,15 +9,15 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import { batch } from "../../../core/test/log/storage/batches.ts"
 import type { Random } from "../../src/random/Random.ts"
 
-/** Undefined: it belongs to no log yet. */
+/** Undefined if the storage belongs to no log yet. */
 export interface Expected {
   readonly term: number
   readonly vote: string | undefined
-  /** The disk may have an earlier one, but not before that which came with the last entries. */
+  /** The disk may have an older value, but not older than the one written with the last entries. */
   readonly commit: number
   readonly commitWritten: number
   readonly snapshot: SnapshotMeta
-  /** Behind `snapshot`. */
+  /** The entries after `snapshot`. */
   readonly entries: ReadonlyArray<Entry>
 }
 
@@ -59,7 +59,7 @@ export const compacted = (before: Expected, snapshot: SnapshotMeta): Expected =>
   entries: before.entries.filter(({ index }) => index > snapshot.index)
 })
 
-/** What differs, or undefined. */
+/** Describes the difference, or returns undefined. */
 export const difference = (expected: Expected, found: Restored): string | undefined => {
   const { term, vote, commit } = found.hardState
   if (term !== expected.term) return `term ${term}, not ${expected.term}`
@@ -77,7 +77,7 @@ export const difference = (expected: Expected, found: Restored): string | undefi
     : `entries ${textOf(entries)}, not ${textOf(expected.entries)}`
 }
 
-/** One to three batches, as a log core could give them behind `before`. */
+/** One to three batches that Raft could issue in the state `before`. */
 export const someBatches = (random: Random, before: Expected): ReadonlyArray<Batch> => {
   const batches: Array<Batch> = []
   let state = before

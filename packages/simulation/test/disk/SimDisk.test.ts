@@ -5,7 +5,7 @@ import { sectorBytes, SimFile } from "../../src/disk/SimFile.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 
-/** A file as all the contents it had since the last sync, the synced one first. */
+/** Every version of a file since the last sync, starting with the synced one. */
 class Contents {
   versions: Array<Uint8Array> = [new Uint8Array(0)]
 
@@ -24,7 +24,7 @@ class Contents {
     this.versions = [this.now]
   }
 
-  /** Whether a crash may leave this: each sector as some write left it, and one of the sizes. */
+  /** Whether a crash may leave these contents: each sector, and the size, must come from some version. */
   allows(found: Uint8Array): boolean {
     const sizes = this.versions.map(({ length }) => length)
     if (!sizes.includes(found.length)) return false
@@ -43,7 +43,7 @@ class Contents {
 
 const readAll = (file: SimFile) => file.read(0, file.size)
 
-it("[SIM4] what was synced survives, and the rest sector by sector, as it was written", () => {
+it("[SIM4] a crash keeps synced data, and keeps or drops each unsynced sector", () => {
   const kinds = { all: 0, none: 0, some: 0 }
   for (let seed = 1; seed <= 150; seed++) {
     const random = new Random(seed, "test")
@@ -73,7 +73,7 @@ it("[SIM4] what was synced survives, and the rest sector by sector, as it was wr
   for (const count of Object.values(kinds)) assert.isAbove(count, 40)
 })
 
-it.effect("[SIM4] names survive as they were synced, and a rename as a whole or not at all", () =>
+it.effect("[SIM4] synced names survive a crash, and a rename is atomic", () =>
   Effect.gen(function* () {
     const outcomes = new Set<string>()
     for (let seed = 1; seed <= 200; seed++) {
@@ -108,7 +108,7 @@ it.effect("[SIM4] names survive as they were synced, and a rename as a whole or 
   })
 )
 
-it.effect("[SIM4] a synced rename survives, with all that it builds on", () =>
+it.effect("[SIM4] a synced rename survives, with the changes that it depends on", () =>
   Effect.gen(function* () {
     for (let seed = 1; seed <= 50; seed++) {
       const image = new DiskImage()
@@ -125,7 +125,7 @@ it.effect("[SIM4] a synced rename survives, with all that it builds on", () =>
   })
 )
 
-it.effect("[SIM5] without a crash nothing is lost, from process to process", () =>
+it.effect("[SIM5] unsynced data survives a process restart", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     const first = SimDisk.make(image)
@@ -141,7 +141,7 @@ it.effect("[SIM5] without a crash nothing is lost, from process to process", () 
   })
 )
 
-it.effect("[SIM3] a process that ended is never answered, and its lock is gone", () =>
+it.effect("[SIM3] operations of an ended process never complete, and its lock is released", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     const first = SimDisk.make(image)
@@ -157,29 +157,27 @@ it.effect("[SIM3] a process that ended is never answered, and its lock is gone",
   })
 )
 
-it.effect(
-  "[SIM4] a sync that failed loses what it should have kept, and no later one keeps it",
-  () =>
-    Effect.gen(function* () {
-      const image = new DiskImage()
-      let fails = false
-      const disk = SimDisk.make(image, {
-        fault: (operation) => (fails && operation === "sync" ? "Io" : undefined)
-      })
-      yield* disk.makeDirectory("/d")
-      yield* write(disk, "/d/f", "old")
-      yield* disk.syncDirectory("/d")
-      fails = true
-      assert.strictEqual((yield* Effect.flip(write(disk, "/d/f", "new"))).reason, "Io")
-      fails = false
-      assert.strictEqual(yield* read(disk, "/d/f"), "new")
-      yield* Effect.scoped(Effect.flatMap(disk.open("/d/f", "write"), ({ sync }) => sync))
-      image.crash(new Random(1, "crash"))
-      assert.strictEqual(yield* read(SimDisk.make(image), "/d/f"), "old")
+it.effect("[SIM4] a failed sync loses the unsynced data, even after a later sync", () =>
+  Effect.gen(function* () {
+    const image = new DiskImage()
+    let fails = false
+    const disk = SimDisk.make(image, {
+      fault: (operation) => (fails && operation === "sync" ? "Io" : undefined)
     })
+    yield* disk.makeDirectory("/d")
+    yield* write(disk, "/d/f", "old")
+    yield* disk.syncDirectory("/d")
+    fails = true
+    assert.strictEqual((yield* Effect.flip(write(disk, "/d/f", "new"))).reason, "Io")
+    fails = false
+    assert.strictEqual(yield* read(disk, "/d/f"), "new")
+    yield* Effect.scoped(Effect.flatMap(disk.open("/d/f", "write"), ({ sync }) => sync))
+    image.crash(new Random(1, "crash"))
+    assert.strictEqual(yield* read(SimDisk.make(image), "/d/f"), "old")
+  })
 )
 
-it.effect("[SIM4] a write that is durable by itself survives, and nothing else of the file", () =>
+it.effect("[SIM4] writeDurably persists only its own bytes", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     let syncs = 0
@@ -193,14 +191,14 @@ it.effect("[SIM4] a write that is durable by itself survives, and nothing else o
     yield* file.writeAt(0, bytes("lost"))
     yield* file.writeDurably!(sectorBytes, bytes("kept"))
     yield* Effect.flip(file.writeDurably!(2 * sectorBytes, bytes("failed")))
-    // A crash that takes nothing of what waited.
+    // A crash that keeps no unsynced data.
     image.file("/d/f")!.crash(new Random(1, "crash"), 0)
     const found = new TextDecoder().decode(yield* file.readAt(0, 3 * sectorBytes))
     assert.strictEqual(found.replaceAll("-", ""), "kept")
   })
 )
 
-it.effect("[SIM5] a disk may be full, rot, be lost, and an old copy come back", () =>
+it.effect("[SIM5] simulates a full disk, bit rot, disk loss and a restored old copy", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     const disk = SimDisk.make(image)

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { search } from "./crashSearch.ts"
 
 it.effect(
-  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] what was acknowledged survives a crash at any point",
+  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point",
   () =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search(250))

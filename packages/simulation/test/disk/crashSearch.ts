@@ -1,8 +1,7 @@
 /**
- * Looks for a crash that a storage does not survive. Process after process opens one folder, does what a
- * log core does, and ends at some operation of its disk: by a crash of the machine, of the process
- * alone, or because a sync failed. What the next one finds has to be what was acknowledged, or that and
- * what was under way.
+ * Searches for a crash that the log storage does not survive. Successive processes open one folder, write as
+ * Raft would, and end at a random disk operation: by a power loss, a process crash or a failed sync. The next
+ * process must find all acknowledged writes, and may also find the write that was in flight.
  */
 import { Disk } from "@distri/core/log/storage/Disk"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
@@ -53,7 +52,7 @@ class Machine {
   private readonly image = new DiskImage()
   private readonly random: { [stream in "work" | "faults" | "crash" | "secure"]: Random }
   private readonly breaks: Breaks
-  /** What may be found: the last one is what was under way. */
+  /** The acceptable states after recovery. The last includes the write in flight. */
   private candidates: ReadonlyArray<Expected.Expected | undefined> = [undefined]
   private incarnation: string | undefined
   private snapshots = 0
@@ -69,12 +68,12 @@ class Machine {
     }
   }
 
-  /** One life of the process, to its end. */
+  /** Runs one process from its start to its end. */
   readonly live = Effect.suspend(() => {
     const { faults } = this.random
     const ended = Deferred.makeUnsafe<Exit.Exit<void, unknown>>()
     let untilCrash = faults.whole(1, faults.pick([5, 20, 60, 400]))
-    // Before a sync there is the most that may be lost.
+    // The most data is at risk just before a sync.
     const crashesAt = faults.pick(["sync", "anything"])
     const syncFails = faults.chance(0.3) ? faults.whole(1, 20) : 0
     let syncs = 0
@@ -117,7 +116,7 @@ class Machine {
       for (let left = this.random.work.whole(1, 12); left > 0; left--) yield* this.work(storage)
     })
   ).pipe(
-    // A disk that refuses ends the process, as it should; another one goes on.
+    // A disk error is expected to end the process. The next process continues.
     Effect.catchTag(["StorageFailed", "DiskFailed"], () => Effect.void)
   )
 
@@ -144,7 +143,7 @@ class Machine {
     }
   })
 
-  /** `next` is what will be there once `effect` is done. */
+  /** `next` is the expected state after `effect` completes. */
   private attempt<E>(next: Expected.Expected, effect: Effect.Effect<void, E>) {
     return Effect.suspend(() => {
       this.candidates = [...this.candidates, next]

@@ -33,7 +33,7 @@ const begun = Effect.fnUntraced(function* (image: DiskImage, hooks: DiskHooks = 
   return storage
 })
 
-it.effect("[WA13] a full disk is told while there is room for a segment, and nothing stops", () =>
+it.effect("[WA13] reports a full disk while one segment still fits, and keeps running", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     const storage = yield* begun(image)
@@ -49,7 +49,7 @@ it.effect("[WA13] a full disk is told while there is room for a segment, and not
     const refused = yield* Effect.flip(storage.snapshots.write("s", content(5000)))
     assert.deepStrictEqual(refused, new Unavailable({ reason: "StorageFull" }))
     assert.include(refused.message, "make room on the disk")
-    // What is under way has room, and so have terms and votes.
+    // Writes in flight, terms and votes still fit.
     yield* storage.write([batch({ hardState: hardState(5, index) })])
     yield* storage.write([batch({ hardState: hardState(6, index) })])
     image.capacityBytes = Number.POSITIVE_INFINITY
@@ -81,7 +81,7 @@ it.effect("[WA13] a write that needs a segment waits until there is room, and lo
   })
 )
 
-it.effect("[WA13] a node whose disk is full starts again, in the room of its reserve", () =>
+it.effect("[WA13] a node with a full disk restarts by using its reserved space", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     const storage = yield* begun(image)
@@ -97,7 +97,7 @@ it.effect("[WA13] a node whose disk is full starts again, in the room of its res
 )
 
 for (const operation of ["sync", "writeAt"] as const) {
-  it.effect(`[WA7] after a ${operation} that failed nothing is tried any more`, () =>
+  it.effect(`[WA7] attempts no further operation after a failed ${operation}`, () =>
     Effect.gen(function* () {
       const image = new DiskImage()
       let isFailing = false
@@ -173,5 +173,5 @@ const crashAt = Effect.fnUntraced(function* (image: DiskImage, at: number) {
   image.endProcesses()
 })
 
-/** Lets the fibers in the background do what they can. */
+/** Yields, so that background fibers can run. */
 const settle = TestClock.adjust(1)

@@ -54,7 +54,7 @@ const data = (index: number) => String.fromCharCode(96 + index).repeat(index % 2
 
 const segments = ["/log/0000000000000001.wal", "/log/0000000000000006.wal"] as const
 
-/** What becomes of the storage when one bit of one file turns over. */
+/** The outcome of opening the storage after one bit of one file is flipped. */
 const flipped = Effect.fnUntraced(function* (
   seed: number,
   breaks: Breaks,
@@ -100,7 +100,7 @@ const outcomes = Effect.fnUntraced(function* (seeds: number, breaks: Breaks = {}
 })
 
 it.effect(
-  "[WA6] a flipped bit anywhere is found, or does not matter",
+  "[WA6] every flipped bit is either detected or harmless",
   () =>
     Effect.gen(function* () {
       const { same, anew, refused } = yield* outcomes(400)
@@ -119,7 +119,7 @@ it.effect(
   60_000
 )
 
-it.effect("[WA5] a last record with a zero sector passes as torn when it rots", () =>
+it.effect("[WA5] a corrupt last record with a zero sector is treated as torn", () =>
   Effect.gen(function* () {
     const image = new DiskImage()
     yield* Effect.scoped(
@@ -137,7 +137,7 @@ it.effect("[WA5] a last record with a zero sector passes as torn when it rots", 
   })
 )
 
-it.effect("[WA11] [WA6] a segment in another's place is damage", () =>
+it.effect("[WA11] [WA6] reports a segment under another segment's name as corrupt", () =>
   Effect.gen(function* () {
     for (const [from, to] of [segments, [segments[1], segments[0]] as const]) {
       const { image } = yield* written()
@@ -148,7 +148,7 @@ it.effect("[WA11] [WA6] a segment in another's place is damage", () =>
   })
 )
 
-it.effect("[WA6] a segment that was cut between two records is damage", () =>
+it.effect("[WA6] reports a segment truncated between two records as corrupt", () =>
   Effect.gen(function* () {
     const { image } = yield* written()
     const [first] = segments
@@ -163,7 +163,7 @@ it.effect("[WA6] a segment that was cut between two records is damage", () =>
   })
 )
 
-it.effect("[WA10] a disk that was lost never makes two memories of one id", () =>
+it.effect("[WA10] a node that lost its disk does not reuse its id", () =>
   Effect.gen(function* () {
     const { image, incarnation } = yield* written("n2/y")
     image.lose()

@@ -3,7 +3,7 @@ import { isCut, type Cut } from "../../src/fault/isCut.ts"
 
 const all = ["a", "b", "c", "d", "e"]
 
-/** The ways that are cut, as `ab` for the one from a to b. */
+/** The cut links, where `ab` is the link from a to b. */
 const ways = (partition: Cut): ReadonlyArray<string> =>
   all.flatMap((from) => all.filter((to) => isCut(partition, from, to)).map((to) => from + to))
 
@@ -19,7 +19,7 @@ describe("isCut", () => {
     assert.deepStrictEqual(ways({ shape: "oneWay", nodes: ["e"] }).join(" "), "ea eb ec ed")
   })
 
-  it("leaves each node of a ring its two neighbours, and all others alone", () => {
+  it("connects ring members only to their neighbours, and does not affect other nodes", () => {
     assert.deepStrictEqual(
       ways({ shape: "ring", nodes: ["a", "b", "c", "d"] }).join(" "),
       "ac bd ca db"

@@ -30,7 +30,7 @@ describe("shrink", () => {
     assert.isBelow(runs, 80)
   })
 
-  it("drops everything where nothing is needed, with one run each", () => {
+  it("removes everything in one run per axis if no part is needed", () => {
     const { smallest, runs } = shrink(
       { faults: upTo(64), nodes: 7 },
       [faults, nodes],
@@ -41,8 +41,8 @@ describe("shrink", () => {
     assert.strictEqual(runs, 2)
   })
 
-  it("goes round again where one axis makes room in another", () => {
-    // A fault is needed for every node above two, so faults go only after nodes went.
+  it("repeats a pass if shrinking one axis lets another shrink", () => {
+    // Every node above two needs a fault, so faults can be removed only after nodes.
     const { smallest } = shrink(
       { faults: upTo(6), nodes: 6 },
       [faults, nodes],
@@ -53,7 +53,7 @@ describe("shrink", () => {
     assert.strictEqual(smallest.faults.length, 2)
   })
 
-  it("gives what it has when the runs are used up, and that still breaks", () => {
+  it("returns a failing case when it reaches the run limit", () => {
     let runs = 0
     const breaks = (candidate: Case) => {
       runs++
@@ -64,7 +64,7 @@ describe("shrink", () => {
     assert.isTrue(breaks(smallest))
   })
 
-  it("leaves no item without which it would break as well, whatever is needed", () => {
+  it("leaves no removable item", () => {
     const subset = fc.uniqueArray(fc.nat(39), { maxLength: 8 })
     fc.assert(
       fc.property(subset, subset, (all, any) => {
@@ -81,7 +81,7 @@ describe("shrink", () => {
     )
   })
 
-  it("finds the least number that still breaks where breaking is monotone", () => {
+  it("finds the lowest failing number if failure is monotonic", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 200 }), fc.nat(300), (least, more) => {
         const { smallest } = shrink(

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { makeKernel, start, valueOf } from "./kernel.ts"
 
-/** Some fibers that wait, hand over and interrupt each other: what they do in which order. */
+/** Records the order of steps of fibers that sleep, pass values and interrupt each other. */
 const busy = (log: Array<string>) =>
   Effect.gen(function* () {
     const queue = yield* Queue.unbounded<number>()
@@ -31,16 +31,19 @@ const run = (interleave?: number) => {
 }
 
 describe("SimKernel", () => {
-  it.each([undefined, 1, 2])("[SIM1] the same order gives the same run: %s", (interleave) => {
-    assert.deepStrictEqual(run(interleave), run(interleave))
-  })
+  it.each([undefined, 1, 2])(
+    "[SIM1] the same interleaving seed gives the same run: %s",
+    (interleave) => {
+      assert.deepStrictEqual(run(interleave), run(interleave))
+    }
+  )
 
-  it("explores other orders of what is ready at one instant", () => {
+  it("varies the order of tasks that are ready at the same instant", () => {
     const orders = new Set([undefined, 1, 2, 3, 4].map((interleave) => run(interleave).log))
     assert.isAbove(orders.size, 2)
   })
 
-  it("takes no time of anybody's clock", () => {
+  it("sleeps in simulated time only", () => {
     const kernel = makeKernel()
     const slept = valueOf(kernel, Effect.andThen(Effect.sleep("10 minutes"), DateTime.now))
     assert.strictEqual(DateTime.formatIso(slept), "2026-01-01T00:10:00.000Z")
@@ -78,7 +81,7 @@ describe("SimKernel", () => {
       },
       /more than 60000 ms of real time; it reached \d+ simulated ms in \d+ events/
     ]
-  ])("stops a run that takes too much: %s", (_, options, detail) => {
+  ])("stops a run that exceeds its budget: %s", (_, options, detail) => {
     const kernel = makeKernel(options)
     start(kernel, endless)
     kernel.runUntil(Number.MAX_SAFE_INTEGER)
@@ -86,7 +89,7 @@ describe("SimKernel", () => {
     assert.match(kernel.stopped!.detail, detail)
   })
 
-  it.effect("[SIM2] sees a fiber that something outside goes on with, and says its name", () =>
+  it.effect("[SIM2] names a fiber that is resumed from outside the simulation", () =>
     Effect.gen(function* () {
       const kernel = makeKernel()
       const outside = Effect.promise(() => Promise.resolve(1)).pipe(Effect.withSpan("Driver.query"))

@@ -30,7 +30,7 @@ describe("SimProcess", () => {
     assert.isFalse(process.isAlive)
   })
 
-  it("[SIM3] ends in the midst of what happens at one instant", () => {
+  it("[SIM3] can end between two tasks of the same instant", () => {
     const kernel = makeKernel()
     const done: Array<number> = []
     const steps = Effect.gen(function* () {
@@ -49,7 +49,7 @@ describe("SimProcess", () => {
     assert.isDefined(other.fiber.pollUnsafe())
   })
 
-  it("stands still while it is paused, and then does what it missed", () => {
+  it("buffers tasks while paused, and runs them on resume", () => {
     const kernel = makeKernel()
     const ticks: Array<number> = []
     const { process } = start(kernel, ticking(ticks))
@@ -62,7 +62,7 @@ describe("SimProcess", () => {
     assert.deepStrictEqual(ticks, [10, 100, 110])
   })
 
-  it("[SIM3] does not rise by being resumed", () => {
+  it("[SIM3] cannot be resumed after it has ended", () => {
     const kernel = makeKernel()
     const ticks: Array<number> = []
     const { process } = start(kernel, ticking(ticks))
@@ -74,7 +74,7 @@ describe("SimProcess", () => {
     assert.deepStrictEqual(ticks, [])
   })
 
-  it("has a wall clock that jumps, and time that does not", () => {
+  it("has a wall clock that can jump, and a monotonic clock that cannot", () => {
     const kernel = makeKernel()
     const seen: Array<string> = []
     const look = Effect.gen(function* () {
@@ -97,7 +97,7 @@ describe("SimProcess", () => {
     ])
   })
 
-  it("leaves no timer behind for what was answered in time", () => {
+  it("cancels the timeout of a call that completes", () => {
     const kernel = makeKernel()
     const { fiber, process } = start(kernel, Effect.timeoutOption(Effect.sleep(5), "1 hour"))
     kernel.runUntil(10)

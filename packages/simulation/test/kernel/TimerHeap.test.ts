@@ -13,7 +13,7 @@ const drain = (heap: TimerHeap): ReadonlyArray<Timer> => {
 }
 
 describe("TimerHeap", () => {
-  it("gives timers by time, and those of one time as they were set", () => {
+  it("orders timers by time, then by creation", () => {
     const random = new Random(1, "timers")
     const heap = new TimerHeap()
     const set = Array.from({ length: 500 }, () => heap.set(random.below(50), owner, nothing))
@@ -23,7 +23,7 @@ describe("TimerHeap", () => {
     assert.deepStrictEqual(drain(heap), expected)
   })
 
-  it("keeps nothing of a timer that is cancelled, and the order of all others", () => {
+  it("removes a cancelled timer, and keeps the others in order", () => {
     const random = new Random(2, "timers")
     const heap = new TimerHeap()
     const kept = new Set<Timer>()
@@ -47,7 +47,7 @@ describe("TimerHeap", () => {
     for (const timer of taken) heap.remove(timer)
   })
 
-  it("knows whom it will wake", () => {
+  it("reports whether a process has a pending timer", () => {
     const heap = new TimerHeap()
     const timer = heap.set(5, owner, nothing)
     assert.isTrue(heap.has(owner))

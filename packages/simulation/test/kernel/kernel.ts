@@ -8,7 +8,7 @@ import { SimKernel } from "../../src/kernel/SimKernel.ts"
 import { SimProcess } from "../../src/kernel/SimProcess.ts"
 import { Random } from "../../src/random/Random.ts"
 
-/** Real time stands still unless a test says otherwise. */
+/** The real-time clock is frozen unless a test overrides it. */
 export const makeKernel = (
   options: {
     readonly interleave?: number
@@ -23,7 +23,7 @@ export const makeKernel = (
     realNowMs: options.realNowMs ?? (() => 0)
   })
 
-/** Runs a program in a process of its own; what it comes to is known when time has passed. */
+/** Starts a program in a new process. Advance the kernel to get its result. */
 export const start = <A, E>(
   kernel: SimKernel,
   program: Effect.Effect<A, E>,
@@ -35,7 +35,7 @@ export const start = <A, E>(
   return { process, fiber }
 }
 
-/** What a program succeeds with, within an hour of simulated time. */
+/** Returns the result of a program, which must succeed within one simulated hour. */
 export const valueOf = <A, E>(
   kernel: SimKernel,
   program: Effect.Effect<A, E>,

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { ask, bytes, echo, makeTwo, outcome, text } from "./two.ts"
 
-/** Of one way, while so many packets pass another one. */
+/** The delays on one link while another link carries the given number of packets. */
 const delays = (others: number) => {
   const { kernel, net } = makeTwo(3, { delayMaxMs: 100 })
   const way = net.link("a", "b")
@@ -13,7 +13,7 @@ const delays = (others: number) => {
 }
 
 describe("SimNet", () => {
-  it("takes its time: there and back to connect, to be answered, and to part", () => {
+  it("takes one round trip each to connect, to get a reply and to close", () => {
     const { dial, kernel, serve } = makeTwo()
     serve(echo)
     const { fiber } = dial(ask("hello"))
@@ -23,7 +23,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), "hello")
   })
 
-  it("refuses where nobody listens, and says nothing where the machine is lost", () => {
+  it("refuses a dial without a listener, and ignores a dial to a powered-off machine", () => {
     const { dial, hosts, kernel } = makeTwo()
     const refused = dial(ask("x"))
     kernel.runUntil(100)
@@ -39,7 +39,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(lost.fiber), "cannot connect to 127.0.0.2:7400: no answer within 5s")
   })
 
-  it("tries to connect again until the way is open", () => {
+  it("retries a dial until the link is restored", () => {
     const { dial, kernel, serve, there } = makeTwo()
     serve(echo)
     there.cut(0)
@@ -50,7 +50,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), "late")
   })
 
-  it("connects once, however often it had to ask", () => {
+  it("opens one connection even if the handshake is retried", () => {
     const { dial, kernel, net, serve } = makeTwo()
     let accepted = 0
     serve((connection) => Effect.suspend(() => (accepted++, echo(connection))))
@@ -64,7 +64,7 @@ describe("SimNet", () => {
     assert.strictEqual(accepted, 1)
   })
 
-  it("delivers in order what was sent into a cut, when it ends", () => {
+  it("delivers data sent during a partition in order when the partition ends", () => {
     const { dial, kernel, serve, there } = makeTwo()
     const arrived: Array<string> = []
     serve((connection) =>
@@ -88,7 +88,7 @@ describe("SimNet", () => {
     assert.deepStrictEqual(arrived, ["a", "b", "c", "d"])
   })
 
-  it("lets one side give up that gets no answer, while the other waits for ever", () => {
+  it("times out an unacknowledged sender, while the other side keeps waiting", () => {
     const { dial, kernel, serve, there } = makeTwo()
     const served: Array<string> = []
     serve((connection) =>
@@ -114,7 +114,7 @@ describe("SimNet", () => {
     assert.deepStrictEqual(served, [])
   })
 
-  it("resets who sends to a side that is gone", () => {
+  it("resets a sender whose peer has dropped the connection", () => {
     const { dial, kernel, net, serve } = makeTwo()
     serve((connection) => Effect.forever(connection.receive))
     const { fiber } = dial((connection) =>
@@ -131,7 +131,7 @@ describe("SimNet", () => {
     assert.match(outcome(fiber), /is over: it was cut/)
   })
 
-  it("resets in the midst of what is under way: of it arrives a first part, of any length", () => {
+  it("delivers a random prefix of the data in flight at a reset", () => {
     const lengths = new Set<number>()
     for (let seed = 1; seed <= 20; seed++) {
       const { dial, kernel, net, serve } = makeTwo(seed)
@@ -158,7 +158,7 @@ describe("SimNet", () => {
     assert.isAbove(lengths.size, 5)
   })
 
-  it("ends the connections of a process that is killed, after what it had written", () => {
+  it("delivers a killed process's written data, then closes its connections", () => {
     const { dial, hosts, kernel, net, serve } = makeTwo()
     const { process } = serve((connection) =>
       Effect.andThen(connection.send(bytes("last")), Effect.never)
@@ -175,7 +175,7 @@ describe("SimNet", () => {
     assert.match(outcome(fiber), /is over: the other side ended it/)
   })
 
-  it("leaves the connections of a lost machine open, until it is back and says that it knows nothing", () => {
+  it("leaves connections to a powered-off machine open until it restarts and resets them", () => {
     const { dial, hosts, kernel, net, serve } = makeTwo()
     const { process } = serve(echo)
     const { fiber } = dial((connection) =>
@@ -192,7 +192,7 @@ describe("SimNet", () => {
     assert.match(outcome(fiber), /is over: it was cut/)
   })
 
-  it("lets nothing through while one direction is narrow, but slowly", () => {
+  it("limits the bandwidth of one direction", () => {
     const { dial, kernel, serve, there } = makeTwo()
     serve(echo)
     there.limit(1, 0)
@@ -203,7 +203,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber).length, 1_000)
   })
 
-  it("[SIM5] loses nothing, and mixes nothing up, with all delays and splits", () => {
+  it("[SIM5] neither loses nor reorders bytes under delays and splits", () => {
     const { dial, kernel, serve } = makeTwo(7, {
       delayMaxMs: 300,
       lossRatio: 0.2,
@@ -224,7 +224,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), words.join(" "))
   })
 
-  it("[SIM6] draws the delays of one way without a look at the others", () => {
+  it("[SIM6] draws the delays of each link independently", () => {
     assert.deepStrictEqual(delays(0), delays(3))
   })
 })

@@ -17,7 +17,7 @@ import * as SimTransport from "../../src/net/SimTransport.ts"
 import { Random } from "../../src/random/Random.ts"
 import { makeKernel, valueOf } from "../kernel/kernel.ts"
 
-/** A socket that says what no connection would say. */
+/** A raw socket that can send malformed frames. */
 const rawNetwork = (net: SimNet, place: Endpoint) =>
   Layer.succeed(
     RawNetwork,
@@ -45,7 +45,7 @@ const rawNetwork = (net: SimNet, place: Endpoint) =>
     })
   )
 
-/** To adjust the clock of a test is to let simulated time pass. */
+/** Adjusting the test clock advances simulated time. */
 const adjustable = <A, E, R>(body: Effect.Effect<A, E, R>) =>
   Effect.flatMap(Clock.Clock, (clock) =>
     Effect.provideService(body, Clock.Clock, { ...clock, adjust: clock.sleep } as Clock.Clock)

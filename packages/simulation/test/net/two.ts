@@ -1,4 +1,4 @@
-/** Two machines and the network between them, for tests of what goes wrong on it. */
+/** Two machines and the network between them, for tests of network faults. */
 import * as Address from "@distri/core/transport/Address"
 import { type Connection, Transport } from "@distri/core/transport/Transport"
 import * as Effect from "effect/Effect"
@@ -37,7 +37,7 @@ export const makeTwo = (seed = 1, changes: Partial<NetProfile> = {}) => {
     const fiber = place.process.start(Effect.provide(program, layer), Context.empty())
     return { process: place.process, fiber }
   }
-  /** Dials from the left, and does something with the connection. */
+  /** Dials from the left machine, and passes the connection to a callback. */
   const dial = <A, E>(use: (connection: Connection) => Effect.Effect<A, E>) =>
     run(
       "left",
@@ -48,7 +48,7 @@ export const makeTwo = (seed = 1, changes: Partial<NetProfile> = {}) => {
         )
       )
     )
-  /** Listens on the right, and does something with each connection. */
+  /** Listens on the right machine, and passes each connection to a callback. */
   const serve = (use: (connection: Connection) => Effect.Effect<void, unknown>) =>
     run(
       "right",
@@ -61,7 +61,7 @@ export const makeTwo = (seed = 1, changes: Partial<NetProfile> = {}) => {
   return { kernel, net, hosts, run, dial, serve, there: net.link("left", "right") }
 }
 
-/** What a program came to so far. */
+/** The outcome of a program so far. */
 export const outcome = (fiber: Fiber.Fiber<unknown, { readonly message: string }>): string => {
   const exit = fiber.pollUnsafe()
   if (exit === undefined) return "waits"
@@ -74,14 +74,14 @@ const textOf = (reason: { readonly _tag: string; readonly error?: { readonly mes
 export const text = (frame: Uint8Array): string => new TextDecoder().decode(frame)
 export const bytes = (of: string): Uint8Array => new TextEncoder().encode(of)
 
-/** Sends a word, and gives the first answer. */
+/** Sends a string and returns the first reply. */
 export const ask = (word: string) => (connection: Connection) =>
   Effect.andThen(
     connection.send(bytes(word)),
     Effect.map(connection.receive, (frames) => text(frames[0]))
   )
 
-/** Answers each word with the same one. */
+/** Echoes every message. */
 export const echo = (connection: Connection) =>
   Effect.forever(
     Effect.flatMap(connection.receive, (frames) =>

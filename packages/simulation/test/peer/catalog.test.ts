@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import { DiskImage, Random, SimDisk } from "../../src/index.ts"
 import { fails, granted, join, photo, story } from "./story.ts"
 
-it.effect("[PE11] publishing changes what differs, and nothing when it is repeated", () =>
+it.effect("[PE11] publishing writes only the differences, and is idempotent", () =>
   story(function* () {
     const { ana, view } = yield* granted(2)
     const all = [photo(), photo("a"), photo("b")]
@@ -95,7 +95,7 @@ it.effect(
         yield* fails("InvalidName", ana.publishInfo([photo(name)]))
         yield* fails("InvalidName", ben.requestResource(ana.id, name, 1))
         yield* fails("InvalidName", ben.accessResource(ana.id, name))
-        // By bytes, past the checks of the peer.
+        // Send raw bytes to bypass the peer's validation.
         const raw = JSON.stringify({
           edition: 0,
           put: [{ name, contentId: "0".repeat(64), bytes: 1 }],

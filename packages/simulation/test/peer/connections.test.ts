@@ -147,7 +147,8 @@ it.effect.each([true, false])(
           connection
         )
       )
-      // The cloud takes this process for Ana, as a lying node would. Towards Ben it has only the key of Eve.
+      // The cloud identifies this process as Ana, as a malicious node could. To Ben it can present only Eve's
+      // key.
       const ana = yield* serving("ana", {
         direct,
         swap: Layer.provide(overhear, Layer.succeed(PeerTransport, eve))
@@ -204,32 +205,30 @@ it.effect(
     })
 )
 
-it.effect(
-  "[PE16] a node limits the relays and the calls of a peer, and an idle relay makes room",
-  () =>
-    story(
-      function* () {
-        const [ana, ben, cyd] = yield* Effect.forEach(["ana", "ben", "cyd"], (name) =>
-          serving(name, { direct: false })
+it.effect("[PE16] a node limits a peer's relays and calls, and evicts an idle relay", () =>
+  story(
+    function* () {
+      const [ana, ben, cyd] = yield* Effect.forEach(["ana", "ben", "cyd"], (name) =>
+        serving(name, { direct: false })
+      )
+      const refusal = (from: typeof ana, to: typeof ana) =>
+        Effect.map(
+          fails("PeerUnreachable", from!.call(to!.id, Greet, "hi")),
+          ({ message }) => message
         )
-        const refusal = (from: typeof ana, to: typeof ana) =>
-          Effect.map(
-            fails("PeerUnreachable", from!.call(to!.id, Greet, "hi")),
-            ({ message }) => message
-          )
-        for (const other of [cyd, ben]) yield* ana!.call(other!.id, Greet, "hi")
-        yield* Effect.forkScoped(ana!.call(ben!.id, SlowOnce, undefined))
-        assert.include(yield* refusal(ana, cyd), "relaysOfPeerMax")
-        yield* fails("RateLimited", ana!.call(cyd!.id, Greet, "hi"))
-        yield* ben!.call(ana!.id, Greet, "hi")
-        assert.include(yield* refusal(cyd, ana), "relaysMax")
-        yield* Effect.delay(ana!.call(cyd!.id, Greet, "hi"), "1 minute")
-      },
-      { limits: { relaysMax: 2, relaysOfPeerMax: 1, connectsPerMinute: 5 } }
-    )
+      for (const other of [cyd, ben]) yield* ana!.call(other!.id, Greet, "hi")
+      yield* Effect.forkScoped(ana!.call(ben!.id, SlowOnce, undefined))
+      assert.include(yield* refusal(ana, cyd), "relaysOfPeerMax")
+      yield* fails("RateLimited", ana!.call(cyd!.id, Greet, "hi"))
+      yield* ben!.call(ana!.id, Greet, "hi")
+      assert.include(yield* refusal(cyd, ana), "relaysMax")
+      yield* Effect.delay(ana!.call(cyd!.id, Greet, "hi"), "1 minute")
+    },
+    { limits: { relaysMax: 2, relaysOfPeerMax: 1, connectsPerMinute: 5 } }
+  )
 )
 
-it.effect("one peer has only its share of the calls that wait on a node", () =>
+it.effect("a node limits each peer's share of the pending calls", () =>
   story(function* () {
     const eve = yield* join("eve")
     const { token } = yield* eve.cloud(FollowCalls, {})
@@ -261,7 +260,7 @@ it.effect("a handler calls its caller back", () =>
   })
 )
 
-it.effect("[PE9] the words with which a peer refuses a connection cannot control a terminal", () =>
+it.effect("[PE9] a peer's rejection message cannot inject terminal control characters", () =>
   story(function* () {
     const swap = wiretap((connection) =>
       Effect.as(Effect.delay(refuse(connection, { reason: "a\u001b[2J\nb" }), 100), connection)

@@ -8,7 +8,7 @@ import * as Layer from "effect/Layer"
 import { SimPeer } from "../../src/index.ts"
 import { Nodes, story } from "./story.ts"
 
-/** The invite is the name. */
+/** In this test, an invite is just the peer's name. */
 const Invites = Layer.effect(
   CloudKeys,
   Effect.map(CloudKeys, (keys) => ({
@@ -26,7 +26,7 @@ const enrol = (name: string, device: string) =>
     Effect.match({ onSuccess: () => "enrolled", onFailure: ({ _tag }) => _tag })
   )
 
-it.effect("[PE14] of two keys that race for an invite, the second hears that it is used", () =>
+it.effect("[PE14] if two keys race for an invite, the second is rejected as already used", () =>
   story(
     function* () {
       const client = yield* Layer.build(

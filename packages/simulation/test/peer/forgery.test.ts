@@ -1,4 +1,4 @@
-/** Peers that claim what is another's, and nodes that lie. */
+/** Tests against peers that impersonate other peers, and nodes that return forged data. */
 import { assert, it } from "@effect/vitest"
 import { Client, GrantId } from "@distri/core"
 import { cardOf, Terms } from "@distri/core/peer/Grant"
@@ -24,7 +24,7 @@ const nonce = "0".repeat(32)
 const id = GrantId.make("1".repeat(32))
 const share = new Uint8Array(32)
 
-/** With other fields in the body, and the old signature. */
+/** Alters fields of the body but keeps the old signature. */
 const altered = (signed: Signed, fields: object): Signed => {
   const { body, ...rest } = JSON.parse(Buffer.from(signed.payload).toString())
   return {
@@ -84,7 +84,7 @@ it.effect(
 )
 
 it.effect(
-  "[PE4] [PE8] a node refuses a grant that the owner of the resource has not signed as it is",
+  "[PE4] [PE8] a node rejects a grant without a valid signature of the resource's owner",
   () =>
     story(function* () {
       const { ana, ben, grant } = yield* granted(3)
@@ -102,7 +102,7 @@ it.effect(
       yield* fails("WrongKind", create(ana, yield* ana.as(sign(terms, "another"))))
       yield* fails("WrongKind", create(ana, (yield* ana.cloud(FindPeer, ana.id)).card))
 
-      // A client with a key, which never was a peer.
+      // A client that has a key but never registered as a peer.
       const Web = Layer.provideMerge(
         Client.layer({ seeds: yield* Nodes }),
         SimPeer.layerKeys("web")

@@ -26,37 +26,39 @@ const show = (change: ListChange<GrantStatus>) =>
   change.kind === "list" ? change.items.map(({ used }) => used) : change.item.remaining
 const inSeconds = (seconds: number) => Effect.map(DateTime.now, DateTime.add({ seconds }))
 
-it.effect("a viewer asks for ten views, gets three, and has them while the owner is offline", () =>
-  story(function* () {
-    const [ana, ben] = [yield* join("ana"), yield* join("ben")]
-    yield* ana.publishInfo([photo()])
-    assert.deepStrictEqual(yield* ben.findPeer(" Ana"), { id: ana.id, name: "ana" })
-    const view = ben.accessResource(ana.id, "cat.jpg")
-    yield* fails("NoSuchGrant", view)
-    yield* ben.requestResource(ana.id, "cat.jpg", 5)
-    yield* ben.requestResource(ana.id, "cat.jpg", 10, "for\r\nmy mother")
-    assert.deepStrictEqual(
-      (yield* ana.inboxQueue).map(({ note, viewerName, views }) => [viewerName, views, note]),
-      [["ben", 10, "for my mother"]]
-    )
-    yield* ana.grantResource(ben.id, "cat.jpg", 3)
-    assert.isEmpty(yield* ben.pendingApproval)
-    assert.deepStrictEqual(yield* view, { bytes: photo().bytes, remaining: 2, path: "direct" })
-    assert.include(yield* fails("AlreadyGranted", ben.requestResource(ana.id, "cat.jpg", 1)), {
-      remaining: 2
+it.effect(
+  "a viewer requests ten views, is granted three, and uses them while the owner is offline",
+  () =>
+    story(function* () {
+      const [ana, ben] = [yield* join("ana"), yield* join("ben")]
+      yield* ana.publishInfo([photo()])
+      assert.deepStrictEqual(yield* ben.findPeer(" Ana"), { id: ana.id, name: "ana" })
+      const view = ben.accessResource(ana.id, "cat.jpg")
+      yield* fails("NoSuchGrant", view)
+      yield* ben.requestResource(ana.id, "cat.jpg", 5)
+      yield* ben.requestResource(ana.id, "cat.jpg", 10, "for\r\nmy mother")
+      assert.deepStrictEqual(
+        (yield* ana.inboxQueue).map(({ note, viewerName, views }) => [viewerName, views, note]),
+        [["ben", 10, "for my mother"]]
+      )
+      yield* ana.grantResource(ben.id, "cat.jpg", 3)
+      assert.isEmpty(yield* ben.pendingApproval)
+      assert.deepStrictEqual(yield* view, { bytes: photo().bytes, remaining: 2, path: "direct" })
+      assert.include(yield* fails("AlreadyGranted", ben.requestResource(ana.id, "cat.jpg", 1)), {
+        remaining: 2
+      })
+      yield* ana.stop
+      const both = yield* Effect.all([view, view], { concurrency: 2 })
+      assert.deepStrictEqual(
+        both.map(({ path, remaining }) => [path, remaining]),
+        [
+          ["local", 1],
+          ["local", 0]
+        ]
+      )
+      assert.deepStrictEqual(yield* (yield* Disk).list("ben/cache"), ["order"])
+      yield* fails("Exhausted", view)
     })
-    yield* ana.stop
-    const both = yield* Effect.all([view, view], { concurrency: 2 })
-    assert.deepStrictEqual(
-      both.map(({ path, remaining }) => [path, remaining]),
-      [
-        ["local", 1],
-        ["local", 0]
-      ]
-    )
-    assert.deepStrictEqual(yield* (yield* Disk).list("ben/cache"), ["order"])
-    yield* fails("Exhausted", view)
-  })
 )
 
 it.effect("a denied request leaves the inbox, and its viewer sees it as denied", () =>
@@ -191,7 +193,7 @@ it.effect(
 )
 
 it.effect(
-  "[PE6] a grant that is exhausted, revoked, expired or replaced gives no view, and its share goes",
+  "[PE6] an exhausted, revoked, expired or replaced grant allows no view, and its share is deleted",
   () => {
     let database: Database["Service"]
     const count = (name: string) =>
@@ -245,7 +247,7 @@ it.effect("a resource that was replaced or withdrawn costs no view", () =>
     const { ana, ben, used, view } = yield* granted(3)
     yield* view
     yield* ana.publishInfo([photo("cat.jpg", 200)])
-    // With the old file here, and without it.
+    // Both with and without the old file in the cache.
     yield* Effect.replicateEffect(fails("ContentReplaced", view), 2)
     assert.strictEqual(yield* used, 1)
     yield* ben.requestResource(ana.id, "cat.jpg", 3)

@@ -1,6 +1,6 @@
 /**
- * Peers that grant, change, revoke and view at random while nodes and the network fail, and the rules that
- * judge what they saw. `simulate cloud --peers` runs it.
+ * A workload in which peers grant, change, revoke and view at random under faults, and the checks of their
+ * results. `simulate cloud --peers` runs it.
  */
 import { Client, Database, type GrantId, type GrantStatus, Peer } from "@distri/core"
 import type { Disk } from "@distri/core/log/storage/Disk"
@@ -18,14 +18,14 @@ import { Sim, SimPeer } from "../../src/index.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
 import { peerNode } from "./node.ts"
 
-/** `views`: the limit that the call gives to `grant`, perhaps without an answer. */
+/** `views`: the limit that the call sets on `grant`, even if no reply arrives. */
 interface Input {
   readonly call: string
   readonly grant?: GrantId
   readonly views?: number
 }
 
-/** What an answer said of a grant. With `nonce` it gave the view number `used`. */
+/** The state of a grant in one reply. With `nonce`, the reply allowed view number `used`. */
 interface Fact {
   readonly grant: GrantId
   readonly used: number
@@ -46,7 +46,7 @@ const factOf = ({ id, state, used }: GrantStatus): Fact => ({
 const pick = <A>(all: ReadonlyArray<A>) =>
   Effect.flatMap(Random.shuffle(all), (mixed) => Effect.fromOption(Arr.head(mixed)))
 
-/** No fault of nodes or of the network explains these. */
+/** Errors that no node or network fault can cause. */
 const impossible = [
   "BadSignature",
   "WrongKind",
@@ -137,7 +137,7 @@ const step = Effect.fnUntraced(function* (client: PeerClient) {
   }
 })
 
-/** One life of a peer, which then starts again from its folder. */
+/** Runs a peer until it restarts from its folder. */
 const life = (client: PeerClient) =>
   Effect.gen(function* () {
     yield* (yield* Peer).publishInfo([{ name: "picture", bytes: pictureOf(client.name) }])
@@ -150,7 +150,7 @@ const life = (client: PeerClient) =>
     tolerant
   )
 
-/** The cloud is well again: a new grant gives its view, over the relay. */
+/** Checks that, after recovery, a new grant allows a view over the relay. */
 const verify = ({ name, nodes }: PeerClient) =>
   Effect.gen(function* () {
     const { accessResource, grantResource, id, publishInfo } = yield* Peer
@@ -159,7 +159,7 @@ const verify = ({ name, nodes }: PeerClient) =>
     yield* accessResource(id, "picture")
   }).pipe(Effect.provide(SimPeer.layer({ name, seeds: nodes, direct: false })))
 
-/** Looks at this node's copy twice a second. An error in its log ends the run. */
+/** Checks this node's replica twice a second. A logged error fails the run. */
 const auditShares = Effect.gen(function* () {
   const { documents, time, version } = yield* Database
   const all = (name: string) =>
@@ -187,7 +187,7 @@ const auditShares = Effect.gen(function* () {
     yield* Effect.logError("PE6: a share is kept for more than 2 minutes")
 }).pipe(Effect.ignore, Effect.repeat(Schedule.spaced(500)), Effect.forkScoped)
 
-/** A rule about any two facts of one grant. `limit`: the highest that its owner ever asked for. */
+/** A check of any two facts about one grant. `limit`: the highest limit that its owner ever requested. */
 const rule = (
   id: string,
   isBroken: (one: Output[number], other: Output[number], limit: number) => boolean

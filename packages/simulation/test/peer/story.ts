@@ -1,4 +1,4 @@
-/** A simulated cloud, and one program that plays all of its peers. */
+/** A test harness: a simulated cloud, and one program that runs all of its peers. */
 import { assert } from "@effect/vitest"
 import {
   Client,
@@ -63,8 +63,8 @@ export const story = (
 type Platform = Layer.Success<ReturnType<typeof SimPeer.layerKeys>> | Client | Disk
 
 /**
- * Starts a peer. `cloud` calls the cloud under its name, and `as` runs an effect with its keys. `swap` replaces
- * services under the peer: its network, its disk, or what the cloud tells it.
+ * Starts a peer. `cloud` calls the cloud as that peer, and `as` runs an effect with its keys. `swap` replaces
+ * the peer's dependencies: its network, its disk, or the cloud's replies.
  */
 export const join = Effect.fnUntraced(function* <Rpcs extends Rpc.Any = never>(
   name: string,
@@ -118,7 +118,7 @@ export const photo = (name = "cat.jpg", length = 100) => ({
   bytes: new Uint8Array(Buffer.alloc(length, `${name} ${length}.`))
 })
 
-/** Ana has published cat.jpg, and granted Ben so many views of it. */
+/** Setup: Ana publishes cat.jpg and grants Ben the given number of views. */
 export const granted = Effect.fnUntraced(function* (
   views: number,
   options: { readonly [peer: string]: Parameters<typeof join<never>>[1] } = {},

@@ -33,7 +33,7 @@ describe.each([
   ["direct", true],
   ["relayed", false]
 ] as const)("[PE3] a download of 16 MiB, %s,", (path, direct) => {
-  it.effect("resumes after cuts at random places, a stall and a lie, and costs one view", () =>
+  it.effect("resumes after random disconnects, a stall and corrupt data, and costs one view", () =>
     story(function* () {
       const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 2_000_000), 5)
       const mishaps = [
@@ -137,19 +137,21 @@ it.effect("[PE16] the cache deletes the least recently used file, also after a r
   )
 )
 
-it.effect("[PE16] a relay holds to its speed, and a download outlasts its limit of bytes", () =>
-  story(
-    function* () {
-      let tunnels = 0
-      const swap = wiretap((connection) => Effect.sync(() => (tunnels++, connection)))
-      const { view } = yield* granted(1, { ana: { direct: false, swap } }, medium)
-      const startMs = yield* Clock.currentTimeMillis
-      assert.isTrue(isSame((yield* view).bytes, medium.bytes))
-      assert.closeTo((yield* Clock.currentTimeMillis) - startMs, 12_500, 2500)
-      assert.isAbove(tunnels, 1)
-    },
-    { limits: { relayBytesPerSecond: 200_000, relayBytesMax: 1_200_000 } }
-  )
+it.effect(
+  "[PE16] a relay enforces its rate limit, and a download resumes past its byte limit",
+  () =>
+    story(
+      function* () {
+        let tunnels = 0
+        const swap = wiretap((connection) => Effect.sync(() => (tunnels++, connection)))
+        const { view } = yield* granted(1, { ana: { direct: false, swap } }, medium)
+        const startMs = yield* Clock.currentTimeMillis
+        assert.isTrue(isSame((yield* view).bytes, medium.bytes))
+        assert.closeTo((yield* Clock.currentTimeMillis) - startMs, 12_500, 2500)
+        assert.isAbove(tunnels, 1)
+      },
+      { limits: { relayBytesPerSecond: 200_000, relayBytesMax: 1_200_000 } }
+    )
 )
 
 it.effect("a download gets through a link of 4 kB/s", () =>
@@ -162,28 +164,26 @@ it.effect("a download gets through a link of 4 kB/s", () =>
   )
 )
 
-it.effect(
-  "a viewer that does not read holds 32 answers of the owner, and keeps no other viewer out",
-  () =>
-    story(function* () {
-      let held = 0
-      const stuck = Effect.suspend(() => (held++, Effect.never))
-      const swap = wiretap((connection) => {
-        const send: Connection["send"] = (head, body) =>
-          (body?.length ?? 0) > 1000 ? stuck : connection.send(head, body)
-        const isEve = connection.proof?._tag === "Client" && connection.proof.name === "eve"
-        return Effect.succeed(isEve ? { ...connection, send } : connection)
-      })
-      const { ana, view } = yield* granted(1, { ana: { swap } }, medium)
-      const eve = yield* join("eve")
-      const { terms } = yield* eve.cloud(FindGrant, yield* ana.grantResource(eve.id, "cat.jpg", 1))
-      yield* Effect.replicateEffect(
-        Effect.forkScoped(eve.call(ana.id, ReadResource, { terms, offset: 0, length: 1 << 20 })),
-        300
-      )
-      yield* Effect.delay(view, "3 seconds")
-      assert.strictEqual(held, 32)
+it.effect("a stalled viewer holds 32 of the owner's replies, and blocks no other viewer", () =>
+  story(function* () {
+    let held = 0
+    const stuck = Effect.suspend(() => (held++, Effect.never))
+    const swap = wiretap((connection) => {
+      const send: Connection["send"] = (head, body) =>
+        (body?.length ?? 0) > 1000 ? stuck : connection.send(head, body)
+      const isEve = connection.proof?._tag === "Client" && connection.proof.name === "eve"
+      return Effect.succeed(isEve ? { ...connection, send } : connection)
     })
+    const { ana, view } = yield* granted(1, { ana: { swap } }, medium)
+    const eve = yield* join("eve")
+    const { terms } = yield* eve.cloud(FindGrant, yield* ana.grantResource(eve.id, "cat.jpg", 1))
+    yield* Effect.replicateEffect(
+      Effect.forkScoped(eve.call(ana.id, ReadResource, { terms, offset: 0, length: 1 << 20 })),
+      300
+    )
+    yield* Effect.delay(view, "3 seconds")
+    assert.strictEqual(held, 32)
+  })
 )
 
 it.effect("a view follows what the owner changes during its download", () =>

@@ -17,7 +17,7 @@ const heartbeat: Heartbeat = {
 
 const cut: Partition = { kind: "partition", at: 0, forMs: 1, shape: "split", nodes: ["n2"] }
 
-/** How long three snapshots take from n1 to n3, after so many messages over a link that is cut or not. */
+/** The durations of three snapshot transfers from n1 to n3, after some messages over an open or cut link. */
 const transfers = (messages: number, isCut: boolean): ReadonlyArray<number> => {
   const cloud = new Cloud({
     seed: 1,
@@ -47,7 +47,7 @@ const transfers = (messages: number, isCut: boolean): ReadonlyArray<number> => {
 }
 
 describe("Cloud", () => {
-  it("[SIM6] draws for snapshots the same, whatever happened to messages on other links", () => {
+  it("[SIM6] draws snapshot timings independently of messages on other links", () => {
     const all = transfers(100, true)
     assert.strictEqual(new Set(all).size, 3)
     assert.deepStrictEqual(transfers(100, false), all)

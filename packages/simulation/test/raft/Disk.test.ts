@@ -31,7 +31,7 @@ const batch = (fields: Partial<Batch>): Batch => ({
 const imageOf = (on: Disk) => ({ hardState: on.hardState, entries: on.restored().entries })
 
 describe("Disk", () => {
-  it("[SIM4] keeps what was synced over any crash, and of the rest the first batches, whole", () => {
+  it("[SIM4] a crash keeps all synced batches and a prefix of the unsynced ones", () => {
     const writes = fc.array(
       fc.record({
         count: fc.nat(3),
@@ -46,7 +46,7 @@ describe("Disk", () => {
     fc.assert(
       fc.property(writes, (steps) => {
         const on = disk()
-        // The log after each batch that is not synced yet; the first is what is synced.
+        // The synced log, followed by the log after each unsynced batch.
         let images: Array<{ term: number; entries: ReadonlyArray<Entry> }> = [
           { term: 0, entries: [] }
         ]
@@ -89,7 +89,7 @@ describe("Disk", () => {
     assert.strictEqual(on.waiting, 0)
   })
 
-  it("drops a torn batch whole, and reads it in part only where that rule is broken", () => {
+  it("drops a torn batch, unless acceptTornBatch is set", () => {
     const torn = batch({ entries: [entry(1, 1), entry(2, 1)] })
     const [sound, broken] = [disk(), new Disk(empty, emptyImage(0), { acceptTornBatch: true })]
     for (const on of [sound, broken]) {
@@ -100,7 +100,7 @@ describe("Disk", () => {
     assert.strictEqual(broken.lastIndex, 1)
   })
 
-  it("forgets the log when a received snapshot is synced, and a prefix when an own one is", () => {
+  it("drops the whole log for a received snapshot, and a prefix for a local snapshot", () => {
     const on = disk()
     const snapshot = { ...empty.snapshot, index: 2, term: 1, reference: "own" }
     on.write(batch({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] }))

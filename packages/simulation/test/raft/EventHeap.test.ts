@@ -3,7 +3,7 @@ import * as fc from "fast-check"
 import { EventHeap } from "../../src/raft/EventHeap.ts"
 
 describe("EventHeap", () => {
-  it("runs tasks in the order of their times, those of one time as they were set", () => {
+  it("orders tasks by time, then by insertion", () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9)), (times) => {
         const heap = new EventHeap()
@@ -21,7 +21,7 @@ describe("EventHeap", () => {
     )
   })
 
-  it("takes tasks that are set while others run", () => {
+  it("accepts tasks that running tasks schedule", () => {
     const heap = new EventHeap()
     const ran: Array<string> = []
     heap.set(1, () => {

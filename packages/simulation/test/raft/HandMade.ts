@@ -1,6 +1,6 @@
 /**
- * A cloud made by hand, to show a rule states that no run of the real one should reach. Everything is a plain
- * field that a test sets before it tells the check what happened.
+ * A fake cluster for testing invariants on states that a correct run never reaches. A test sets plain fields,
+ * then passes an event to the check.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
@@ -178,7 +178,7 @@ export const batch = (fields: Partial<Batch>): Batch => ({
   ...fields
 })
 
-/** Three voters a, b and c, and one check that watches them. Each method says what happened, and is answered. */
+/** Three voters a, b and c, and one check. Each method emits an event and returns the check's result. */
 export class HandMade implements World {
   nowMs = 0
   readonly nodes: ReadonlyArray<HandNode>

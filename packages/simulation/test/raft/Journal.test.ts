@@ -31,7 +31,7 @@ const ending = (state: ReadonlyArray<number>): string =>
   })
 
 describe("Journal", () => {
-  it("[RA17] tells messages apart by kind, receiver, place and entries", () => {
+  it("[RA17] hashes a message's kind, receiver, index and entries", () => {
     const messages: ReadonlyArray<Message> = [
       app,
       { ...app, to: "c" },
@@ -43,7 +43,7 @@ describe("Journal", () => {
     assert.strictEqual(hashOf({ ...app }), hashOf(app))
   })
 
-  it("[RA17] tells runs apart that end with another state of a core", () => {
+  it("[RA17] hashes the final Raft state", () => {
     assert.notStrictEqual(ending([1, 2]), ending([1, 3]))
     assert.strictEqual(ending([1, 2]), ending([1, 2]))
   })

@@ -57,7 +57,7 @@ const openLinks = (fault: Partition): ReadonlyArray<string> => {
 }
 
 describe("Network", () => {
-  it("[SIM5] loses nothing, repeats nothing and brings it to whom it is for, with all faults off", () => {
+  it("[SIM5] delivers each message once to its recipient if no fault is active", () => {
     const { network, run } = cloud(quiet)
     for (let sent = 0; sent < 1_000; sent++) network.send(sent, sent % 3, 3, `m${sent}`)
     const arrived = run()
@@ -67,14 +67,14 @@ describe("Network", () => {
     assert.strictEqual(network.dropped, 0)
   })
 
-  it("[SIM5] loses nothing after it is healed, however bad it was", () => {
+  it("[SIM5] loses no message after heal", () => {
     const { network, run } = cloud({ ...quiet, lossRatio: 0.5, duplicateRatio: 0.5 })
     network.heal()
     for (let sent = 0; sent < 500; sent++) network.send(sent, 0, 1, `m${sent}`)
     assert.strictEqual(run().length, 500)
   })
 
-  it("loses, repeats and reorders as it is told to", () => {
+  it("drops, duplicates and reorders messages as configured", () => {
     const { network, run } = cloud(quiet)
     const storm = { kind: "storm", at: 0, forMs: 1 } as const
     const loss = { ...storm, lossRatio: 0.5, duplicateRatio: 0, extraMs: 0 }
@@ -120,7 +120,7 @@ describe("Network", () => {
     ])
   })
 
-  it("carries again what was cut off twice only when both faults are over", () => {
+  it("restores a link that two partitions cut only when both have ended", () => {
     const { network, run } = cloud(quiet)
     const [first, second] = [partition("split", "n1"), partition("oneWay", "n1")]
     network.begin(first)
@@ -150,7 +150,7 @@ describe("Network", () => {
     assert.deepStrictEqual(arrivalsOf(true), arrivalsOf(false))
   })
 
-  it("has bad luck on each link by itself", () => {
+  it("drops messages independently on each link", () => {
     const { network, run } = cloud({ ...quiet, lossRatio: 0.5 })
     for (let sent = 0; sent < 100; sent++) {
       for (const from of [0, 2]) network.send(sent, from, 1, `${from}: ${sent}`)

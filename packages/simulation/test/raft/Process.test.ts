@@ -1,4 +1,4 @@
-/** The shell in small, as it shows in whole runs: the rules of the simulator itself are checked by invariants. */
+/** Tests the simulated node in whole runs, with custom invariants that check the simulator's own rules. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Crash, CrashPoint, Fault } from "../../src/raft/Fault.ts"
 import type { Invariant, WorldEvent } from "../../src/raft/Invariant.ts"
@@ -42,7 +42,7 @@ const crash = (point: CrashPoint): Crash => ({
   losesDisk: false
 })
 
-/** What founder n1 did last before it crashed at that point. */
+/** The last activity of n1 before it crashed at the given point. */
 const lastBefore = (point: CrashPoint): Tag | undefined => {
   let last: Tag | undefined
   let atCrash: Tag | undefined
@@ -102,7 +102,7 @@ describe("Process", () => {
     assert.strictEqual(atStart, atCrash)
   })
 
-  it("takes one tick for all that it missed in a pause, after the messages that waited", () => {
+  it("after a pause, processes buffered messages and then a single tick", () => {
     const pause: Fault = { kind: "pause", at: 5_000, forMs: 900, node: "n1" }
     const seen: Array<string> = []
     const see = observer(["Stepped"], (event, nowMs) => {
@@ -130,7 +130,7 @@ describe("Process", () => {
     assert.deepStrictEqual(crashed, ["n1"])
   })
 
-  it("runs again when the last of several pauses has ended, and a pause ends with its life", () => {
+  it("resumes when the last pause ends, and clears pauses at a restart", () => {
     const steps: Array<number> = []
     const see = observer(["Stepped"], (event, nowMs) => {
       if (event._tag === "Stepped" && event.node.name === "n1") steps.push(nowMs)
@@ -149,7 +149,7 @@ describe("Process", () => {
     assert.strictEqual(all.filter((at) => at > 5_500 && at < 8_500).length, 0)
   })
 
-  it("has a disk as slow as all faults together make it", () => {
+  it("adds up the delays of overlapping slowDisk faults", () => {
     const syncs: Array<number> = []
     const see = observer(["Synced"], (event, nowMs) => {
       if (event._tag === "Synced" && event.node.name === "n1") syncs.push(nowMs)
@@ -192,7 +192,7 @@ describe("Process", () => {
     assert.deepStrictEqual(voters, ["n1/2", "n2/1", "n3/1"])
   })
 
-  it("does not lose a disk that the cloud cannot do without", () => {
+  it("skips a disk loss that would destroy the quorum", () => {
     const faults = [lost(5_000, "n1"), lost(5_001, "n2"), lost(5_002, "n3")]
     const report = run({ ...short, faults })
     assert.isUndefined(report.broken)

@@ -7,19 +7,19 @@ const runs = Number(process.env["RUNS"] ?? 40)
 
 describe("schedules", () => {
   it(
-    "[RA8] nothing breaks when nodes campaign and die all the time",
+    "[RA8] all invariants hold under constant elections and crashes",
     () => assert.isAbove(elections(duels), 20 * runs),
     600_000
   )
 
   it(
-    "[RA13] nothing breaks when leaders are cut off again and again",
+    "[RA13] all invariants hold when leaders are repeatedly isolated",
     () => assert.isAbove(elections(isolations), 5 * runs),
     600_000
   )
 })
 
-/** How many leaders there were, so that a schedule which no longer provokes anything is seen. */
+/** Counts the elected leaders, to detect a schedule that no longer provokes elections. */
 const elections = (schedule: Schedule): number => {
   let count = 0
   for (let seed = 1; seed <= runs; seed++) {

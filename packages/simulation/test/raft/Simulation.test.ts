@@ -1,6 +1,6 @@
 /**
- * Whole runs. `SEED=41 npx -y pnpm@12 unit Simulation` does again what these tests do with that seed, and prints
- * what it broke; `RUNS=N` runs more seeds than usual.
+ * Tests whole runs. `SEED=41 npx -y pnpm@12 unit Simulation` replays one seed and prints its violation.
+ * `RUNS=N` runs more seeds than usual.
  */
 import { execFileSync } from "node:child_process"
 import { assert, describe, it } from "@effect/vitest"
@@ -15,17 +15,17 @@ import { addStats, describeStats, noStats, type Totals } from "../simulate/stats
 
 type Pin = readonly [seed: number, nodes: RunOptions["nodes"]]
 
-/** Seeds that find a bug which was there once. Whoever changes what a seed draws looks for others. */
+/** Regression seeds. If a change alters the random draws, find new seeds that expose the same bugs. */
 const pinned: ReadonlyArray<Pin> = [
-  // A newcomer threw away snapshots that were older than its membership.
+  // A new member discarded snapshots that were older than its membership.
   [59, 3],
   [63, 3],
-  // A removed leader was the only one who knew that its removal was committed.
+  // Only a removed leader knew that its removal was committed.
   [678, 3],
   [974, 3]
 ]
 
-/** What has to happen in a run on average, about half of what does: where nothing happens, nothing is shown. */
+/** The minimum average activity per run, about half of the usual. An idle run would prove nothing. */
 const floors: Partial<Totals> = {
   elections: 1,
   commits: 350,
@@ -51,7 +51,7 @@ const expectSound = (options: RunOptions): Report => {
 const pinnedRun = ([seed, nodes]: Pin): RunOptions => ({ seed, nodes })
 const ordinaryRun = (seed: number): RunOptions => ({ ...swarm(seed), durationMs: 15_000 })
 
-/** All that these tests run of one seed. */
+/** All runs that these tests make for one seed. */
 const runsWith = (seed: number): ReadonlyArray<RunOptions> => [
   ...pinned.filter(([other]) => other === seed).map(pinnedRun),
   ordinaryRun(seed)
@@ -73,13 +73,13 @@ describe("Simulation", () => {
   }, 60_000)
 
   it.each([0, 1, 2])(
-    "[RA17] [RA18] keeps all rules under faults and heals without them, part %i",
+    "[RA17] [RA18] stays safe under faults and recovers afterwards, part %i",
     (number) => {
       let stats = noStats
       for (let seed = 1 + number * part; seed <= (number + 1) * part; seed++) {
         stats = addStats(stats, { runs: 1, ...expectSound(ordinaryRun(seed)).stats })
       }
-      // A few runs say little of the average.
+      // The average of a few runs is not meaningful.
       if (part < 50) return
       for (const [name, least] of Object.entries(floors) as Array<[keyof Totals, number]>) {
         assert.isAbove(stats[name] / stats.runs, least, `${name} a run: ${describeStats(stats)}`)
@@ -106,7 +106,7 @@ describe("Simulation", () => {
     assert.notStrictEqual(run({ ...options, seed: 7 }).hash, first.hash)
   })
 
-  it("[SIM6] is the same run without an early fault that strikes nobody", () => {
+  it("[SIM6] gives the same run if an early fault without effect is removed", () => {
     // The spare machines do not run yet, so nothing but random numbers could differ.
     const early: ReadonlyArray<Fault> = [
       { kind: "partition", at: 100, forMs: 5_000, shape: "split", nodes: ["n6"] },
@@ -138,14 +138,14 @@ describe("Simulation", () => {
     }
   })
 
-  it("[SIM5] has nothing to heal and loses no message without faults", () => {
+  it("[SIM5] loses no message and needs no recovery without faults", () => {
     const { broken, stats } = run({ seed: 2, nodes: 3, durationMs: 1, faults: [] })
     assert.isUndefined(broken)
     assert.strictEqual(stats.dropped, 0)
     assert.isAbove(stats.acknowledged, 0)
   })
 
-  it("[SIM9] repeats a failure from its options, and says how", () => {
+  it("[SIM9] reproduces a failure from its options, and prints the replay command", () => {
     const options: RunOptions = { seed: 1, nodes: 3, breaks: { acknowledgeBeforeCommit: true } }
     const report = run(options)
     const text = describeFailure(options, report)
@@ -158,7 +158,7 @@ describe("Simulation", () => {
     assert.strictEqual(report.lastEvents.length, 50)
   })
 
-  it("makes a failure small: what it does not need is taken away", () => {
+  it("shrinks a failure to the parts that it needs", () => {
     const options: RunOptions = { seed: 1, nodes: 7, breaks: { acknowledgeBeforeCommit: true } }
     const found = run(options)
     const small = shrinkRun(options, found.clients, 60)
@@ -168,7 +168,7 @@ describe("Simulation", () => {
     assert.isBelow(small.options.nodes, 7)
   })
 
-  it("stops a run that takes too many events, and says so", () => {
+  it("stops and reports a run that exceeds its event budget", () => {
     const report = run({ seed: 1, nodes: 3, eventsMax: 1_000 })
     assert.strictEqual(report.broken?.rule, "BudgetExceeded")
   })

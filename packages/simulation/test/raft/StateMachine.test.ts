@@ -35,7 +35,7 @@ const digest = (...entries: ReadonlyArray<Entry>): number => {
 }
 
 describe("Machine", () => {
-  it("[RA12] makes one effect of a command that stands in the log twice", () => {
+  it("[RA12] applies a duplicated command once", () => {
     const machine = new StateMachine(emptyImage(0))
     assert.deepStrictEqual(machine.apply(write(1, {})), { tookEffect: true, result: 1 })
     machine.apply(write(2, { session: 2, value: 8 }))
@@ -44,7 +44,7 @@ describe("Machine", () => {
     assert.deepStrictEqual(machine.session(1), { seq: 1, effects: 1, result: 1 })
   })
 
-  it("does nothing for a command behind the last one of its session", () => {
+  it("ignores a command older than its session's latest", () => {
     const machine = new StateMachine(emptyImage(0))
     machine.apply(write(1, { seq: 2 }))
     const late = machine.apply(write(2, { seq: 1, value: 9 }))
@@ -52,7 +52,7 @@ describe("Machine", () => {
     assert.strictEqual(machine.read(2), 7)
   })
 
-  it("sets a register only where it holds what is expected", () => {
+  it("applies a compare-and-set only if the register has the expected value", () => {
     const machine = new StateMachine(emptyImage(0))
     const compare = { kind: "compareAndSet", expected: 5 } as const
     assert.strictEqual(machine.apply(write(1, compare)).result, 0)
@@ -61,7 +61,7 @@ describe("Machine", () => {
     assert.strictEqual(machine.read(2), 7)
   })
 
-  it("[RA14] goes on from a snapshot as the machine does that it was taken of", () => {
+  it("[RA14] behaves the same after being restored from a snapshot", () => {
     const [first, second] = [new StateMachine(emptyImage(0)), new StateMachine(emptyImage(0))]
     first.apply(write(1, {}))
     second.install(first.image())

@@ -1,7 +1,6 @@
 /**
- * Builds with one rule broken each, and what has to happen to them (SIM8): within its budget of seeds, one of
- * the named rules fires. The first of them is what the switch is made to break; the others may notice the
- * same earlier.
+ * Lists the injected bugs and how each must be detected (SIM8): one of the listed rules must fail within the
+ * seed budget. The first rule is the one that the bug targets; the others may detect the bug earlier.
  */
 import { type Breaks, brokenRules } from "../../src/raft/Breaks.ts"
 import type { Report, RunOptions } from "../../src/raft/Report.ts"
@@ -13,7 +12,7 @@ export type Switch = keyof Breaks
 export interface Build {
   readonly rules: ReadonlyArray<string>
   readonly budget: number
-  /** The kind of runs that provokes it. */
+  /** The schedule that exposes the bug. */
   readonly schedule: Schedule
 }
 
@@ -23,7 +22,7 @@ const build = (
   schedule: Schedule = swarm
 ): Build => ({ rules, budget, schedule })
 
-/** A switch without a place here does not compile. */
+/** The type requires an entry for every flag. */
 export const builds: Readonly<Record<Switch, Build>> = {
   commitEarlierTerms: build(["RA6", "RA4"], 2_000),
   voteTwice: build(["RA8", "RA1", "RA7"], 200),
@@ -57,13 +56,13 @@ export const switches: ReadonlyArray<Switch> = Object.keys(brokenRules) as Reado
 export interface Found {
   readonly options: RunOptions
   readonly report: Report
-  /** How many seeds were run, this one among them. */
+  /** The number of seeds run, including the failing one. */
   readonly seeds: number
 }
 
 /**
- * Runs seeds from `from` on until one breaks a rule, at most `seeds` of them. With `only`, the other rules do
- * not count: neither those checked from outside, nor those by which a core stops itself.
+ * Runs up to `seeds` seeds, starting at `from`, until one violates a rule. With `only`, all other rules are
+ * ignored, including the Raft core's own assertions.
  */
 export const find = (
   name: Switch,

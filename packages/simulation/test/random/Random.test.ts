@@ -25,7 +25,7 @@ describe("Random", () => {
     assert.strictEqual(new Set(streams).size, streams.length)
   })
 
-  it("spreads evenly, also over the first numbers of streams that follow each other", () => {
+  it("is uniform, also across the first numbers of consecutive streams", () => {
     const buckets = Array.from({ length: 10 }, () => 0)
     for (let seed = 0; seed < 10_000; seed++) buckets[new Random(seed, "x").below(10)]!++
     for (const count of buckets) assert.isTrue(count > 850 && count < 1_150, String(buckets))
@@ -43,7 +43,7 @@ describe("Random", () => {
     assert.isTrue(random.chance(1))
   })
 
-  it("picks some of a list, none of them twice", () => {
+  it("samples a list without replacement", () => {
     const random = new Random(1, "some")
     const list = [1, 2, 3, 4, 5]
     assert.deepStrictEqual(random.some(list, 9).toSorted(), list)

@@ -97,7 +97,7 @@ const trial = (name: string, part: (typeof parts)[number], ofCaller: Version, of
 }
 
 it.effect.each(["old client, new node", "new client, old node"])(
-  "[SC1] [SC2] [SC3] the table of docs/services.md is what happens, and what the comparison foresees: %s",
+  "[SC1] [SC2] [SC3] calls and the schema comparison both match the table in docs/services.md: %s",
   (title) => {
     const rows = Object.entries(changes).map(([change, after]) => {
       const [caller, node] = title.startsWith("old") ? [before, after] : [after, before]
@@ -183,15 +183,18 @@ it.effect("[SC2] a stream ends at the first item that does not fit", () => {
   )
 })
 
-it.effect("[SC2] a result that fails only a check of the caller says that the handler ran", () => {
-  const Node = Service.make("Half", { success: Schema.Number })
-  return served(
-    () => [[Node, Node.toLayer(() => Effect.succeed(0.5))]],
-    function* ({ call }) {
-      const error = yield* Effect.flip(
-        call(Service.make("Half", { success: Schema.Int }), undefined)
-      )
-      assert.deepInclude(error, { what: "result of Half", ours: "an integer", started: true })
-    }
-  )
-})
+it.effect(
+  "[SC2] if a result fails only the caller's validation, the error reports that the handler ran",
+  () => {
+    const Node = Service.make("Half", { success: Schema.Number })
+    return served(
+      () => [[Node, Node.toLayer(() => Effect.succeed(0.5))]],
+      function* ({ call }) {
+        const error = yield* Effect.flip(
+          call(Service.make("Half", { success: Schema.Int }), undefined)
+        )
+        assert.deepInclude(error, { what: "result of Half", ours: "an integer", started: true })
+      }
+    )
+  }
+)

@@ -51,7 +51,7 @@ const utf8 = (text: string) => new TextEncoder().encode(text)
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const mebibyte = 1024 * 1024
 
-/** The items of a stream, and what it then fails with. */
+/** Collects the items of a stream and its final error. */
 const upTo = Effect.fnUntraced(function* <A, E>(stream: Stream.Stream<A, E>) {
   const items: Array<A> = []
   const error = yield* Effect.flip(
@@ -121,32 +121,29 @@ it.effect("a plain Rpc streams, also from a queue", () => {
   )
 })
 
-it.effect(
-  "[SR2] a reader that stands still stops the writer and no other call, for as long as it likes",
-  () => {
-    const made = { numbers: 0, pieces: 0 }
-    const numbers = Stream.map(Stream.range(1, 50_000, 100), (number) => (made.numbers = number))
-    const pieces = Stream.fromEffectRepeat(
-      Effect.sync(() => new Uint8Array(mebibyte / 4).fill(made.pieces++))
-    )
-    return served(
-      () => [counting(() => numbers), echo, ping],
-      function* ({ call, stream }) {
-        const pull = yield* Stream.toPull(stream(Count, 0))
-        const first = yield* pull
-        yield* yield* Stream.toPull(stream(Echo, Stream.take(pieces, 100)))
-        yield* Effect.sleep("70 seconds")
-        assert.closeTo(made.numbers, 8192, 200)
-        assert.isAtMost(made.pieces, 10)
-        yield* call(Ping, undefined)
-        assert.strictEqual(
-          first.length + (yield* Stream.runCount(Stream.fromPull(Effect.succeed(pull)))),
-          50_000
-        )
-      }
-    )
-  }
-)
+it.effect("[SR2] a stalled reader blocks its writer indefinitely, but no other call", () => {
+  const made = { numbers: 0, pieces: 0 }
+  const numbers = Stream.map(Stream.range(1, 50_000, 100), (number) => (made.numbers = number))
+  const pieces = Stream.fromEffectRepeat(
+    Effect.sync(() => new Uint8Array(mebibyte / 4).fill(made.pieces++))
+  )
+  return served(
+    () => [counting(() => numbers), echo, ping],
+    function* ({ call, stream }) {
+      const pull = yield* Stream.toPull(stream(Count, 0))
+      const first = yield* pull
+      yield* yield* Stream.toPull(stream(Echo, Stream.take(pieces, 100)))
+      yield* Effect.sleep("70 seconds")
+      assert.closeTo(made.numbers, 8192, 200)
+      assert.isAtMost(made.pieces, 10)
+      yield* call(Ping, undefined)
+      assert.strictEqual(
+        first.length + (yield* Stream.runCount(Stream.fromPull(Effect.succeed(pull)))),
+        50_000
+      )
+    }
+  )
+})
 
 it.effect(
   "[SR3] [SR4] a reader that leaves and a writer that fails interrupt the other side at once",
@@ -181,7 +178,7 @@ it.effect(
 )
 
 it.effect(
-  "[SR1] an error, a defect or an item that cannot travel comes after all items before it",
+  "[SR1] an error, a defect or an unsendable item is reported after all earlier items",
   () => {
     const streams = [
       Stream.concat(Stream.make(1, 2), Stream.fail(new Unlucky())),
@@ -255,7 +252,7 @@ describe.each([
     ]
   }
 
-  it.effect("[SR6] a stream says how far it came, and goes on elsewhere", () =>
+  it.effect("[SR6] a stream reports its progress, and resumes on another node", () =>
     served(
       () => [counting((from) => each(20)(Stream.range(from, 249)))],
       function* ({ stream }, [node]) {
@@ -268,7 +265,7 @@ describe.each([
     )
   )
 
-  it.effect("[SR4] [SR6] an upload says how many items the handler has taken", () => {
+  it.effect("[SR4] [SR6] an upload reports how many items the handler has consumed", () => {
     let last = 0
     return served(
       () => [summing(Stream.map((number) => (last = number)))],
@@ -286,7 +283,7 @@ describe.each([
   })
 })
 
-it.effect("[CL17] a drain lets an upload finish that has arrived whole", () =>
+it.effect("[CL17] a drain lets a fully received upload finish", () =>
   served(
     () => [summing(each(3000))],
     function* ({ upload }) {

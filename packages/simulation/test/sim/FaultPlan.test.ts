@@ -24,7 +24,7 @@ describe("drawFaults", () => {
     for (const seed of seeds) assert.deepStrictEqual(draw(seed), draw(seed))
   })
 
-  it("draws faults that a run may have, of every kind", () => {
+  it("draws valid faults of every kind", () => {
     const faults = seeds.flatMap((seed) => draw(seed))
     assert.isUndefined(faultsProblem(faults, names.all))
     assert.deepStrictEqual([...new Set(faults.map(({ kind }) => kind))].toSorted(), [
@@ -40,18 +40,18 @@ describe("drawFaults", () => {
     ])
   })
 
-  it("draws runs that differ in kind", () => {
+  it("draws different kinds of faults for different seeds", () => {
     const kinds = seeds.map((seed) =>
       [...new Set(draw(seed).map(({ kind }) => kind))].toSorted().join()
     )
     assert.isAbove(new Set(kinds).size, 30)
   })
 
-  it("draws some of what is allowed, however little that is", () => {
+  it("draws faults even if the plan allows few kinds", () => {
     for (const seed of seeds) assert.isNotEmpty(draw(seed, { clocks: true }))
   })
 
-  it("draws what the plan allows, and nothing before its beginning", () => {
+  it("draws only allowed kinds, and none before fromMs", () => {
     assert.deepStrictEqual(draw(1, {}), [])
     for (const seed of seeds) {
       for (const { at, kind } of draw(seed, { pauses: true, fromMs: 9_000 })) {

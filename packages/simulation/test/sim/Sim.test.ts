@@ -23,7 +23,7 @@ const digests = (digest: Sim.Options<unknown, unknown>["digest"] & {}) =>
   Sim.run({ ...options(), nodes: 3, clients: 0, check: [Sim.stateMachinesAgree], digest })
 
 describe("Sim.run", () => {
-  it.effect("breaks nothing where nothing is wrong, and records what happened", () =>
+  it.effect("passes a correct program, and records its history", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options())
       assert.deepStrictEqual(rules(report), [])
@@ -33,7 +33,7 @@ describe("Sim.run", () => {
   )
 
   it.effect(
-    "[SIM1] gives the same run for the same seeds, and another for others",
+    "[SIM1] gives the same run for the same seeds, and a different run for other seeds",
     () =>
       Effect.gen(function* () {
         const hashes = new Set<string>()
@@ -45,7 +45,7 @@ describe("Sim.run", () => {
           for (const interleave of [100, 101, 102])
             hashes.add((yield* Sim.run(options({ seed, faults, interleave }))).hash)
         }
-        // Where nothing is ready at one instant, another order is the same one.
+        // The interleaving matters only if several tasks are ready at the same instant.
         assert.isAbove(hashes.size, 3)
       }),
     60_000
@@ -70,7 +70,7 @@ describe("Sim.run", () => {
     60_000
   )
 
-  it.effect("judges what the clients saw", () =>
+  it.effect("checks the clients' history", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ node: node(true) }))
       assert.deepStrictEqual(rules(report), ["Linearizable"])
@@ -78,7 +78,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("takes an answer that was lost for an unknown outcome", () =>
+  it.effect("records a lost reply as an unknown outcome", () =>
     Effect.gen(function* () {
       const reports = yield* Effect.forEach([1, 2, 3, 4, 5, 6], (seed) =>
         Sim.run(options({ seed, faults: { resets: true, partitions: true } }))
@@ -89,26 +89,22 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect(
-    "fails with the node that ends, the client that fails, and what is logged as an error",
-    () =>
-      Effect.gen(function* () {
-        const ended = yield* Sim.run(
-          options({ node: () => Layer.effectDiscard(Effect.fail(new Error("no port"))) })
-        )
-        assert.match(ended.broken[0]!.detail, /^n1 ended: Error: no port/)
-        const failed = yield* Sim.run(
-          options({ client: () => Effect.die(new Error("lost count")) })
-        )
-        assert.match(failed.broken[0]!.detail, /^c[123] failed: Error: lost count/)
-        const logged = yield* Sim.run(
-          options({ client: () => Effect.logError("it is", "broken"), check: [Sim.noErrors] })
-        )
-        assert.match(logged.broken[0]!.detail, /^c[123] logs Error: it is broken/)
-      })
+  it.effect("fails if a node ends, a client fails or an error is logged", () =>
+    Effect.gen(function* () {
+      const ended = yield* Sim.run(
+        options({ node: () => Layer.effectDiscard(Effect.fail(new Error("no port"))) })
+      )
+      assert.match(ended.broken[0]!.detail, /^n1 ended: Error: no port/)
+      const failed = yield* Sim.run(options({ client: () => Effect.die(new Error("lost count")) }))
+      assert.match(failed.broken[0]!.detail, /^c[123] failed: Error: lost count/)
+      const logged = yield* Sim.run(
+        options({ client: () => Effect.logError("it is", "broken"), check: [Sim.noErrors] })
+      )
+      assert.match(logged.broken[0]!.detail, /^c[123] logs Error: it is broken/)
+    })
   )
 
-  it.effect("asks the nodes for their state in the end", () =>
+  it.effect("compares the nodes' digests at the end", () =>
     Effect.gen(function* () {
       const hour = Effect.map(Clock.currentTimeMillis, (ms) => `${Math.floor(ms / 3_600_000)}`)
       assert.deepStrictEqual(rules(yield* digests(hour)), [])
@@ -118,7 +114,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("takes no answer for an answer, however alike all nodes fail", () =>
+  it.effect("does not treat identical digest failures as agreement", () =>
     Effect.gen(function* () {
       const failing = yield* digests(Effect.fail("no database"))
       assert.match(
@@ -137,7 +133,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("looks at invariants all the time", () =>
+  it.effect("checks invariants during the run", () =>
     Effect.gen(function* () {
       const early = Sim.invariant("Early", ({ nowMs }) => (nowMs > 500 ? "too late" : undefined))
       const { broken } = yield* Sim.run(options({ check: [early] }))
@@ -145,7 +141,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("lets a last client judge", () =>
+  it.effect("runs the verify client last", () =>
     Effect.gen(function* () {
       const { broken } = yield* Sim.run(
         options({
@@ -175,7 +171,7 @@ const search = (changes: Partial<Sim.SearchOptions<Input, Output>> = {}) => {
   return Sim.search({ ...rest, seeds: [1, 2], ...changes })
 }
 
-describe("what comes from outside", () => {
+describe("stalls and outside influences", () => {
   it.effect("[SIM2] a call that waits for a promise fails the run, with its name", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(
@@ -193,7 +189,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("[SIM2] so does a client that does it without a call", () =>
+  it.effect("[SIM2] a client that awaits a promise outside a call fails the run", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: () => waiting, clients: 1 }))
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
@@ -201,7 +197,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("[SIM2] so does a call that nobody answers", () =>
+  it.effect("[SIM2] an unanswered call fails the run", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: stuck, clients: 2 }))
       assert.match(
@@ -211,7 +207,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("a client that is made to go on for ever does not stall", () =>
+  it.effect("a client that is designed to run forever is not reported as stalled", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(
         options({ client: () => Effect.forever(Effect.sleep("1 second")) })
@@ -220,7 +216,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("but then the last client cannot judge, and that is said", () =>
+  it.effect("reports that verify cannot run while another client is running", () =>
     Effect.gen(function* () {
       const endless = { client: () => Effect.forever(Effect.sleep("1 second")), clients: 1 }
       for (const client of [endless, { ...endless, client: stuck, check: [] }]) {
@@ -233,7 +229,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("[SIM2] so does a node that is never built", () =>
+  it.effect("[SIM2] a node that never finishes starting fails the run", () =>
     Effect.gen(function* () {
       const opened = Layer.effectDiscard(Effect.never.pipe(Effect.withSpan("Driver.open")))
       const report = yield* Sim.run(options({ node: () => opened, client: () => Effect.void }))
@@ -249,14 +245,14 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("also by the time that it really takes, whatever clock the test has", () =>
+  it.effect("the real-time budget applies even under a test clock", () =>
     Effect.gen(function* () {
       const { broken } = yield* Sim.run(options({ duration: "1 hour", budget: { realMs: 20 } }))
       assert.match(broken[0]!.detail, /^the run takes more than 20 ms of real time/)
     })
   )
 
-  it.effect("nodes without clients have their faults too", () =>
+  it.effect("injects faults in a run without clients", () =>
     Effect.gen(function* () {
       const fault: Fault = { kind: "pause", at: 500, forMs: 10, node: "n1" }
       const report = yield* Sim.run(options({ clients: 0, faults: [fault] }))
@@ -277,7 +273,7 @@ describe("what comes from outside", () => {
   )
 })
 
-describe("options that make no run", () => {
+describe("invalid options", () => {
   const pause: Fault = { kind: "pause", at: 5, forMs: 10, node: "n1" }
   it.effect.each<readonly [Partial<ReturnType<typeof options>>, RegExp]>([
     [{ seed: 1.5 }, /seed has to be a whole number of 0 or more, and is 1.5/],
@@ -306,14 +302,14 @@ describe("options that make no run", () => {
 })
 
 describe("Sim.search", () => {
-  it.effect("finds nothing where nothing is", () =>
+  it.effect("finds no failure in a correct program", () =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search({ node: node() }))
     })
   )
 
   it.effect(
-    "makes a failure small: nothing of it is too much",
+    "shrinks a failure to a minimal run",
     () =>
       Effect.gen(function* () {
         const failure = (yield* search())!
@@ -332,7 +328,7 @@ describe("Sim.search", () => {
   )
 
   it.effect(
-    "[SIM9] says in one line how to repeat it, and that line does",
+    "[SIM9] prints a command that reproduces the failure",
     () =>
       Effect.gen(function* () {
         const { report, text } = (yield* search())!
@@ -348,7 +344,7 @@ describe("Sim.search", () => {
     60_000
   )
 
-  it.effect("makes nothing small that came from outside", () =>
+  it.effect("does not shrink a failure caused from outside the simulation", () =>
     Effect.gen(function* () {
       let runs = 0
       const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
@@ -359,7 +355,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it.effect("makes small what recorded no call", () =>
+  it.effect("shrinks a run that recorded no call", () =>
     Effect.gen(function* () {
       const { smallest } = (yield* search({ client: diesInRoundSeven, seeds: [1] }))!
       assert.strictEqual(smallest?.report.broken[0]?.rule, "ClientFailed")
@@ -367,7 +363,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it.effect("fails a test with the text", () =>
+  it.effect("fails a test with the description of the failure", () =>
     Effect.gen(function* () {
       const error = yield* Effect.flip(
         Sim.passes({ ...options(), seeds: [1], node: node(true), shrinkRunsMax: 3 })
@@ -378,7 +374,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it.effect("refuses a seed from the environment that is none", () =>
+  it.effect("rejects an invalid SEED in the environment", () =>
     Effect.gen(function* () {
       const environment = ConfigProvider.fromUnknown({ SEED: "many" })
       const error = yield* Effect.flip(
@@ -388,7 +384,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it("takes pinned seeds first, and each once", () => {
+  it("lists pinned seeds first, without duplicates", () => {
     assert.deepStrictEqual(Sim.seeds({ pinned: [7, 2], fresh: 3 }), [7, 2, 1, 3])
     assert.deepStrictEqual(Sim.seeds({ fresh: 2, from: 40 }), [40, 41])
   })

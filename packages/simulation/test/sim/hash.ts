@@ -1,4 +1,4 @@
-/** Runs the seeds of its arguments, and prints the hash of each: another process to compare with. */
+/** Prints the hash of each seed in its arguments, so that a test can compare runs across processes. */
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/sim/Sim.ts"
 import { options } from "./register.ts"

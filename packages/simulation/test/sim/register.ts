@@ -15,7 +15,7 @@ export const model = Register.model<number>(0)
 
 const addressOf = (text: string) => Address.Address.make(text)
 
-/** `isStale`: a read is answered with what was there before the last write. */
+/** `isStale`: reads return the value from before the last write. */
 export const node =
   (isStale = false) =>
   ({ address }: Sim.Node) =>
@@ -53,10 +53,10 @@ const send = (to: string, frame: Uint8Array) =>
     return (yield* connection.receive)[0][0]!
   }).pipe(Effect.scoped, Effect.timeout("2 seconds"))
 
-/** Where no connection came about, nothing can have happened. */
+/** If the dial failed, the operation had no effect. */
 const isUnsent = ({ _tag }: { readonly _tag: string }) => _tag === "DialFailed"
 
-/** Writes and reads at the first node, and minds no failure. */
+/** Writes and reads on the first node, ignoring failures. */
 export const client = ({ call, nodes, number, untilEnd }: RegisterClient) => {
   let written = 0
   const [first] = nodes as [string]

@@ -1,4 +1,4 @@
-/** The command that searches whole clouds, and a few seeds of what it searches. */
+/** Tests the `simulate cloud` command, and runs a few of its seeds. */
 import { spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
@@ -38,7 +38,7 @@ describe("simulate cloud", () => {
     60_000
   )
 
-  it("runs a seed, says how much happened, and exits with 0", () => {
+  it("runs a seed, prints statistics, and exits with 0", () => {
     const { status, stdout } = simulate("--seed", "3", "--nodes", "1", "--seconds", "2")
     assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
     assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
@@ -50,13 +50,13 @@ describe("simulate cloud", () => {
     { ...base, seed: 7, seconds: 60 },
     { ...base, seed: 8, nodes: 5, seconds: 20, interleave: 3, clients: 2, rounds: 9 },
     { ...base, seed: 9, seconds: 10, hasDisk: true }
-  ])("[SIM9] has a line that repeats a run: %j", (run) => {
+  ])("[SIM9] prints a command that reproduces a run: %j", (run) => {
     const { faults: _, ...expected } = run
     const [{ faults: _drawn, ...again }] = runsOfLine(repeatLine(run, undefined)) as [CloudRun]
     assert.deepStrictEqual(again, expected)
   })
 
-  it("[SIM9] fails with the first broken rule, and its line repeats it", () => {
+  it("[SIM9] reports the first violation, with a command that reproduces it", () => {
     const broken = ["--nodes", "3", "--seconds", "10", "--kinds", "resets,slowness"]
     const search = ["--break", "readLocally", "--jobs", "1"]
     const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
@@ -73,7 +73,7 @@ describe("a simulated cloud", () => {
   const faults = { partitions: true, resets: true, crashes: true, pauses: true, fromMs: 3_000 }
 
   it.effect.each([1, 2])(
-    "[SIM1] answers its clients rightly under faults, the same way each time: seed %i",
+    "[SIM1] serves its clients correctly and deterministically under faults: seed %i",
     (seed) =>
       Effect.gen(function* () {
         const options = cloudOptions({ seed, nodes: 3, seconds: 8, clients: 2, rounds: 40, faults })
@@ -85,7 +85,7 @@ describe("a simulated cloud", () => {
   )
 
   it.effect(
-    "[LM6] has what it acknowledged when nodes lose their disks, one after the other",
+    "[LM6] keeps acknowledged writes when nodes lose their disks one after another",
     () =>
       Effect.gen(function* () {
         const run = { seed: 4, nodes: 3, seconds: 25, clients: 2, hasDisk: true }

@@ -1,4 +1,4 @@
-/** `simulate cloud`: whole clouds, and the clients that judge them. */
+/** `simulate cloud`: simulates whole clouds, and checks their clients' results. */
 import { writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -40,7 +40,7 @@ const nothing: Done = {
   failures: []
 }
 
-/** One seed of so many is run twice, and has to end with the same hash (SIM1). */
+/** One in this many seeds is run twice, and both runs must have the same hash (SIM1). */
 const twiceEvery = 20
 
 const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> =>
@@ -57,7 +57,7 @@ const runOne = async (run: CloudRun): Promise<Done> => {
     calls: history.length,
     answered: history.filter(({ outcome }) => outcome !== undefined).length,
     faults: faults.length,
-    // Too long to be told from one process to the other.
+    // The history is too large to send between processes.
     failures: broken.length === 0 ? [] : [{ run, report: { ...report, history: [] } }]
   }
 }
@@ -72,7 +72,7 @@ const added = (left: Done, right: Done): Done => ({
   failures: [...left.failures, ...right.failures]
 })
 
-/** What one process does with some seeds. */
+/** Runs a batch of seeds in one process. */
 export const work = async (runs: ReadonlyArray<CloudRun>): Promise<Done> => {
   let done = nothing
   for (const run of runs) done = added(done, await runOne(run))
@@ -99,7 +99,7 @@ export const repeatLine = (run: CloudRun, faultsFile: string | undefined): strin
 const inShort = ({ run: { seed, nodes }, report: { broken } }: Failure): string =>
   `seed ${seed}, ${nodes} nodes: ${broken.map(({ rule, detail }) => `${rule} ${detail.split("\n")[0]}`).join("; ")}`
 
-/** The faults of a run whose line would draw others. */
+/** For a run whose faults differ from those that its replay command would draw. */
 const kept = (run: CloudRun, faults: Report["faults"]): string => {
   const file = join(tmpdir(), `distri-faults-${run.seed}-${process.pid}.json`)
   writeFileSync(file, `${JSON.stringify(faults, undefined, 2)}\n`)
@@ -115,8 +115,7 @@ const tell = (
   print(describeFailure(report, () => line))
   if (!shrink) return
   const small = shrinkRun(optionsOf(run), report, 200)
-  if (small === undefined)
-    return print("\nit did not fail again, so there is nothing to make small")
+  if (small === undefined) return print("\nthe failure did not reproduce, so it cannot be shrunk")
   const { nodes, clients, rounds } = small.options
   const smaller = { ...run, nodes, clients, rounds }
   print(`\nsmallest after ${small.runs} runs:`)

@@ -1,4 +1,4 @@
-/** What the command line of `simulate cloud` may say. */
+/** The command line options and help text of `simulate cloud`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import type { Fault } from "../../src/sim/Fault.ts"
@@ -21,28 +21,28 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   pnpm simulate cloud [options]
 
   --seeds N        how many seeds to run (default 20)
-  --from SEED      the first of them (default 1)
+  --from SEED      the first seed (default 1)
   --seed S         this seed only
-  --interleave I   another order of what is ready at one instant (default: the seed)
-  --nodes 3,5,7    several are taken in turn by seed (default 3,5,7)
-  --seconds T      simulated seconds with faults (default 60); 20 to 90 for healing and checks come on top
+  --interleave I   the seed for the order of ready tasks (default: the seed)
+  --nodes 3,5,7    the number of nodes; seeds cycle through the list (default 3,5,7)
+  --seconds T      simulated seconds with faults (default 60); the liveness phase and checks add 20 to 90
   --kinds A,B      kinds of faults: ${Object.keys(faultKinds).join(", ")}, none
                    (default ${defaultKindsOf(false)},
                    and with --disk blackouts)
   --faults FILE    a list of faults as JSON, in place of those of the seed
   --disk           nodes keep their log on a simulated disk, instead of in memory
   --peers          the clients are peers that grant, revoke and view; on disks, and by default without
-                   clocks, since the 2 minutes of a nonce count in the time of the log
-  --break NAME     builds with one rule broken; may be repeated: ${breakNames.join(", ")}
-  --clients N      (default: drawn from the seed)
+                   clocks, because a nonce expires after 2 minutes of log time
+  --break NAME     injects a bug; may be repeated: ${breakNames.join(", ")}
+  --clients N      the number of clients (default: drawn from the seed)
   --rounds N       operations of each client (default: as many as fit)
-  --shrink         makes the first failure small; the faults left are written to a file for --faults
-  --all            goes on after a failure, and prints a line for each
+  --shrink         shrinks the first failure; the remaining faults are written to a file for --faults
+  --all            continues after a failure, and prints a line for each
   --jobs J         processes (default: one for each core)
-  --help           this
+  --help           prints this help
 
-It prints the first broken rule with the line that repeats it, the last events and the faults, and exits
-with 1; with 0 if nothing broke. A run depends on its options alone.
+On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
+Otherwise exits with 0. The same options always give the same run.
 `
 
 export const parse = (args: ReadonlyArray<string>) =>

@@ -1,4 +1,7 @@
-/** How the commands of this folder refuse what they are told: one line with cause and remedy, and status 2. */
+/**
+ * Parses arguments for these commands. A usage error prints its cause and remedy on one line, and exits with
+ * 2.
+ */
 import { parseArgs, type ParseArgsConfig } from "node:util"
 
 export const complain = (problem: string): never => {
@@ -6,7 +9,7 @@ export const complain = (problem: string): never => {
   process.exit(2)
 }
 
-/** As `parseArgs`, which would throw. */
+/** Like `parseArgs`, but reports a usage error instead of throwing. */
 export const parsed = <Config extends ParseArgsConfig>(config: Config) => {
   try {
     return parseArgs(config)
@@ -25,7 +28,7 @@ export const parsed = <Config extends ParseArgsConfig>(config: Config) => {
   }
 }
 
-/** The whole number of `least` or more that an option was given. */
+/** Parses an option's value as an integer of at least `least`. */
 export const wholeOf = (name: string, text: string, least: number): number => {
   const number = /^\d+$/.test(text) ? Number(text) : Number.NaN
   return Number.isSafeInteger(number) && number >= least

@@ -1,4 +1,4 @@
-/** The commands as a shell runs them, and the lines by which they say how to repeat a failure. */
+/** Tests the commands as child processes, and the replay commands that they print. */
 import { spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -23,7 +23,7 @@ const simulate = (...args: ReadonlyArray<string>) => command("simulate", "raft",
 
 const file = join(tmpdir(), `distri-commands-${process.pid}.json`)
 
-/** Options that repeat a run, as the command understands its line. */
+/** Parses a replay command into run options. */
 const repeated = (line: string) => {
   const start = "npx -y pnpm@12 simulate raft "
   assert.isTrue(line.startsWith(start))
@@ -77,13 +77,13 @@ describe("simulate", () => {
     assert.strictEqual(status, 2)
   })
 
-  it("says in the end what happened, and exits with 0", () => {
+  it("prints a summary, and exits with 0", () => {
     const { status, stdout } = simulate("--seed", "4", "--seconds", "5")
     assert.match(stdout, /\n[1-9]\d* elections, [1-9]\d* entries applied, .* not judged by RA18\n$/)
     assert.strictEqual(status, 0)
   })
 
-  it("[SIM9] writes the faults of a failure that it made small to a file that repeats it", () => {
+  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it", () => {
     const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
     const { status, stdout } = simulate(...line.split(" "))
     const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")
@@ -97,7 +97,7 @@ describe("simulate", () => {
   }, 60_000)
 })
 
-describe("the line that repeats a failure", () => {
+describe("the replay command", () => {
   it.each<Switch>(["readWithoutRound", "readBeforeOwnCommit", "acceptTornBatch"])(
     "[SIM9] is enough for runs of every schedule: %s",
     (name) => {
@@ -136,14 +136,14 @@ describe("breaks", () => {
     })
   })
 
-  it("refuses rules that nobody checks", () => {
+  it("rejects unknown rules", () => {
     const { status, stderr } = command("breaks", "--rules", "RA4,RA99")
     assert.match(stderr, /^no rule "RA99" is checked; --rules takes some of RA1,.*\n$/)
     assert.strictEqual(status, 2)
   })
 
-  it("counts no rule but those it is told", () => {
-    // The core itself stops by RA16 in such a build.
+  it("counts only the requested rules", () => {
+    // With this bug, the Raft core's own RA16 assertion fails.
     assert.strictEqual(find("dropCommitFromBatch", 1, 1)?.report.broken?.rule, "RA16")
     assert.isUndefined(find("dropCommitFromBatch", 1, 1, ["RA12"]))
   })

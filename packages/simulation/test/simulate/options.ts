@@ -1,4 +1,4 @@
-/** What the command line of `simulate.ts` may say. */
+/** The command line options and help text of `simulate raft`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { type Breaks, brokenRules, isBreak } from "../../src/raft/Breaks.ts"
@@ -13,24 +13,24 @@ export const help = `Runs raft on a simulated network, disk and clock, and check
   pnpm simulate raft [options]
 
   --seeds N        how many seeds to run (default 200)
-  --from SEED      the first of them (default 1)
+  --from SEED      the first seed (default 1)
   --seed S         this seed only
-  --schedule NAME  swarm draws a little of all faults (default); duels are campaigns, crashes and returns
-                   every few moments; isolations cut off one or two nodes again and again
-  --nodes 3,5,7    founding voters; several are taken in turn by seed (default: as the schedule says)
-  --seconds T      simulated seconds with faults (default: as the schedule says, 60 for the swarm); some
-                   20 for the healing come on top
-  --break NAME     builds with one rule broken; may be repeated
+  --schedule NAME  swarm mixes all kinds of faults (default); duels forces frequent elections and
+                   restarts; isolations repeatedly cuts off one or two nodes
+  --nodes 3,5,7    initial voters; seeds cycle through the list (default: set by the schedule)
+  --seconds T      simulated seconds with faults (default: set by the schedule, 60 for the swarm);
+                   the liveness phase adds about 20
+  --break NAME     injects a bug; may be repeated
   --clients N      clients that write and read (default: drawn from the seed)
   --faults FILE    a list of faults as JSON, in place of those of the seed
-  --shrink         makes the first failure small: fewer faults, clients and machines; the faults left are
+  --shrink         shrinks the first failure: fewer faults, clients and machines; the remaining faults are
                    written to a file for --faults
-  --all            goes on after a failure, and prints a line for each
+  --all            continues after a failure, and prints a line for each
   --jobs J         processes (default: one for each core)
-  --help           this
+  --help           prints this help
 
-It prints the first broken rule with the line that repeats it, the last events and the faults, and exits
-with 1; with 0 if nothing broke. A run depends on its options alone.
+On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
+Otherwise exits with 0. The same options always give the same run.
 
 Breaks, and the rule each is made to break:
 ${Object.entries(brokenRules)
@@ -68,7 +68,7 @@ const readFaults = (path: string): unknown => {
   }
 }
 
-/** The faults of a file, if a cloud of so many founders can have them. */
+/** Reads faults from a file, and validates them for the given number of initial voters. */
 const faultsOf = (path: string, list: unknown, nodes: number): ReadonlyArray<Fault> => {
   if (!Array.isArray(list)) return complain(`${path} has to hold a list of faults, like [{...}]`)
   const names = machineNames(nodes)

@@ -1,4 +1,4 @@
-/** Tells how far a search has come, every few seconds and in the end. */
+/** Prints the progress of a search every few seconds and at the end. */
 
 export const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
@@ -26,7 +26,7 @@ export const progress = (total: number) => {
     if (!isLast && ms - told < everyMs) return
     told = ms
     const hours = (simulatedMs / 3_600_000).toFixed(1)
-    // As many simulated hours an hour.
+    // Simulated seconds per second equal simulated hours per hour.
     const speed = Math.round(simulatedMs / ms)
     print(
       `${ran} of ${total} seeds, ${hours} simulated hours, ${speed} simulated seconds a second, ` +

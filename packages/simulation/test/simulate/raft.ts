@@ -25,7 +25,7 @@ interface Done {
   readonly failures: ReadonlyArray<Failure>
 }
 
-/** What one process does with some seeds. */
+/** Runs a batch of seeds in one process. */
 export const work = (runs: ReadonlyArray<RunOptions>): Done => {
   let simulatedMs = 0
   let events = 0

@@ -1,11 +1,11 @@
 /**
- * Runs many seeds, in child processes that run `simulate.ts` too. Each asks for the next seeds when it is
- * done with its last ones.
+ * Distributes seeds over child processes that also run `simulate.ts`. Each child gets a new batch when it
+ * finishes the previous one.
  */
 import { type ChildProcess, fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
 
-/** What a child process is told to do. */
+/** A batch of work for a child process. */
 export interface Task<Run> {
   readonly subject: string
   readonly runs: ReadonlyArray<Run>
@@ -15,15 +15,15 @@ interface Search<Run, Done> {
   /** What is simulated: the first word of the command line. */
   readonly subject: string
   readonly runs: ReadonlyArray<Run>
-  /** So many at a time. */
+  /** The number of runs per batch. */
   readonly chunk: number
   readonly jobs: number
   readonly work: (runs: ReadonlyArray<Run>) => Done | Promise<Done>
-  /** Says whether that is enough. */
+  /** Returns true to stop the search. */
   readonly onDone: (done: Done) => boolean
 }
 
-/** Runs all of `runs`, until it is enough. */
+/** Runs all of `runs`, unless the callback stops the search early. */
 export const search = async <Run, Done>(options: Search<Run, Done>): Promise<void> => {
   const { subject, runs, chunk, jobs, work, onDone } = options
   let next = 0

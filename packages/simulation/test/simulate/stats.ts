@@ -1,4 +1,4 @@
-/** What happened in many runs, so that a search in which nothing happens is seen. */
+/** Sums the statistics of many runs, to reveal a search that exercises nothing. */
 import type { RunStats } from "../../src/raft/Report.ts"
 
 export type Totals = Readonly<Record<keyof RunStats | "runs", number>>
@@ -29,7 +29,7 @@ export const addStats = (left: Totals, right: Totals): Totals => {
   return sum
 }
 
-/** One line. */
+/** Formats the statistics as one line. */
 export const describeStats = (stats: Totals): string =>
   `${stats.elections} elections, ${stats.commits} entries applied, ${stats.acknowledged} writes and ` +
   `${stats.reads} reads answered, ${stats.installs} snapshots installed, ${stats.confChanges} changes of ` +

@@ -10,7 +10,7 @@ import { record } from "../histories.ts"
 
 type Answered<Input, Output> = readonly [Input, Outcome<Output> | undefined]
 
-/** Whether the model allows these one after another. */
+/** Whether the model accepts these operations in sequence. */
 const allows = <State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: ReadonlyArray<Answered<Input, Output>>
@@ -35,7 +35,7 @@ describe("a register", () => {
   const model = Register.model<Register.Primitive>(null)
   const read = { kind: "read" } as const
 
-  it("is read as it was written, and keeps kinds of values apart", () => {
+  it("returns the written value, and distinguishes types", () => {
     for (const value of [0, 1, "1", "", null, undefined, true, NaN, 1n]) {
       const write = [{ kind: "write", value }, is(undefined)] as const
       assert.isTrue(allows(model, [write, [read, is(value)]]))
@@ -46,7 +46,7 @@ describe("a register", () => {
     assert.isFalse(allows(model, [[read, is(undefined)]]))
   })
 
-  it("takes zero for minus zero everywhere", () => {
+  it("treats 0 and -0 as equal", () => {
     assert.isTrue(
       allows(model, [
         [{ kind: "write", value: -0 }, is(undefined)],
@@ -61,7 +61,7 @@ describe("a register", () => {
     )
   })
 
-  it("is set only where it holds what is expected", () => {
+  it("applies a compare-and-set only if it holds the expected value", () => {
     assert.isTrue(
       allows(model, [
         [set(null, 1), is(true)],
@@ -117,14 +117,14 @@ describe("a key-value store", () => {
     })
   }
 
-  it("[SIM7] is linearizable where it works", () => {
+  it("[SIM7] is linearizable if implemented correctly", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const report = Linearizability.check(KeyValue.model<string>(), history(seed, false))
       assert.strictEqual(report._tag, "Linearizable", `seed ${seed}`)
     }
   })
 
-  it("[SIM7] is not where a write is lost, in most histories", () => {
+  it("[SIM7] is not linearizable in most histories if it loses a write", () => {
     const found = Array.from({ length: 20 }, (_, seed) =>
       Linearizability.check(KeyValue.model<string>(), history(seed, true))
     ).filter(({ _tag }) => _tag === "NotLinearizable")
@@ -146,12 +146,12 @@ describe("an append log", () => {
     ["with a loss at its start", [append(1), append(2), read([2])], false],
     ["with a repeat", [append(1), read([1, 1])], false],
     ["with a repeat that was asked for", [append(1), append(1), read([1, 1])], true],
-    ["read by someone who heard nothing", [append(1), [{ kind: "read" }, undefined]], true]
+    ["with a read whose outcome is unknown", [append(1), [{ kind: "read" }, undefined]], true]
   ])("%s", (_, operations, expected) => {
     assert.strictEqual(allows(AppendLog.model<number>(), operations), expected)
   })
 
-  it("shows where the longest read goes on otherwise", () => {
+  it("reports the token that follows in the longest read", () => {
     const model = AppendLog.model<number>()
     const history = new History<Input, AppendLog.Output<number>>()
     history.call("a", { kind: "append", token: 1 }).returned([5, 6, 7, 8])
@@ -166,7 +166,7 @@ describe("an append log", () => {
     ])
   })
 
-  it("is the same object where it holds the same", () => {
+  it("represents equal logs by the same object", () => {
     const model = AppendLog.model<number>()
     const empty = model.initial("", [])
     const step = (state: typeof empty, token: number) =>
@@ -190,7 +190,7 @@ describe("an append log", () => {
     })
   }
 
-  it("[SIM7] is linearizable where it works, and not where an append slips in before the last", () => {
+  it("[SIM7] is linearizable if correct, but not if an append is inserted before the last", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const model = AppendLog.model<number>()
       const good = Linearizability.check(model, history(seed, false))
@@ -242,7 +242,7 @@ describe("a set of tokens", () => {
     assert.strictEqual(allows(TokenSet.model<string>(), operations), expected)
   })
 
-  it("[SIM7] is linearizable where it works, and not where a removed token comes back", () => {
+  it("[SIM7] is linearizable if correct, but not if a removed token reappears", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const good = Linearizability.check(TokenSet.model<string>(), setHistory(seed, false))
       assert.strictEqual(good._tag, "Linearizable", `seed ${seed}`)

@@ -18,7 +18,7 @@ const inputOf = (kind: string, value: string): Input => {
   return { kind: "compareAndSet", expected: first, value: second }
 }
 
-/** Reads lines `PROCESS :invoke|:ok|:fail|:info :read|:write|:cas VALUE`; other lines say nothing. */
+/** Parses lines `PROCESS :invoke|:ok|:fail|:info :read|:write|:cas VALUE`, and ignores other lines. */
 export const parse = (text: string): ReadonlyArray<Operation<Input, Output>> => {
   const history = new History<Input, Output>()
   const calls = new Map<string, Call<Output>>()
@@ -32,7 +32,7 @@ export const parse = (text: string): ReadonlyArray<Operation<Input, Output>> => 
     }
     const call = calls.get(client)
     if (call === undefined) throw new Error(`an answer without a call: ${row}`)
-    // A compare-and-set that fails is an answer; all else that fails is a time-out.
+    // A failed compare-and-set is a result. Every other failure is a timeout.
     if (type === "fail" && kind === "cas") call.returned(false)
     else if (type !== "ok") call.lost()
     else if (kind === "cas") call.returned(true)

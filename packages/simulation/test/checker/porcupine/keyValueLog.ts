@@ -8,7 +8,7 @@ export interface Input {
   readonly value: string
 }
 
-/** Texts by key, empty at first, that are read, replaced and made longer. */
+/** A map of initially empty strings, with get, put and append. */
 export const model: Model<string, Input, string> = {
   initial: () => "",
   partition: (input) => input.key,

@@ -14,7 +14,7 @@ export interface Recording {
   readonly judge: () => Linearizability.Report<unknown, unknown, unknown>
 }
 
-/** Where they are, unless told otherwise: in the folder that DISTRI_DATA names. */
+/** The default location of the recordings, in the folder that DISTRI_DATA names. */
 export const standard = `${process.env["DISTRI_DATA"] ?? "data"}/porcupine`
 
 export const isThere = (directory: string): boolean => existsSync(`${directory}/expected.tsv`)
@@ -36,7 +36,7 @@ const recording = (directory: string, row: string): Recording => {
   return { file, expected, operations: history.length, judge }
 }
 
-/** None when `expected.tsv` names none. */
+/** Returns the recordings listed in `expected.tsv`, which may be none. */
 export const recordings = (directory: string): ReadonlyArray<Recording> =>
   readFileSync(`${directory}/expected.tsv`, "utf8")
     .split("\n")

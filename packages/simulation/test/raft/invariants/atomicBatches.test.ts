@@ -3,7 +3,7 @@ import { atomicBatches } from "../../../src/raft/invariants/atomicBatches.ts"
 import { batch, entries, entry, HandMade } from "../HandMade.ts"
 
 describe("atomicBatches", () => {
-  it("[RA16] says nothing about entries with the commit index of their moment", () => {
+  it("[RA16] accepts entries written with the current commit index", () => {
     const cloud = started()
     const { log } = cloud.a.raft
     log.list = entries(1, 1)
@@ -12,7 +12,7 @@ describe("atomicBatches", () => {
     assert.isUndefined(cloud.took(cloud.a, batch({ entries: log.list, hardState })))
   })
 
-  it("[RA16] finds entries that are written with an older commit index", () => {
+  it("[RA16] detects entries that are written with an older commit index", () => {
     const cloud = started()
     const { log } = cloud.a.raft
     log.list = entries(1, 1)
@@ -20,7 +20,7 @@ describe("atomicBatches", () => {
     assert.match(cloud.took(cloud.a, batch({ entries: log.list }))!, /with commit 0, and has 1/)
   })
 
-  it("[RA16] lets a disk come back as any batch left it that was not synced yet", () => {
+  it("[RA16] accepts a restart at the boundary of any unsynced batch", () => {
     for (const kept of [0, 1, 2]) {
       const cloud = started()
       for (const number of [1, 2]) {
@@ -32,7 +32,7 @@ describe("atomicBatches", () => {
     }
   })
 
-  it("[RA16] finds a disk that comes back with a partial batch", () => {
+  it("[RA16] detects a disk that comes back with a partial batch", () => {
     const cloud = started()
     cloud.a.raft.log.list = entries(1, 1)
     cloud.took(cloud.a, batch({ entries: cloud.a.raft.log.list }))
@@ -40,7 +40,7 @@ describe("atomicBatches", () => {
     assert.match(cloud.started(cloud.a)!, /a partial batch, up to 1/)
   })
 
-  it("[RA16] lets a disk be lost, and begin anew", () => {
+  it("[RA16] accepts an empty disk after a disk loss", () => {
     const cloud = started()
     cloud.a.raft.log.list = entries(1, 1)
     const written = batch({ entries: cloud.a.raft.log.list })
@@ -50,7 +50,7 @@ describe("atomicBatches", () => {
     assert.isUndefined(cloud.started(cloud.a))
   })
 
-  it("[RA16] finds a disk that comes back without what was synced", () => {
+  it("[RA16] detects a disk that comes back without what was synced", () => {
     const cloud = started()
     cloud.a.raft.log.list = entries(1, 1)
     const written = batch({ entries: cloud.a.raft.log.list })
@@ -59,7 +59,7 @@ describe("atomicBatches", () => {
     assert.match(cloud.started(cloud.a)!, /a partial batch, up to 0/)
   })
 
-  it("[RA16] finds a disk that comes back with entries, and the vote from before them", () => {
+  it("[RA16] detects a disk that comes back with entries, and the vote from before them", () => {
     const cloud = started()
     cloud.a.raft.log.list = entries(2)
     const hardState = { term: 2, vote: "b", commit: 0 }

@@ -9,7 +9,7 @@ describe("boundedQueues", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA15] finds too many messages, too many bytes, and too much that is not committed", () => {
+  it("[RA15] detects too many messages, too many bytes, and too much that is not committed", () => {
     const many = leading(257, 0)
     assert.match(many.stepped(many.a)!, /257 messages in flight to b/)
     const large = leading(1, 6 * 1024 * 1024)
@@ -19,7 +19,7 @@ describe("boundedQueues", () => {
     assert.match(uncommitted.stepped(uncommitted.a)!, /17825792 bytes are uncommitted/)
   })
 
-  it("[RA15] finds a message of several entries that is too long", () => {
+  it("[RA15] detects a message of several entries that is too long", () => {
     const cloud = leading(0, 0)
     const long = { ...entry(1, 1), data: new Uint8Array(200 * 1024) }
     const app = { _tag: "App", from: "a", to: "b", term: 1, prevIndex: 0, prevTerm: 0 } as const

@@ -3,7 +3,7 @@ import { commitByCounting } from "../../../src/raft/invariants/commitByCounting.
 import { HandMade } from "../HandMade.ts"
 
 describe("commitByCounting", () => {
-  it("[RA6] lets a leader commit its own entries, and those before with them", () => {
+  it("[RA6] lets a leader commit entries of its own term together with earlier entries", () => {
     const cloud = elected()
     cloud.a.raft.log.commit = 4
     assert.isUndefined(cloud.stepped(cloud.a))
@@ -16,7 +16,7 @@ describe("commitByCounting", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA6] finds an entry of an earlier term that is committed by counting", () => {
+  it("[RA6] detects an entry of an earlier term that is committed by counting", () => {
     const cloud = elected()
     cloud.a.raft.log.commit = 3
     assert.match(cloud.stepped(cloud.a)!, /leads term 4 and committed 3 of term 2/)

@@ -4,13 +4,13 @@ import { committedIsDurable } from "../../../src/raft/invariants/committedIsDura
 import { entries, HandMade } from "../HandMade.ts"
 
 describe("committedIsDurable", () => {
-  it("[RA9] says nothing when two of three disks have it", () => {
+  it("[RA9] accepts an entry that is on two of three disks", () => {
     const cloud = written()
     cloud.c.disk.list = entries(1, 2)
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA9] finds an entry that is committed with one disk", () => {
+  it("[RA9] detects an entry that is committed with one disk", () => {
     const cloud = written()
     cloud.b.disk.list = entries(1)
     assert.match(cloud.stepped(cloud.a)!, /committed 2, which is not on the disks of b, c/)
@@ -29,7 +29,7 @@ describe("committedIsDurable", () => {
     assert.match(cloud.stepped(cloud.a)!, /not on the disks of b$/)
   })
 
-  it("[RA9] counts a voter that kept its promise until its disk was lost", () => {
+  it("[RA9] counts a voter that held the entry until its disk was lost", () => {
     const cloud = written()
     cloud.b.id = "b/2"
     const { disk } = new HandMade(committedIsDurable).b
@@ -38,7 +38,7 @@ describe("committedIsDurable", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA9] does not count a lost disk for an entry that is younger than the loss, or another", () => {
+  it("[RA9] does not count a lost disk for an entry that it never held", () => {
     for (const held of [entries(1), entries(1, 1)]) {
       const cloud = written()
       cloud.b.id = "b/2"
@@ -49,7 +49,7 @@ describe("committedIsDurable", () => {
     }
   })
 
-  it("[RA9] finds a disk that loses it when a quorum lacks it then", () => {
+  it("[RA9] detects the loss of an entry that leaves a quorum without it", () => {
     const cloud = written()
     cloud.b.disk.list = entries(1, 2)
     cloud.stepped(cloud.a)
@@ -70,7 +70,7 @@ describe("committedIsDurable", () => {
     assert.match(cloud.diskLost(cloud.b, "b")!, /a quorum lacks/)
   })
 
-  it("[RA9] finds a node that takes another term's entry on its disk for the one in its log", () => {
+  it("[RA9] detects a node that considers an entry durable although its disk has another term", () => {
     const cloud = written()
     const { raft, disk } = cloud.b
     raft.log.list = entries(1, 2)

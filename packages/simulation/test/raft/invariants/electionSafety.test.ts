@@ -3,7 +3,7 @@ import { electionSafety } from "../../../src/raft/invariants/electionSafety.ts"
 import { HandMade } from "../HandMade.ts"
 
 describe("electionSafety", () => {
-  it("[RA1] says nothing about one leader a term", () => {
+  it("[RA1] accepts one leader a term", () => {
     const cloud = new HandMade(electionSafety)
     cloud.a.raft.lead(2)
     assert.isUndefined(cloud.stepped(cloud.a))
@@ -12,7 +12,7 @@ describe("electionSafety", () => {
     assert.isUndefined(cloud.stepped(cloud.b))
   })
 
-  it("[RA1] finds a second leader, though the first one is gone", () => {
+  it("[RA1] detects a second leader, though the first one is gone", () => {
     const cloud = new HandMade(electionSafety)
     cloud.a.raft.lead(2)
     cloud.stepped(cloud.a)

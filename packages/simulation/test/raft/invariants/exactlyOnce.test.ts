@@ -3,7 +3,7 @@ import { exactlyOnce } from "../../../src/raft/invariants/exactlyOnce.ts"
 import { command, HandMade, operation } from "../HandMade.ts"
 
 describe("exactlyOnce", () => {
-  it("[RA12] says nothing about a command that stands twice and took effect once", () => {
+  it("[RA12] accepts a duplicated command that took effect once", () => {
     const cloud = new HandMade(exactlyOnce)
     for (const node of [cloud.a, cloud.b]) {
       assert.isUndefined(cloud.applied(node, first, 11, true))
@@ -14,26 +14,26 @@ describe("exactlyOnce", () => {
     assert.isUndefined(cloud.ended())
   })
 
-  it("[RA12] finds a command that takes effect again", () => {
+  it("[RA12] detects a command that takes effect again", () => {
     const cloud = new HandMade(exactlyOnce)
     cloud.applied(cloud.a, first, 11, true)
     assert.match(cloud.applied(cloud.a, again, 12, true)!, /took effect at 1 and at 2/)
   })
 
-  it("[RA12] finds a command that takes effect on one node only", () => {
+  it("[RA12] detects a command that takes effect on one node only", () => {
     const cloud = new HandMade(exactlyOnce)
     cloud.applied(cloud.a, first, 11, true)
     assert.match(cloud.applied(cloud.b, first, 11, false)!, /not on b/)
   })
 
-  it("[RA12] finds a command that is acknowledged before anybody applied it", () => {
+  it("[RA12] detects a command that is acknowledged before any node applied it", () => {
     const cloud = new HandMade(exactlyOnce)
     assert.match(cloud.answered(acknowledged)!, /acknowledged at 1, where no node applied it/)
     cloud.applied(cloud.a, command(1, { session: 2, seq: 1 }), 11, true)
     assert.match(cloud.answered(acknowledged)!, /where no node applied it/)
   })
 
-  it("[RA12] finds a state without an acknowledged command, but not one that lies before it", () => {
+  it("[RA12] detects a missing acknowledged command, except on a lagging node", () => {
     const cloud = new HandMade(exactlyOnce)
     cloud.applied(cloud.a, first, 11, true)
     cloud.a.machine.sessions.set(1, { seq: 1, effects: 1 })

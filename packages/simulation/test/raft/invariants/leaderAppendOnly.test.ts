@@ -16,7 +16,7 @@ describe("leaderAppendOnly", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA2] lets a node drop entries when it no longer leads, or not yet again", () => {
+  it("[RA2] lets a node drop entries while it is not the leader", () => {
     const cloud = leading()
     cloud.a.raft.role = "follower"
     cloud.a.raft.log.list.pop()
@@ -26,13 +26,13 @@ describe("leaderAppendOnly", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA2] finds a leader that drops its last entry", () => {
+  it("[RA2] detects a leader that drops its last entry", () => {
     const cloud = leading()
     cloud.a.raft.log.list.pop()
     assert.match(cloud.stepped(cloud.a)!, /dropped entry 3/)
   })
 
-  it("[RA2] finds a leader that replaces its last entry", () => {
+  it("[RA2] detects a leader that replaces its last entry", () => {
     const cloud = leading()
     cloud.a.raft.log.list[2] = { ...entry(3, 2), data: new Uint8Array([9]) }
     assert.match(cloud.stepped(cloud.a)!, /replaced entry 3/)

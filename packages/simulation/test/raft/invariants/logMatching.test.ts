@@ -3,7 +3,7 @@ import { logMatching } from "../../../src/raft/invariants/logMatching.ts"
 import { entries, entry, HandMade } from "../HandMade.ts"
 
 describe("logMatching", () => {
-  it("[RA3] lets logs differ behind the last place at which they meet", () => {
+  it("[RA3] lets logs differ after their last common entry", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = entries(1, 1, 2, 2)
     cloud.b.raft.log.list = entries(1, 1, 3)
@@ -13,7 +13,7 @@ describe("logMatching", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA3] finds another entry at the same index and term", () => {
+  it("[RA3] detects another entry at the same index and term", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = entries(1, 1, 2)
     cloud.stepped(cloud.a)
@@ -21,7 +21,7 @@ describe("logMatching", () => {
     assert.match(cloud.stepped(cloud.b)!, /b at 3 in term 2: another log holds another entry/)
   })
 
-  it("[RA3] finds another prefix below the same index and term", () => {
+  it("[RA3] detects another prefix below the same index and term", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = entries(1, 1, 3)
     cloud.stepped(cloud.a)
@@ -29,7 +29,7 @@ describe("logMatching", () => {
     assert.match(cloud.stepped(cloud.b)!, /another log has term 1 before it, not 2/)
   })
 
-  it("[RA3] looks at entries that replace others, however far the log reaches", () => {
+  it("[RA3] checks replaced entries, whatever the length of the log", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = entries(1, 2, 2)
     cloud.b.raft.log.list = entries(1, 3, 3)
@@ -40,7 +40,7 @@ describe("logMatching", () => {
     assert.match(cloud.stepped(cloud.b)!, /b at 3 in term 3/)
   })
 
-  it("[RA3] finds times that go back along a log", () => {
+  it("[RA3] detects times that go back along a log", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = [
       { ...entry(1, 1), time: 5 },
@@ -51,7 +51,7 @@ describe("logMatching", () => {
     assert.match(cloud.stepped(cloud.a)!, /a: time goes back at 3/)
   })
 
-  it("[RA3] finds terms that go back, and entries in a wrong place", () => {
+  it("[RA3] detects decreasing terms, and entries at a wrong index", () => {
     const cloud = new HandMade(logMatching)
     cloud.a.raft.log.list = entries(1, 3, 2)
     assert.match(cloud.stepped(cloud.a)!, /terms go back/)

@@ -14,7 +14,7 @@ describe("membershipSafety", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA10] lets a follower, and a leader that finds them, hold several changes", () => {
+  it("[RA10] accepts several pending changes on a follower, or inherited by a leader", () => {
     const cloud = new HandMade(membershipSafety)
     const { raft } = cloud.a
     cloud.stepped(cloud.a)
@@ -26,7 +26,7 @@ describe("membershipSafety", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA10] finds a change that is proposed before the one before is applied", () => {
+  it("[RA10] detects a change that is proposed before the one before is applied", () => {
     const cloud = leading()
     const { log } = cloud.a.raft
     log.list.push(entry(3, 2, "confChange"))
@@ -44,7 +44,7 @@ describe("membershipSafety", () => {
     assert.isUndefined(change([], ["a", "b", "c"]))
   })
 
-  it("[RA10] finds majorities that may not overlap, and the loss of all voters", () => {
+  it("[RA10] detects majorities that may not overlap, and the loss of all voters", () => {
     assert.match(change(["a", "b", "c"], ["a", "b", "c", "d", "e"])!, /may not overlap/)
     assert.match(change(["a", "b", "c"], ["a", "b", "d"])!, /may not overlap/)
     assert.match(change(["a"], ["b"])!, /may not overlap/)
@@ -64,7 +64,7 @@ const leading = () => {
   return cloud
 }
 
-/** A node applies so many changes at once, and has the voters `to` instead of `from` then. */
+/** Applies the given number of changes in one step, which changes the voters from `from` to `to`. */
 const change = (
   from: ReadonlyArray<string>,
   to: ReadonlyArray<string>,

@@ -3,7 +3,7 @@ import { monotonicIndices } from "../../../src/raft/invariants/monotonicIndices.
 import { entries, HandMade, type HandNode } from "../HandMade.ts"
 
 describe("monotonicIndices", () => {
-  it("[RA7] lets everything go forward, and begin again at the disk", () => {
+  it("[RA7] accepts increasing values, and a restart from the state on disk", () => {
     const cloud = running()
     const { raft, disk } = cloud.a
     raft.log.commit = 4
@@ -21,7 +21,7 @@ describe("monotonicIndices", () => {
     assert.match(cloud.started(cloud.a)!, /the disk has term 4/)
   })
 
-  it("[RA7] takes a received snapshot for what it stands for, before it is applied", () => {
+  it("[RA7] accepts a received snapshot that is not applied yet", () => {
     const cloud = running()
     const { log } = cloud.a.raft
     log.list = []
@@ -39,7 +39,7 @@ describe("monotonicIndices", () => {
     ["applied", /applied went from 2 to 1/, ({ raft }) => void (raft.log.applied = 1)],
     ["order", /out of order/, ({ raft }) => void (raft.log.commit = 5)],
     ["a gap", /out of order/, ({ raft }) => void (raft.log.before = 3)]
-  ])("[RA7] finds what goes back: %s", (_, sentence, change) => {
+  ])("[RA7] detects a value that decreases: %s", (_, sentence, change) => {
     const cloud = running()
     assert.isUndefined(cloud.stepped(cloud.a))
     change(cloud.a)

@@ -21,14 +21,14 @@ describe("noCampaignUnapplied", () => {
     assert.isUndefined(cloud.stepped(cloud.a))
   })
 
-  it("[RA16] finds a campaign with a change that is committed and not applied", () => {
+  it("[RA16] detects a campaign with a change that is committed and not applied", () => {
     const cloud = withChange()
     cloud.a.raft.log.commit = 3
     cloud.a.raft.role = "preCandidate"
     assert.match(cloud.stepped(cloud.a)!, /has not applied the change at 3/)
   })
 
-  it("[RA16] finds the second campaign of a candidate, in its next term", () => {
+  it("[RA16] detects the second campaign of a candidate, in its next term", () => {
     const cloud = withChange()
     cloud.a.raft.role = "candidate"
     cloud.a.raft.term = 2

@@ -3,7 +3,7 @@ import { oneVotePerTerm } from "../../../src/raft/invariants/oneVotePerTerm.ts"
 import { HandMade, type HandNode } from "../HandMade.ts"
 
 describe("oneVotePerTerm", () => {
-  it("[RA8] says nothing about the same vote again, or one of the next term", () => {
+  it("[RA8] accepts the same vote again, or one of the next term", () => {
     const cloud = new HandMade(oneVotePerTerm)
     assert.isUndefined(vote(cloud, cloud.a, 2, "b"))
     assert.isUndefined(cloud.started(cloud.a))
@@ -12,13 +12,13 @@ describe("oneVotePerTerm", () => {
     assert.isUndefined(vote(cloud, cloud.b, 3, "b"))
   })
 
-  it("[RA8] finds a second vote on the disk", () => {
+  it("[RA8] detects a second vote on the disk", () => {
     const cloud = new HandMade(oneVotePerTerm)
     vote(cloud, cloud.a, 2, "b")
     assert.match(vote(cloud, cloud.a, 2, "c")!, /a voted for b and for c in term 2/)
   })
 
-  it("[RA8] finds a vote in a message that is not the one on the disk", () => {
+  it("[RA8] detects a vote in a message that is not the one on the disk", () => {
     const cloud = new HandMade(oneVotePerTerm)
     vote(cloud, cloud.a, 2, "b")
     const grant = {
@@ -35,7 +35,7 @@ describe("oneVotePerTerm", () => {
     assert.match(cloud.sent(cloud.a, grant)!, /a voted for b and for c/)
   })
 
-  it("[RA8] finds a vote that was not read back from the disk", () => {
+  it("[RA8] detects a vote that was not read back from the disk", () => {
     const cloud = new HandMade(oneVotePerTerm)
     vote(cloud, cloud.a, 2, "b")
     cloud.a.raft.vote = undefined

@@ -3,29 +3,29 @@ import { promisesAfterPersist } from "../../../src/raft/invariants/promisesAfter
 import { entries, HandMade } from "../HandMade.ts"
 
 describe("promisesAfterPersist", () => {
-  it("[RA11] says nothing about what is on the disk", () => {
+  it("[RA11] accepts messages whose state is on disk", () => {
     assert.isUndefined(send(ack, 2, undefined, 1, 2))
     assert.isUndefined(send(grant, 2, "b"))
     assert.isUndefined(send({ ...grant, granted: false }, 2, "c"))
     assert.isUndefined(send({ ...grant, _tag: "PreVoteResp" }, 1, undefined))
   })
 
-  it("[RA11] says nothing where the disk is in a later term already", () => {
+  it("[RA11] accepts a message if the disk already has a later term", () => {
     assert.isUndefined(send(ack, 3, undefined, 1))
     assert.isUndefined(send(grant, 3, "c"))
   })
 
-  it("[RA11] finds an acknowledgement of entries that are not on the disk", () => {
+  it("[RA11] detects an acknowledgement of entries that are not on the disk", () => {
     assert.match(send(ack, 2, undefined, 1)!, /its disk ends at 1, before 2/)
     assert.isUndefined(send({ ...ack, hint: { index: 1, term: 1 } }, 2, undefined, 1))
   })
 
-  it("[RA11] finds a vote that is not on the disk", () => {
+  it("[RA11] detects a vote that is not on the disk", () => {
     assert.match(send(grant, 2, undefined)!, /its disk has a vote for undefined/)
     assert.match(send(grant, 2, "c")!, /its disk has a vote for c/)
   })
 
-  it("[RA11] finds answers of a term that the disk does not know", () => {
+  it("[RA11] detects replies whose term is not on disk", () => {
     assert.match(send(ack, 1, undefined, 1, 1)!, /its disk has term 1/)
     assert.match(send({ ...ack, hint: { index: 1, term: 1 } }, 1, undefined)!, /has term 1/)
     assert.match(send(grant, 1, "b")!, /its disk has term 1/)
@@ -33,7 +33,7 @@ describe("promisesAfterPersist", () => {
     assert.match(send({ ...grant, _tag: "PreVoteResp", granted: false }, 1, "b")!, /has term 1/)
   })
 
-  it("[RA11] finds a request for a vote that claims a term or entries that are not on the disk", () => {
+  it("[RA11] detects a request for a vote that claims a term or entries that are not on the disk", () => {
     assert.isUndefined(send(request, 2, "a", 1, 1))
     assert.match(send(request, 1, undefined, 1, 1)!, /its disk has term 1/)
     assert.match(send(request, 2, "a", 1)!, /its disk has no entry 2 of term 1/)

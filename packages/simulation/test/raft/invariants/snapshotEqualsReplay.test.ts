@@ -3,19 +3,19 @@ import { snapshotEqualsReplay } from "../../../src/raft/invariants/snapshotEqual
 import { command, HandMade } from "../HandMade.ts"
 
 describe("snapshotEqualsReplay", () => {
-  it("[RA14] says nothing about the state that applying gives, nor about one nobody reached", () => {
+  it("[RA14] accepts a state equal to the replay, or at an index that no node applied", () => {
     const cloud = replayed()
     assert.isUndefined(cloud.installed(cloud.b))
     assert.isUndefined(cloud.started(cloud.b))
   })
 
-  it("[RA14] finds another digest", () => {
+  it("[RA14] detects another digest", () => {
     const cloud = replayed()
     cloud.b.machine.digest = 13
     assert.match(cloud.installed(cloud.b)!, /b restored the snapshot at 2, and the digest differs/)
   })
 
-  it("[RA14] finds sessions that are missing, behind, or ahead", () => {
+  it("[RA14] detects sessions that are missing, behind, or ahead", () => {
     const cloud = replayed()
     cloud.b.machine.sessions.set(1, { seq: 2, effects: 2 })
     assert.match(cloud.installed(cloud.b)!, /session 1 is at 2 after 2 effects, not at 1 after 1/)

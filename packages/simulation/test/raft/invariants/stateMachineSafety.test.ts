@@ -3,7 +3,7 @@ import { stateMachineSafety } from "../../../src/raft/invariants/stateMachineSaf
 import { entry, HandMade } from "../HandMade.ts"
 
 describe("stateMachineSafety", () => {
-  it("[RA5] says nothing about equal states, whenever they are reached", () => {
+  it("[RA5] accepts equal states, whenever they are reached", () => {
     const cloud = new HandMade(stateMachineSafety)
     assert.isUndefined(cloud.applied(cloud.a, entry(1, 1), 11))
     assert.isUndefined(cloud.applied(cloud.a, entry(2, 1), 12))
@@ -11,13 +11,13 @@ describe("stateMachineSafety", () => {
     assert.isUndefined(cloud.applied(cloud.b, entry(2, 1), 12))
   })
 
-  it("[RA5] finds another state at the same index", () => {
+  it("[RA5] detects another state at the same index", () => {
     const cloud = new HandMade(stateMachineSafety)
     cloud.applied(cloud.a, entry(1, 1), 11)
     assert.match(cloud.applied(cloud.b, entry(1, 1), 99)!, /b is in another state at 1/)
   })
 
-  it("[RA5] finds entries that are skipped or applied again, but for restarts and snapshots", () => {
+  it("[RA5] detects skipped or repeated entries, except after restarts and snapshots", () => {
     const cloud = new HandMade(stateMachineSafety)
     cloud.applied(cloud.a, entry(1, 1), 11)
     assert.match(cloud.applied(cloud.a, entry(3, 1), 13)!, /a applied 3 after 1/)
