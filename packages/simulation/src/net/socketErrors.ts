@@ -11,5 +11,5 @@ export const ended = closeError(1000)
 export const broken = closeError(1006)
 
 export const refused = new Socket.SocketError({
-  reason: new Socket.SocketWriteError({ cause: new Error("the connection is closed") })
+  reason: new Socket.SocketWriteError({ cause: new Error("the other side is gone") })
 })

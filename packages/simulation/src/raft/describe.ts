@@ -101,7 +101,7 @@ const describeFault = ({ at, kind, ...rest }: Fault): string =>
 /** Formats an event as one line: time, node, description. */
 export const describeEvent = ({ atMs, event }: TimedEvent): string => {
   const time = atMs.toFixed(3).padStart(11)
-  const line = (who: string, what: string) => `${time}  ${who.padEnd(3)} ${what}`
+  const line = (node: string, what: string) => `${time}  ${node.padEnd(3)} ${what}`
   switch (event._tag) {
     case "Stepped": {
       return line(event.node.name, eventText(event.event))

@@ -21,28 +21,17 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
       one.map((_, at) => at + 1),
       "indices grow by one"
     )
-    assertEqual(
-      distinct(commands(one)),
-      ["a", "b", "c"],
-      "the log holds the appended commands in order"
-    )
+    assertEqual(distinct(commands(one)), ["a", "b", "c"], "the commands are in order")
   }),
-  contractTest(
-    "[RL2] an acknowledged entry is in every later read that covers its index",
-    function* () {
-      const { leader, other } = yield* open()
-      for (const writer of [leader, other]) {
-        const index = yield* append(writer, "kept")
-        for (const reader of [leader, other])
-          assertEqual(
-            commands(yield* read(reader, index, index)),
-            ["kept"],
-            "the entry is at its acknowledged index"
-          )
-      }
+  contractTest("[RL2] every later read finds an acknowledged entry at its index", function* () {
+    const { leader, other } = yield* open()
+    for (const writer of [leader, other]) {
+      const index = yield* append(writer, "kept")
+      for (const reader of [leader, other])
+        assertEqual(commands(yield* read(reader, index, index)), ["kept"], "the entry is readable")
     }
-  ),
-  contractTest("[RL3] stores an entry unchanged, and at most once per attempt", function* () {
+  }),
+  contractTest("[RL3] stores an entry unchanged, at most once per attempt", function* () {
     const { leader, other } = yield* open()
     for (const log of [leader, other]) {
       const before = yield* barrier(log)
@@ -63,31 +52,25 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
       )
     }
   }),
-  contractTest(
-    "[RL4] an append that began after another was acknowledged gets a higher index",
-    function* () {
-      const { leader, other } = yield* open()
-      let before = 0
-      for (let at = 0; at < 20; at += 1) {
-        const index = yield* append(at % 2 === 0 ? leader : other, `entry ${at}`)
-        assert(index > before, `${index} comes after ${before}`)
-        before = index
-      }
+  contractTest("[RL4] sequential appends get increasing indices", function* () {
+    const { leader, other } = yield* open()
+    let before = 0
+    for (let at = 0; at < 20; at += 1) {
+      const index = yield* append(at % 2 === 0 ? leader : other, `entry ${at}`)
+      assert(index > before, `${index} comes after ${before}`)
+      before = index
     }
-  ),
-  contractTest(
-    "[RL5] a barrier covers every acknowledged append and every delivered entry",
-    function* () {
-      const { leader, other } = yield* open()
-      for (let at = 0; at < 5; at += 1) {
-        const answered = yield* append(leader, "a")
-        assert((yield* barrier(other)) >= answered, "the barrier covers the acknowledged entry")
-        const delivered = yield* append(other, "b")
-        yield* read(leader, delivered, delivered)
-        assert((yield* barrier(other)) >= delivered, "the barrier covers the delivered entry")
-      }
+  }),
+  contractTest("[RL5] a barrier covers all acknowledged and delivered entries", function* () {
+    const { leader, other } = yield* open()
+    for (let at = 0; at < 5; at += 1) {
+      const answered = yield* append(leader, "a")
+      assert((yield* barrier(other)) >= answered, "the barrier covers the acknowledged entry")
+      const delivered = yield* append(other, "b")
+      yield* read(leader, delivered, delivered)
+      assert((yield* barrier(other)) >= delivered, "the barrier covers the delivered entry")
     }
-  ),
+  }),
   contractTest("[RL8] the same id may be appended again", function* () {
     const { leader, other } = yield* open()
     const first = yield* append(leader, "same")
