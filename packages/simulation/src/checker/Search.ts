@@ -1,14 +1,15 @@
 /**
- * Looks for an order of the operations of one partition that keeps real time and that the model explains.
+ * Searches for an order of one partition's operations that respects real time and that the model accepts. To
+ * "place" an operation is to append it to the candidate order.
  *
- * Wing and Gong: go through calls and returns in time order. Place the first called operation that the
- * model allows in this state, and begin again at the front of what is left. Coming to a return whose
- * operation is not placed, this beginning cannot be right: take the last placed operation back, and try
- * the call after it. `Visited` cuts off what was reached before (Lowe, "Testing for linearizability").
+ * The algorithm is Wing and Gong's. Scan calls and returns in time order, place the first called operation
+ * that the model allows, and restart the scan. Reaching the return of an unplaced operation is a dead end:
+ * undo the last placement and try the next call. `Visited` prunes positions that were already explored (Lowe,
+ * "Testing for linearizability").
  *
- * Two shortcuts, both without loss. What only reads, and may come next, comes next: every other order is
- * as good with it moved here. An operation that never returned may be left out, and is placed as late as
- * can be: only where the next one would come to another end before it, or without it.
+ * Two optimizations lose no solutions. A read that can come next is placed at once, because any valid order
+ * stays valid with the read moved there. An operation that never returned is optional and is placed as late
+ * as possible: only where omitting or postponing it would change the result of the next operation.
  */
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -17,17 +18,17 @@ import { Visited } from "./Visited.ts"
 
 export type Verdict = "linearizable" | "not linearizable" | "unknown"
 
-/** Nobody learned what came of it, so it may never have happened. */
+/** An operation that never returned may never have taken effect, so an order may omit it. */
 export const isOptional = (operation: Operation<unknown, unknown>): boolean =>
   operation.returned === Infinity && operation.outcome === undefined
 
 export class Search<State, Input, Output> {
-  /** Questions to the model so far. */
+  /** Calls of `model.step` so far. */
   steps = 0
   state: State
-  /** The operation the model is asked about, or was asked last. */
+  /** The operation most recently passed to `model.step`. */
   current: Operation<Input, Output> | undefined = undefined
-  /** Indexes of operations: an order that explains as many that returned as any order that was tried. */
+  /** The best order so far, as operation indexes: the one that places the most required operations. */
   readonly longest: Array<number> = []
 
   private readonly model: Model<State, Input, Output>
@@ -38,15 +39,15 @@ export class Search<State, Input, Output> {
   private readonly optional: Uint8Array
   private readonly onlyReads: Uint8Array
   private stateId: number
-  /** Operations that have to be placed and are not. */
-  private left: number
-  private leftOfLongest: number
+  /** The number of required operations that are not placed yet. */
+  private remaining: number
+  private remainingOfLongest: number
 
-  /** What is placed, in order; and the states before each. */
+  /** The placed operations in order, and the state before each. */
   private readonly order: Array<number> = []
   private readonly statesBefore: Array<State> = []
   private readonly stateIdsBefore: Array<number> = []
-  /** How many of `longest` are still placed as they are there. */
+  /** The length of the common prefix of `longest` and `order`. */
   private common = 0
 
   /** `operations` are in the order of their calls. `memory`: the limit of `Visited`. */
@@ -64,9 +65,9 @@ export class Search<State, Input, Output> {
       Number(model.onlyReads?.(input, outcome) ?? false)
     )
     const optionals = this.optional.reduce((sum, flag) => sum + flag, 0)
-    this.left = operations.length - optionals
-    this.leftOfLongest = this.left
-    this.visited = new Visited(this.left, optionals, memory)
+    this.remaining = operations.length - optionals
+    this.remainingOfLongest = this.remaining
+    this.visited = new Visited(this.remaining, optionals, memory)
     let required = 0
     let optional = 0
     this.bits = Int32Array.from(this.optional, (flag) =>
@@ -76,15 +77,15 @@ export class Search<State, Input, Output> {
     this.stateId = this.idOf(this.state)
   }
 
-  /** A verdict, or "unknown" after about `maxSteps` questions to the model. */
+  /** Returns the verdict, or "unknown" after about `maxSteps` calls of `model.step`. */
   run(maxSteps: number): Verdict {
     const { timeline } = this
     this.placeReads()
     let event = timeline.first
-    while (this.left > 0) {
+    while (this.remaining > 0) {
       if ((event & 1) === 1) {
         this.keepLongest()
-        const index = this.takeBack()
+        const index = this.undo()
         if (index === undefined) return "not linearizable"
         event = timeline.after(2 * index)
       } else if (!(this.steps < maxSteps)) {
@@ -100,60 +101,61 @@ export class Search<State, Input, Output> {
     return this.visited.stateId(this.model.key === undefined ? state : this.model.key(state))
   }
 
-  private ask(state: State, index: number): State | typeof impossible {
+  private stepModel(state: State, index: number): State | typeof impossible {
     const operation = this.operations[index]!
     this.current = operation
     this.steps++
     return this.model.step(state, operation.input, operation.outcome)
   }
 
-  /** Places an operation next, and the reads it makes possible. False where that leads nowhere new. */
+  /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
   private choose(index: number): boolean {
     if (this.onlyReads[index] === 1) return false
-    const after = this.ask(this.state, index)
+    const after = this.stepModel(this.state, index)
     if (after === impossible) return false
     const afterId = this.idOf(after)
-    // As good left out.
+    // An optional operation that does not change the state can be omitted.
     if (this.optional[index] === 1 && afterId === this.stateId) return false
-    if (this.isLastUseless(index, afterId)) return false
+    if (this.isLastRedundant(index, afterId)) return false
     this.place(index, after, afterId)
     this.placeReads()
     if (this.visited.add(this.stateId)) return true
-    this.takeBack()
+    this.undo()
     return false
   }
 
   /**
-   * Whether the last operation may as well be left out, or come after this one. Of two that may be left
-   * out, the later one is told to wait, or each would wait for the other.
+   * Whether the last placed operation could equally be omitted or follow operation `index`. If both are
+   * optional, only the one called later is postponed; otherwise both orders would be pruned.
    */
-  private isLastUseless(index: number, afterId: number): boolean {
+  private isLastRedundant(index: number, afterId: number): boolean {
     const last = this.order.at(-1)
     if (last === undefined || this.optional[last] === 0) return false
-    const without = this.ask(this.statesBefore.at(-1)!, index)
+    const without = this.stepModel(this.statesBefore.at(-1)!, index)
     if (without === impossible) return false
     if (this.idOf(without) === afterId) return true
     if (this.optional[index] === 1 && index > last) return false
-    const swapped = this.ask(without, last)
+    const swapped = this.stepModel(without, last)
     return swapped !== impossible && this.idOf(swapped) === afterId
   }
 
-  /** One pass is enough: nothing changes the state, so what cannot be next stays so. */
+  /** Places every read that can come next. One pass is enough, because reads do not change the state. */
   private placeReads(): void {
     const { timeline } = this
     let event = timeline.first
     while ((event & 1) === 0 && event !== timeline.head) {
       const isPlaced = this.placeRead(event >> 1)
-      event = isPlaced ? timeline.afterLifted(event) : timeline.after(event)
+      event = isPlaced ? timeline.afterUnlinked(event) : timeline.after(event)
     }
   }
 
   private placeRead(index: number): boolean {
     if (this.onlyReads[index] === 0 || this.optional[index] === 1) return false
-    const after = this.ask(this.state, index)
+    const after = this.stepModel(this.state, index)
     if (after === impossible) return false
     const afterId = this.idOf(after)
-    if (afterId !== this.stateId) throw new Error("what only reads has changed the state")
+    if (afterId !== this.stateId)
+      throw new Error("an operation marked by onlyReads changed the state")
     this.place(index, after, afterId)
     return true
   }
@@ -165,37 +167,37 @@ export class Search<State, Input, Output> {
     this.stateIdsBefore.push(this.stateId)
     this.state = after
     this.stateId = afterId
-    this.timeline.lift(2 * index)
+    this.timeline.unlink(2 * index)
     if (this.optional[index] === 1) return
-    this.timeline.lift(2 * index + 1)
-    this.left--
+    this.timeline.unlink(2 * index + 1)
+    this.remaining--
   }
 
-  /** Takes back the operation that was chosen last, and the reads after it. */
-  private takeBack(): number | undefined {
+  /** Undoes the last chosen operation and the reads after it. Returns that operation's index, if any. */
+  private undo(): number | undefined {
     for (;;) {
       const index = this.order.pop()
       if (index === undefined) return undefined
       this.state = this.statesBefore.pop()!
       this.stateId = this.stateIdsBefore.pop()!
-      this.visited.takeBack(this.bits[index]!)
+      this.visited.undo(this.bits[index]!)
       if (this.optional[index] === 0) {
-        this.timeline.putBack(2 * index + 1)
-        this.left++
+        this.timeline.relink(2 * index + 1)
+        this.remaining++
       }
-      this.timeline.putBack(2 * index)
+      this.timeline.relink(2 * index)
       if (this.order.length < this.common) this.common = this.order.length
       if (this.onlyReads[index] === 0) return index
     }
   }
 
   /**
-   * Without operations at the end that may be left out. Copies only what changed since the last time, or
-   * long histories would be copied again and again.
+   * If the current order is the best so far, saves it without its trailing optional operations. Copies only
+   * the part that changed, to avoid copying long histories repeatedly.
    */
   private keepLongest(): void {
-    if (this.left >= this.leftOfLongest) return
-    this.leftOfLongest = this.left
+    if (this.remaining >= this.remainingOfLongest) return
+    this.remainingOfLongest = this.remaining
     const { longest, order } = this
     let end = order.length
     while (end > 0 && this.optional[order[end - 1]!] === 1) end--

@@ -1,69 +1,69 @@
 /**
- * A disk for one life of a simulated process. What it does takes as long as the hooks say, and fails
- * where they say so; everything else is synchronous.
+ * Implements the `Disk` service for one simulated process. Operations are synchronous, except where the hooks
+ * delay them, and the hooks may also make them fail.
  *
  * **Gotchas**
  *
- * A process that ended is to be dropped, not interrupted: its finalizers would wait for a disk that does
- * not answer any more.
+ * Abandon the fibers of an ended process instead of interrupting them: their finalizers would wait forever
+ * for the disk.
  */
 import type { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { answer, type DiskHooks, type DiskOperation, failed } from "./DiskHooks.ts"
+import { runWithHooks, type DiskHooks, type DiskOperation, failed } from "./DiskHooks.ts"
 import type { DiskImage } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 import * as SimHandle from "./simHandle.ts"
 import { parentOf } from "./SimNames.ts"
 
 /**
- * The disk as one process has it, until the image is told that processes ended: from then on nothing
- * that was asked is ever answered (SIM3).
+ * Creates the `Disk` service of one process. After the image ends its processes, no pending or new operation
+ * completes (SIM3).
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] => {
   const process = { image, hooks, life: image.begin() }
-  const ask = <A>(
+  const run = <A>(
     operation: DiskOperation,
     path: string,
     body: () => Effect.Effect<A, DiskFailed>
-  ) => answer(process, operation, path, body)
-  /** Asks something of the file that has the name. */
-  const askFile = <A>(
+  ) => runWithHooks(process, operation, path, body)
+  /** Runs an operation on the file at `path`, or fails with `NotFound`. */
+  const runOnFile = <A>(
     operation: DiskOperation,
     path: string,
     body: (file: SimFile) => Effect.Effect<A, DiskFailed>
   ) =>
-    ask(operation, path, () => {
+    run(operation, path, () => {
       const file = image.file(path)
       return file === undefined ? failed(operation, path, "NotFound") : body(file)
     })
 
   return {
     makeDirectory: (path) =>
-      ask("makeDirectory", path, () => Effect.sync(() => image.makeDirectory(path))),
+      run("makeDirectory", path, () => Effect.sync(() => image.makeDirectory(path))),
     open: (path, mode) =>
       Effect.andThen(
-        mode === "create" ? ask("open", path, () => create(image, path)) : Effect.void,
-        askFile("open", path, (file) =>
+        mode === "create" ? run("open", path, () => create(image, path)) : Effect.void,
+        runOnFile("open", path, (file) =>
           Effect.succeed(SimHandle.open(process, file, mode === "read"))
         )
       ),
     list: (directory) =>
-      ask("list", directory, () =>
+      run("list", directory, () =>
         image.hasDirectory(directory)
           ? Effect.succeed(image.list(directory))
           : failed("list", directory, "NotFound")
       ),
     rename: (from, to) =>
-      askFile("rename", from, (file) => Effect.sync(() => image.rename(file, to))),
-    remove: (path) => askFile("remove", path, (file) => Effect.sync(() => image.remove(file))),
+      runOnFile("rename", from, (file) => Effect.sync(() => image.rename(file, to))),
+    remove: (path) => runOnFile("remove", path, (file) => Effect.sync(() => image.remove(file))),
     syncDirectory: (directory) =>
-      ask("syncDirectory", directory, () => Effect.sync(() => image.syncDirectory(directory))),
+      run("syncDirectory", directory, () => Effect.sync(() => image.syncDirectory(directory))),
     lock: (directory) =>
       Effect.acquireRelease(
-        ask("lock", directory, () =>
+        run("lock", directory, () =>
           image.lock(directory, process.life) ? Effect.void : failed("lock", directory, "InUse")
         ),
         () => Effect.sync(() => image.unlock(directory, process.life))

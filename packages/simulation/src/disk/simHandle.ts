@@ -1,17 +1,18 @@
+/** Implements `DiskFile`, the handle of an open file, on a simulated disk. */
 import type { DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { answer, type DiskHooks, failed } from "./DiskHooks.ts"
+import { runWithHooks, type DiskHooks, failed } from "./DiskHooks.ts"
 import type { DiskImage, Life } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 
-/** An open file. It goes on with the bytes when the name is changed or removed. */
+/** Opens `file`. The handle stays valid if the file is renamed or removed. */
 export const open = (
   process: { readonly image: DiskImage; readonly hooks: DiskHooks; readonly life: Life },
   file: SimFile,
   isReadOnly: boolean
 ): DiskFile => {
   const writeAt: DiskFile["writeAt"] = (offset, bytes) =>
-    answer(process, "writeAt", file.path, () => {
+    runWithHooks(process, "writeAt", file.path, () => {
       if (isReadOnly) return failed("writeAt", file.path, "Denied")
       const { capacityBytes, usedBytes } = process.image
       const more = offset + bytes.length - file.size
@@ -20,17 +21,19 @@ export const open = (
         : Effect.sync(() => file.write(offset, bytes))
     })
   const sync = (keep: () => void, lose: () => void) =>
-    Effect.suspend(() => answer(process, "sync", file.path, () => Effect.sync(keep), lose))
+    Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(keep), lose))
   return {
-    size: Effect.suspend(() => answer(process, "size", file.path, () => Effect.succeed(file.size))),
+    size: Effect.suspend(() =>
+      runWithHooks(process, "size", file.path, () => Effect.succeed(file.size))
+    ),
     readAt: (offset, length) =>
-      answer(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
+      runWithHooks(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
     writeAt,
     sync: sync(
       () => file.sync(),
       () => file.loseWaiting()
     ),
-    // A crash may cut it in the middle, so for the hooks it is two operations.
+    // The hooks see two operations, so that a crash can happen between the write and the sync.
     writeDurably: (offset, bytes) =>
       Effect.andThen(
         writeAt(offset, bytes),

@@ -1,6 +1,6 @@
 /**
- * One life of a simulated process: its own Scheduler and Clock, so that it can stop alone. Processes share
- * nothing but the simulated network and disks.
+ * A simulated process, from its start to its exit or crash. It has its own Scheduler and Clock, so that it
+ * can be stopped independently. Processes share only the simulated network and disks.
  *
  * ```
  *   running <--> paused
@@ -10,8 +10,8 @@
  *
  * **Gotchas**
  *
- * A crash is not an interrupt: no finalizer runs, nothing is flushed, no goodbye is sent (SIM3). The fiber
- * that is running goes on until it suspends, so whatever it reaches then asks `isAlive`.
+ * A crash is not an interrupt: no finalizer runs, and nothing is flushed or sent (SIM3). The running fiber
+ * continues until it suspends, so simulated I/O must check `isAlive`.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -24,16 +24,16 @@ import type { SimKernel } from "./SimKernel.ts"
 export class SimProcess {
   readonly kernel: SimKernel
   readonly name: string
-  /** Tells processes apart in the hash of a run. */
+  /** Identifies the process in the hash of a run. */
   readonly number: number
   /** How far the wall clock of the machine is from true time. */
   wallOffsetMs = 0
   readonly clock: Clock.Clock
   private readonly scheduler: Scheduler.Scheduler
   private state: "running" | "paused" | "ended" = "running"
-  private held: Array<() => void> = []
-  private fuse = Infinity
-  private onFuse: () => void = () => {}
+  private buffered: Array<() => void> = []
+  private tasksUntilCallback = Infinity
+  private callback: () => void = () => {}
 
   constructor(kernel: SimKernel, name: string, number: number) {
     this.kernel = kernel
@@ -41,7 +41,7 @@ export class SimProcess {
     this.number = number
     this.clock = simClock(this)
     const dispatcher: Scheduler.SchedulerDispatcher = {
-      // Without the priority: that one task comes before another is no promise of the program.
+      // The priority is ignored, because programs must not rely on task order.
       scheduleTask: (run) => kernel.schedule(this, run),
       flush: () => kernel.drain()
     }
@@ -64,29 +64,29 @@ export class SimProcess {
     )
   }
 
-  /** Every wake-up of this process comes through here. */
+  /** Runs a task of this process. Buffers the task if the process is paused, and drops it if it has ended. */
   deliver(run: () => void): void {
     if (this.state === "running") {
       run()
-      if (--this.fuse <= 0) this.blow()
-    } else if (this.state === "paused") this.held.push(run)
+      if (--this.tasksUntilCallback <= 0) this.fireCallback()
+    } else if (this.state === "paused") this.buffered.push(run)
   }
 
-  /** Nothing of this process runs again, and no finalizer does. */
+  /** Ends the process without running any further task or finalizer. */
   end(): void {
     if (this.state === "ended") return
     this.state = "ended"
-    this.held = []
-    this.fuse = Infinity
+    this.buffered = []
+    this.tasksUntilCallback = Infinity
   }
 
-  /** Calls `then` between two tasks, after so many more of them: in the midst of whatever it does. */
+  /** Calls `then` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
   after(tasks: number, then: () => void): void {
-    this.fuse = tasks
-    this.onFuse = then
+    this.tasksUntilCallback = tasks
+    this.callback = then
   }
 
-  /** Stands still while time goes on for all others. */
+  /** Suspends this process while simulated time continues. */
   pause(): void {
     if (this.state === "running") this.state = "paused"
   }
@@ -94,15 +94,15 @@ export class SimProcess {
   resume(): void {
     if (this.state !== "paused") return
     this.state = "running"
-    const held = this.held
-    this.held = []
+    const buffered = this.buffered
+    this.buffered = []
     this.kernel.enter(() => {
-      for (const run of held) this.kernel.schedule(this, run)
+      for (const run of buffered) this.kernel.schedule(this, run)
     })
   }
 
-  private blow(): void {
-    this.fuse = Infinity
-    this.onFuse()
+  private fireCallback(): void {
+    this.tasksUntilCallback = Infinity
+    this.callback()
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The network of a run: machines, the ways between them, who listens where, and the connections. Every
- * packet is a timer of the kernel; what goes wrong is told by faults and by nothing else (SIM5).
+ * The network of a run: hosts, links, listeners and connections. Every packet is a kernel timer. The network
+ * fails only through injected faults (SIM5).
  */
 import type * as Address from "@distri/core/transport/Address"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -8,20 +8,20 @@ import { SimProcess } from "../kernel/SimProcess.ts"
 import type { Host } from "./Host.ts"
 import { Link } from "./Link.ts"
 import type { NetProfile } from "./NetProfile.ts"
-import { type Place, SimConnection, type Side } from "./SimConnection.ts"
+import { type Endpoint, SimConnection, type Side } from "./SimConnection.ts"
 
-/** Somebody who waits for connections at an address. */
-export interface Listening extends Place {
+/** A process that accepts connections at an address. */
+export interface Listening extends Endpoint {
   readonly onConnection: (connection: SimConnection, side: Side) => void
 }
 
 export class SimNet {
-  /** Owns what is under way. */
+  /** A pseudo-process that owns the timers of packets in flight. */
   readonly process: SimProcess
   readonly listening = new Map<Address.Address, Listening>()
   private readonly seed: number
   private readonly profile: NetProfile
-  /** By the part of an address before the port. */
+  /** Keyed by IP address. */
   private readonly hosts = new Map<string, Host>()
   private readonly links = new Map<string, Link>()
   private readonly connections = new Set<SimConnection>()
@@ -38,13 +38,15 @@ export class SimNet {
   }
 
   addHost(name: string, ip: string): Host {
-    const host: Host = { name, isDark: false }
+    const host: Host = { name, isPoweredOff: false }
     this.hosts.set(ip, host)
     return host
   }
 
-  /** From now on `host` has this address, beside those that it had; without one, nothing answers there. */
-  settle(ip: string, host: Host = { name: ip, isDark: true }): void {
+  /**
+   * Assigns `ip` to `host`, in addition to its other addresses. Without `host`, packets to `ip` are dropped.
+   */
+  assignIp(ip: string, host: Host = { name: ip, isPoweredOff: true }): void {
     this.hosts.set(ip, host)
   }
 
@@ -66,34 +68,36 @@ export class SimNet {
     return link
   }
 
-  connect(from: Place, to: Place): SimConnection {
+  connect(from: Endpoint, to: Endpoint): SimConnection {
     const links = [
       this.link(from.host.name, to.host.name),
       this.link(to.host.name, from.host.name)
     ] as const
     const connection = new SimConnection(this.process, from, to, links)
-    for (const known of this.connections) if (known.isOver) this.connections.delete(known)
+    for (const known of this.connections) if (known.isFullyClosed) this.connections.delete(known)
     this.connections.add(connection)
     return connection
   }
 
-  /** Those between two machines that at least one of them holds open. */
+  /** The connections between two machines that are open on at least one side. */
   between(one: string, other: string): ReadonlyArray<SimConnection> {
-    return [...this.connections].filter(({ isOver, left, right }) => {
+    return [...this.connections].filter(({ isFullyClosed, left, right }) => {
       const names = [left.host.name, right.host.name]
-      return !isOver && names.includes(one) && names.includes(other)
+      return !isFullyClosed && names.includes(one) && names.includes(other)
     })
   }
 
-  /** A process is gone. Its system ends what it left open, unless the machine went with it. */
-  end({ host, process }: Place): void {
+  /**
+   * Removes the listeners of an ended process and closes its connections, silently if the machine lost power.
+   */
+  end({ host, process }: Endpoint): void {
     for (const [address, { process: owner }] of this.listening) {
       if (owner === process) this.listening.delete(address)
     }
     for (const connection of this.connections) {
       const side = connection.sideOf(process)
       if (side === undefined) continue
-      if (host.isDark) connection.vanish(side)
+      if (host.isPoweredOff) connection.powerOff(side)
       else connection.close(side)
     }
   }

@@ -1,10 +1,9 @@
 /**
- * The disk of one machine, as a write-ahead log of atomic batches. What is written waits until it is
- * synced; a crash keeps all that was, and of the rest the first batches, as many as the fault says (SIM4),
- * and perhaps a part of the next. Each batch says how long it is, so recovery drops the torn one as if it had
- * not been written.
+ * The disk of a simulated Raft node: a write-ahead log of atomic batches. A crash keeps all synced batches, a
+ * prefix of the unsynced ones whose length the fault determines (SIM4), and possibly part of the next batch.
+ * Each batch records its length, so recovery detects and drops a torn batch.
  *
- * As a `DiskImage` it shows what is synced, and that alone.
+ * The `DiskImage` interface exposes only synced data.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { HardState } from "@distri/raft/HardState"
@@ -14,15 +13,15 @@ import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { ShellBreaks } from "./Breaks.ts"
 import type { DiskImage } from "./Invariant.ts"
-import type { MachineImage } from "./Machine.ts"
+import type { StateMachineImage } from "./StateMachine.ts"
 
-/** What a crash makes of the batches that are not synced. */
+/** How much of the unsynced data survives a crash. */
 interface CrashOutcome {
   readonly keepRatio: number
   readonly isTorn: boolean
 }
 
-/** A batch as it stands on the disk: its entries, of which there should be `length`, and an end mark. */
+/** A batch as found after a crash. It is complete if it has `length` entries and an end marker. */
 interface Written {
   readonly batch: Batch
   readonly length: number
@@ -37,10 +36,10 @@ export class Disk implements DiskImage {
   private before: LogIndex
   private entries: Array<Entry> = []
   private unsynced: Array<Batch> = []
-  private readonly images = new Map<string, MachineImage>()
+  private readonly images = new Map<string, StateMachineImage>()
   private readonly breaks: ShellBreaks
 
-  constructor(restored: Restored, image: MachineImage, breaks: ShellBreaks) {
+  constructor(restored: Restored, image: StateMachineImage, breaks: ShellBreaks) {
     this.hardState = restored.hardState
     this.snapshot = restored.snapshot
     this.before = restored.snapshot.index
@@ -74,16 +73,16 @@ export class Disk implements DiskImage {
     this.unsynced.push(batch)
   }
 
-  /** The oldest batch that waits is durable from now on. */
+  /** Makes the oldest unsynced batch durable. */
   syncOne(): Batch {
     const batch = this.unsynced.shift()!
-    this.take(batch)
+    this.persist(batch)
     return batch
   }
 
-  /** Keeps the bytes of a snapshot, complete and synced. Older ones make room, unless they are in use. */
-  store(snapshot: SnapshotMeta, image: MachineImage): void {
-    // One that comes again is the newest, or it would be the first to go.
+  /** Stores a snapshot durably. Above `snapshotsKept`, evicts the oldest snapshots that are not in use. */
+  store(snapshot: SnapshotMeta, image: StateMachineImage): void {
+    // Delete first, so that a snapshot that is stored again moves to the end of the eviction order.
     this.images.delete(snapshot.reference)
     this.images.set(snapshot.reference, image)
     for (const reference of this.images.keys()) {
@@ -95,11 +94,11 @@ export class Disk implements DiskImage {
     }
   }
 
-  image(reference: string): MachineImage | undefined {
+  image(reference: string): StateMachineImage | undefined {
     return this.images.get(reference)
   }
 
-  /** An own snapshot takes the place of the entries before `keepFrom`. */
+  /** Replaces the entries before `keepFrom` with a snapshot that this node took. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     this.snapshot = snapshot
     if (keepFrom <= this.firstIndex) return
@@ -122,7 +121,7 @@ export class Disk implements DiskImage {
     this.recover(written)
   }
 
-  /** What a node begins with that starts on this disk. */
+  /** The state that a node restores when it starts from this disk. */
   restored(): Restored {
     const { hardState, snapshot, entries, breaks } = this
     return {
@@ -133,16 +132,16 @@ export class Disk implements DiskImage {
     }
   }
 
-  /** Reads what a crash left behind what was synced, up to the first batch that is not whole. */
+  /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
   private recover(written: ReadonlyArray<Written>): void {
     for (const { batch, length, hasEnd } of written) {
       const isWhole = hasEnd && batch.entries.length === length
       if (!isWhole && this.breaks.acceptTornBatch !== true) return
-      this.take(batch)
+      this.persist(batch)
     }
   }
 
-  private take(batch: Batch): void {
+  private persist(batch: Batch): void {
     this.hardState = batch.hardState
     if (batch.snapshot !== undefined) {
       this.snapshot = batch.snapshot

@@ -1,10 +1,10 @@
 /**
- * Judges what the clients saw, at the end of a run: can it have happened one operation after another on one
- * copy of the registers? It trusts nothing of the cloud.
+ * Checks at the end of a run that the clients' operations on the registers are linearizable. It uses only
+ * what the clients observed, and no node state.
  */
 import { Linearizability, Register } from "../checker/index.ts"
 import type { Model } from "../checker/Model.ts"
-import type { Operation as Judged } from "../checker/Operation.ts"
+import type { Operation as CheckerOperation } from "../checker/Operation.ts"
 import type { Operation } from "./History.ts"
 import type { Invariant } from "./Invariant.ts"
 
@@ -23,13 +23,18 @@ export const linearizable: Invariant = {
   title: "Linearizable",
   on: ["Ended"],
   make: () => (world) => {
-    const report = Linearizability.check(registers, world.history.operations.flatMap(judged))
+    const report = Linearizability.check(
+      registers,
+      world.history.operations.flatMap(toCheckerOperations)
+    )
     return report._tag === "Linearizable" ? undefined : Linearizability.describe(registers, report)
   }
 }
 
-/** A read without an answer says nothing. */
-const judged = (operation: Operation): ReadonlyArray<Judged<Input, Output>> => {
+/** Converts an operation for the checker. Unanswered reads are dropped, because they constrain nothing. */
+const toCheckerOperations = (
+  operation: Operation
+): ReadonlyArray<CheckerOperation<Input, Output>> => {
   const { client, kind, key, value, expected, calledAt, answeredAt, result } = operation
   if (kind === "read" && answeredAt === undefined) return []
   const input: Input =

@@ -1,8 +1,10 @@
 /**
- * One machine with the shell of a node in small: it feeds the core with events, and carries out what comes
- * of them in the order a real shell would. A crash ends a life: whatever that life had set to happen is
- * void (SIM3), and the next life begins with what the disk holds. A paused process runs nothing; what comes
- * meanwhile waits, and of the ticks it missed it takes one, after the messages.
+ * A simulated Raft node: it passes events to the Raft core and executes the output in the same order as a
+ * real node.
+ *
+ * `life` increases at every start and crash. Tasks scheduled under an earlier value are dropped (SIM3), and a
+ * restart restores only what is on disk. A paused process buffers incoming work. When it resumes, it runs
+ * that work first, then one tick in place of all missed ticks.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -20,9 +22,9 @@ import { Disk } from "./Disk.ts"
 import type { Task } from "./EventHeap.ts"
 import type { Crash, CrashPoint, Fault } from "./Fault.ts"
 import type { SimNode } from "./Invariant.ts"
-import { emptyImage, Machine } from "./Machine.ts"
+import { emptyImage, StateMachine } from "./StateMachine.ts"
 import { Applier } from "./process/Applier.ts"
-import { Pace } from "./process/Pace.ts"
+import { SpeedProfile } from "./process/SpeedProfile.ts"
 import { Requests } from "./process/Requests.ts"
 import { Writer } from "./process/Writer.ts"
 
@@ -34,27 +36,27 @@ export class Process implements SimNode {
   id: IncarnationId
   raft: RaftView | undefined = undefined
   disk: Disk
-  machine: Machine
+  machine: StateMachine
   limits: RaftConfig
   life = 0
-  /** A spare machine that was never part of the cloud does not run. */
-  isFounded: boolean
+  /** False for a spare machine that has never been added to the cluster, and so does not run. */
+  isProvisioned: boolean
   applier: Applier
   requests: Requests
-  /** Of the life before, while this node is down. */
+  /** The configuration at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
-  readonly pace: Pace
+  readonly speed: SpeedProfile
 
   private incarnation = 1
   private core: Raft | undefined = undefined
   private writer: Writer
   private armed: Crash | undefined = undefined
-  /** What pauses it now: it runs again when all of them have ended. */
+  /** The active pause faults. The process resumes when all have ended. */
   private readonly pauses = new Set<Fault | undefined>()
-  private held: Array<Task> = []
+  private buffered: Array<Task> = []
   private missedTicks = 0
   private isDraining = false
-  private isTurnSet = false
+  private isDrainScheduled = false
   private env = { random: () => 0 }
 
   constructor(cloud: Cloud, number: number, restored: Restored | undefined) {
@@ -63,14 +65,14 @@ export class Process implements SimNode {
     this.name = `n${number + 1}`
     this.breaks = cloud.breaks
     this.id = `${this.name}/1`
-    this.isFounded = restored !== undefined
+    this.isProvisioned = restored !== undefined
     this.limits = { ...cloud.config, id: this.id, breaks: cloud.breaks }
     this.disk = this.emptyDisk(restored)
-    this.machine = new Machine(emptyImage(this.disk.snapshot.index))
+    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
-    this.pace = new Pace(cloud.seed, this.name, cloud.profile)
+    this.speed = new SpeedProfile(cloud.seed, this.name, cloud.profile)
   }
 
   get isUp(): boolean {
@@ -83,7 +85,7 @@ export class Process implements SimNode {
 
   /** The wall clock of this machine. */
   clockMs(): number {
-    return this.pace.clockMs(this.cloud.nowMs)
+    return this.speed.clockMs(this.cloud.nowMs)
   }
 
   start(): void {
@@ -92,24 +94,24 @@ export class Process implements SimNode {
     const { cloud, disk } = this
     const random = new Random(cloud.seed, `${this.name}#${this.life}`)
     this.env = { random: () => random.next() }
-    this.machine = new Machine(disk.image(disk.snapshot.reference)!)
+    this.machine = new StateMachine(disk.image(disk.snapshot.reference)!)
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
     this.armed = undefined
     this.pauses.clear()
     this.isDraining = false
-    this.isTurnSet = false
+    this.isDrainScheduled = false
     this.missedTicks = 0
     cloud.stepping = this
     this.core = make(this.limits, disk.restored())
     this.raft = view(this.core)
     cloud.emit({ _tag: "Started", node: this })
-    this.setTick(this.pace.firstTickMs())
-    this.pump()
+    this.scheduleTick(this.speed.firstTickMs())
+    this.scheduleDrain()
   }
 
-  /** What this life had set to happen is void from now on. */
+  /** Crashes the process, invalidates its scheduled tasks, and schedules its restart. */
   crash(fault: Crash): void {
     if (this.core === undefined) return
     this.life++
@@ -117,14 +119,14 @@ export class Process implements SimNode {
     this.core = undefined
     this.raft = undefined
     this.armed = undefined
-    this.held = []
+    this.buffered = []
     this.disk.crash(fault)
     this.cloud.emit({ _tag: "Crashed", node: this })
     if (fault.losesDisk && this.cloud.canLoseDisk(this)) this.loseDisk()
     this.cloud.heap.set(this.cloud.nowMs + fault.downMs, () => this.start())
   }
 
-  /** To crash at the next passing of a point, or in a second. */
+  /** Schedules a crash for when the process next reaches `fault.point`, or after one second at the latest. */
   arm(fault: Crash): void {
     if (fault.point === "now") return this.crash(fault)
     this.armed = fault
@@ -133,8 +135,8 @@ export class Process implements SimNode {
     })
   }
 
-  /** Crashes here if a fault says so. Whoever calls it does nothing more then. */
-  passes(point: CrashPoint): boolean {
+  /** Crashes the process if a crash is armed for `point`. If this returns true, the caller must stop. */
+  crashesAt(point: CrashPoint): boolean {
     if (this.armed?.point !== point) return false
     this.crash(this.armed)
     return true
@@ -148,20 +150,20 @@ export class Process implements SimNode {
     if (this.core !== undefined) this.pauses.add(by)
   }
 
-  /** A pause of an earlier life has ended with that life. */
+  /** Ends one pause. Does nothing if a restart has already cleared that pause. */
   resume(by?: Fault): void {
     if (!this.pauses.delete(by) || this.pauses.size > 0) return
-    const { held, life } = this
-    this.held = []
+    const { buffered, life } = this
+    this.buffered = []
     const missed = this.missedTicks
     this.missedTicks = 0
     const catchesUp = this.breaks.catchUpMissedTicks === true
     if (catchesUp) for (let tick = 0; tick < missed; tick++) this.step({ _tag: "Ticked" })
-    for (const task of held) if (life === this.life) task()
+    for (const task of buffered) if (life === this.life) task()
     if (missed > 0 && !catchesUp && life === this.life) this.step({ _tag: "Ticked" })
   }
 
-  /** Runs the task in this life of the process, and not while it is paused. */
+  /** Schedules a task. A crash cancels the task, and a pause defers it. */
   after(ms: number, task: Task): void {
     const { life } = this
     this.cloud.heap.set(this.cloud.nowMs + ms, () => {
@@ -171,32 +173,32 @@ export class Process implements SimNode {
 
   receive(message: Message): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.held.push(() => this.step({ _tag: "Received", message }))
+    if (this.pauses.size > 0) this.buffered.push(() => this.step({ _tag: "Received", message }))
     else this.step({ _tag: "Received", message })
   }
 
-  /** Does what a process does when a call from outside reaches it; nothing when it is down. */
+  /** Runs a task now. Buffers the task if the process is paused, and drops it if the process is down. */
   run(task: Task): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.held.push(task)
+    if (this.pauses.size > 0) this.buffered.push(task)
     else task()
   }
 
-  /** Gives the core an event, and carries out what comes of it. Says whether the process still lives. */
+  /** Passes an event to the Raft core and processes the output. Returns whether the process is still up. */
   step(event: Event): boolean {
     const { core, cloud, life } = this
     if (core === undefined) return false
     cloud.stepping = this
     step(core, event, this.env)
     cloud.emit({ _tag: "Stepped", node: this, event })
-    this.pump()
+    this.scheduleDrain()
     return life === this.life
   }
 
-  /** Says whether the process still lives. */
+  /** Returns false if the process crashed between two messages. */
   sendAll(messages: ReadonlyArray<Message>): boolean {
     for (let at = 0; at < messages.length; at++) {
-      if (at > 0 && this.passes("betweenSends")) return false
+      if (at > 0 && this.crashesAt("betweenSends")) return false
       this.cloud.send(this, messages[at]!)
     }
     return true
@@ -211,7 +213,7 @@ export class Process implements SimNode {
       this.limits = { ...this.limits, id: this.id }
     }
     this.disk = this.emptyDisk(keepsId ? cloud.founding : undefined)
-    this.machine = new Machine(emptyImage(this.disk.snapshot.index))
+    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
     cloud.rename(this, keepsId ? undefined : id)
     cloud.emit({ _tag: "DiskLost", node: this, id, disk })
   }
@@ -221,22 +223,22 @@ export class Process implements SimNode {
     return new Disk(begin, emptyImage(begin.snapshot.index), this.breaks)
   }
 
-  private setTick(ms: number): void {
+  private scheduleTick(ms: number): void {
     const { life, cloud } = this
     cloud.heap.set(cloud.nowMs + ms, () => {
       if (life !== this.life) return
-      this.setTick(this.pace.tickMs())
+      this.scheduleTick(this.speed.tickMs())
       if (this.pauses.size > 0) this.missedTicks++
       else this.step({ _tag: "Ticked" })
     })
   }
 
-  private pump(): void {
-    if (this.isDraining || this.isTurnSet) return
+  private scheduleDrain(): void {
+    if (this.isDraining || this.isDrainScheduled) return
     if (this.cloud.profile.turnMaxMs === 0) return this.drain()
-    this.isTurnSet = true
-    this.after(this.pace.turnMs(), () => {
-      this.isTurnSet = false
+    this.isDrainScheduled = true
+    this.after(this.speed.turnMs(), () => {
+      this.isDrainScheduled = false
       this.drain()
     })
   }
@@ -245,14 +247,14 @@ export class Process implements SimNode {
     const { core, life } = this
     if (core === undefined) return
     this.isDraining = true
-    while (life === this.life && hasOutput(core)) this.carryOut(take(core))
+    while (life === this.life && hasOutput(core)) this.execute(take(core))
     if (life === this.life) this.isDraining = false
   }
 
-  private carryOut(output: Output): void {
+  private execute(output: Output): void {
     const { life } = this
     this.cloud.emit({ _tag: "Took", node: this, output })
-    if (this.passes("beforeWrite")) return
+    if (this.crashesAt("beforeWrite")) return
     if (!this.sendAll(output.messages)) return
     this.requests.onOutput(output)
     if (output.persist !== undefined) this.writer.write(output.persist)

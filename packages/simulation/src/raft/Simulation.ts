@@ -1,7 +1,6 @@
 /**
- * Runs one simulated cloud from its founding to its end: a time with faults and clients, then the healing
- * (RA18), short stalls, and a comparison of final states. A run is a function of its options: the same
- * options give the same events, whatever else the process does (SIM1).
+ * Runs one Raft simulation: a fault phase under client load, the liveness phase (RA18) with short stalls, and
+ * a comparison of the final states. The same options always produce the same events (SIM1).
  */
 import { InvariantViolation } from "@distri/raft/invariant"
 import { Client } from "./Client.ts"
@@ -10,13 +9,21 @@ import { describeEvent } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
 import { Faults } from "./Faults.ts"
 import { Random } from "../random/Random.ts"
-import { canHeal, disturb, notCalm, notCommitting, notEqual, notLed, stall } from "./healing.ts"
+import {
+  canRecover,
+  sendDisruptiveVotes,
+  checkLeaderStable,
+  checkCommits,
+  checkConverged,
+  checkLeader,
+  scheduleStalls
+} from "./liveness.ts"
 import type { Invariant } from "./Invariant.ts"
 import { invariants } from "./invariants/index.ts"
 import { BudgetExceeded, Journal } from "./Journal.ts"
 import { linearizable } from "./Linearizable.ts"
 import { Operator } from "./Operator.ts"
-import { drawMinority, notLedWithout } from "./minority.ts"
+import { drawMinority, checkMajorityLeader } from "./minority.ts"
 import { drawProfile } from "./Profile.ts"
 import { leaderOf } from "./quorums.ts"
 import type { Report, RunOptions } from "./Report.ts"
@@ -24,13 +31,13 @@ import { drawFaults } from "./Swarm.ts"
 
 const spares = 2
 const settleMs = 3_000
-/** How often ten election timeouts may pass again before RA18 is broken; most runs need none of it. */
+/** How many extra waits of ten election timeouts RA18 allows after split votes. Most runs need none. */
 const splitVotesRounds = 2
 
-/** What every run is checked against, beside RA17 and RA18. */
+/** The invariants checked by default, in addition to RA17 and RA18. */
 export const allInvariants: ReadonlyArray<Invariant> = [...invariants, linearizable]
 
-/** The faults of a run that is not told its faults. */
+/** Draws the faults of a run whose options list none. */
 export const faultsOf = ({
   seed,
   nodes,
@@ -58,11 +65,11 @@ export const run = (options: RunOptions): Report => {
     try {
       what()
     } catch (cause) {
-      blame(cloud, journal, cause)
+      recordException(cloud, journal, cause)
     }
   }
   const clients = options.clients ?? profile.clients
-  guarded(() => live(cloud, journal, clients, faults, durationMs))
+  guarded(() => runPhases(cloud, journal, clients, faults, durationMs))
   const { network } = cloud
   return {
     seed,
@@ -76,7 +83,7 @@ export const run = (options: RunOptions): Report => {
     clients,
     stats: {
       ...journal.stats,
-      quorumLost: canHeal(cloud) ? 0 : 1,
+      quorumLost: canRecover(cloud) ? 0 : 1,
       messages: network.sent,
       dropped: network.dropped
     }
@@ -84,8 +91,8 @@ export const run = (options: RunOptions): Report => {
 }
 
 /**
- * As `run`; one seed of twenty is run again and has to end with the same hash (RA17). What differs then came
- * from outside of the simulation.
+ * Like `run`, but runs every twentieth seed twice and requires equal hashes (RA17). A difference means that
+ * something outside the simulation influenced the run.
  */
 export const runTwice = (options: RunOptions): Report => {
   const report = run(options)
@@ -96,7 +103,7 @@ export const runTwice = (options: RunOptions): Report => {
   return { ...report, broken: { rule: "RA17", detail, atMs: report.simulatedMs } }
 }
 
-const live = (
+const runPhases = (
   cloud: Cloud,
   journal: Journal,
   clientCount: number,
@@ -106,79 +113,80 @@ const live = (
   const operator = new Operator(cloud)
   const faults = new Faults(cloud, operator, faultList)
   const clients = Array.from({ length: clientCount }, (_, number) => new Client(cloud, number))
-  for (const node of cloud.nodes) if (node.isFounded) node.start()
+  for (const node of cloud.nodes) if (node.isProvisioned) node.start()
   advance(cloud, journal, durationMs)
   faults.heal()
-  // What is lost for good is not asked to heal; what was promised before is still judged.
-  const heals = canHeal(cloud)
-  if (heals) heal(cloud, journal, clientCount > 0)
+  // If the cluster cannot recover, skip the liveness checks. The safety invariants still apply.
+  const isRecoverable = canRecover(cloud)
+  if (isRecoverable) runLivenessPhase(cloud, journal, clientCount > 0)
   for (const client of clients) client.stop()
   advance(cloud, journal, settleMs)
-  if (heals) {
-    // A follower with a window of one message takes its time, but it may not stand still.
-    for (let before = -1; notEqual(cloud) !== undefined && applied(cloud) > before;) {
+  if (isRecoverable) {
+    // A follower with a window of one message catches up slowly, so wait as long as there is progress.
+    for (let before = -1; checkConverged(cloud) !== undefined && applied(cloud) > before;) {
       before = applied(cloud)
       advance(cloud, journal, settleMs)
     }
-    if (canHeal(cloud)) journal.judge(notEqual(cloud), cloud.nowMs)
+    if (canRecover(cloud)) journal.recordLiveness(checkConverged(cloud), cloud.nowMs)
   }
   if (journal.broken === undefined) cloud.emit({ _tag: "Ended" })
 }
 
-/** RA18: in six of ten runs a minority stays away for a while, and comes back to a majority that goes on. */
-const heal = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
+/** Checks RA18. In six of ten runs, a minority is cut off first, and the majority must continue without it. */
+const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
   const timeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
-  const wait = (ms: number, notLed: () => string | undefined): void => {
+  const wait = (ms: number, checkLeader: () => string | undefined): void => {
     const { acknowledged } = history
-    const problem = () => notLed() ?? (hasClients ? notCommitting(cloud, acknowledged) : undefined)
+    const problem = () =>
+      checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledged) : undefined)
     let term = highestTerm(cloud)
     advance(cloud, journal, ms)
-    // Votes are split by chance, most of all where each voter is needed and nobody asks before it campaigns. Where
-    // no term began, none were.
+    // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
+    // no new term began, a split vote is not the cause.
     for (let more = 0; more < splitVotesRounds && problem() !== undefined; more++) {
       if (highestTerm(cloud) === term) break
       term = highestTerm(cloud)
       journal.stats.lateElections++
       advance(cloud, journal, ms)
     }
-    judge(problem())
+    recordLiveness(problem())
   }
-  // A change that was on its way may leave a configuration whose majority lost its disks before.
-  const judge = (problem: string | undefined): void => {
-    if (problem !== undefined && canHeal(cloud)) journal.judge(problem, cloud.nowMs)
+  // Check `canRecover` again: a pending change may have produced a configuration whose majority lost its disks.
+  const recordLiveness = (problem: string | undefined): void => {
+    if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
   }
-  // Without both a removed node that does not know of it, or one that was cut off, may depose a leader.
-  const isCalm = config.preVote && config.checkQuorum
+  // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
+  const expectsStableLeader = config.preVote && config.checkQuorum
   const isCut = random.chance(0.6)
   if (isCut) advance(cloud, journal, random.between(0, 2_000))
   const minority = isCut ? drawMinority(cloud, random) : undefined
   let term = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
-    wait(timeoutsMs, () => notLedWithout(cloud, minority))
+    wait(timeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
     term = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minoritiesCut++
   }
-  wait(timeoutsMs, () => notLed(cloud))
-  if (minority !== undefined && isCalm) judge(notCalm(cloud, term))
+  wait(timeoutsMs, () => checkLeader(cloud))
+  if (minority !== undefined && expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
   term = leaderOf(cloud)?.raft?.term ?? 0
-  disturb(cloud, random)
-  advance(cloud, journal, stall(cloud))
-  if (isCalm) judge(notCalm(cloud, term))
-  if (canHeal(cloud)) journal.stats.healed++
+  sendDisruptiveVotes(cloud, random)
+  advance(cloud, journal, scheduleStalls(cloud))
+  if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
+  if (canRecover(cloud)) journal.stats.healed++
 }
 
 const highestTerm = ({ nodes }: Cloud): number =>
   Math.max(...nodes.map(({ raft }) => raft?.term ?? 0))
 
-/** By all nodes together: it only grows while nothing crashes. */
+/** The sum of all applied indexes. Without crashes it never decreases, so it measures progress. */
 const applied = (cloud: Cloud): number =>
   cloud.nodes.reduce((sum, { machine }) => sum + machine.applied, 0)
 
-/** Lets so much time pass, or less if a rule breaks. */
+/** Advances simulated time by `ms`, stopping early at a violation. */
 const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   const untilMs = cloud.nowMs + ms
   const { heap } = cloud
@@ -189,11 +197,13 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   if (journal.broken === undefined) cloud.nowMs = untilMs
 }
 
-/** A node that stops because of a broken rule breaks that rule; anything else thrown is a bug as well. */
-const blame = (cloud: Cloud, journal: Journal, cause: unknown): void => {
+/**
+ * Records an exception as a violation: of the rule that an `InvariantViolation` names, or else as "Thrown".
+ */
+const recordException = (cloud: Cloud, journal: Journal, cause: unknown): void => {
   const message = cause instanceof Error ? cause.message : String(cause)
   if (cause instanceof BudgetExceeded) return journal.breakRule(cause.name, message, cloud.nowMs)
-  const name = cloud.stepping?.name ?? "nobody"
+  const name = cloud.stepping?.name ?? "an unknown node"
   const isRule = cause instanceof InvariantViolation
   const rule = isRule ? message.slice(0, message.indexOf(":")) : "Thrown"
   const trace = isRule || !(cause instanceof Error) ? "" : `\n${cause.stack}`

@@ -1,10 +1,10 @@
-/** Events, faults and failures as lines for a reader. */
+/** Formats the events, faults and failures of the Raft simulator as text. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"
 import type { Fault } from "./Fault.ts"
 import type { Operation } from "./History.ts"
-import type { Noted } from "./Journal.ts"
+import type { TimedEvent } from "./Journal.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { schedules } from "./Schedule.ts"
 
@@ -66,7 +66,7 @@ const eventText = (event: Event): string => {
       return `was asked for a change: ${transition} ${steps === "" ? "leave joint" : steps}`
     }
     case "Persisted":
-      return `knows batch ${event.batch} to be durable`
+      return `persisted batch ${event.batch}`
     case "Applied":
       return `applied up to ${event.index}`
     case "SnapshotTaken":
@@ -77,7 +77,7 @@ const eventText = (event: Event): string => {
     case "PeerUnreachable":
       return `cannot reach ${event.peer}`
     case "TransferRequested":
-      return `shall hand leadership to ${event.to}`
+      return `was asked to transfer leadership to ${event.to}`
     default:
       return event._tag
   }
@@ -98,10 +98,10 @@ const operationText = (operation: Operation): string => {
 const describeFault = ({ at, kind, ...rest }: Fault): string =>
   `${String(at).padStart(7)} ms  ${kind} ${JSON.stringify(rest)}`
 
-/** One line: when, who, what. */
-export const describeEvent = ({ atMs, event }: Noted): string => {
+/** Formats an event as one line: time, node, description. */
+export const describeEvent = ({ atMs, event }: TimedEvent): string => {
   const time = atMs.toFixed(3).padStart(11)
-  const line = (who: string, what: string) => `${time}  ${who.padEnd(3)} ${what}`
+  const line = (node: string, what: string) => `${time}  ${node.padEnd(3)} ${what}`
   switch (event._tag) {
     case "Stepped": {
       return line(event.node.name, eventText(event.event))
@@ -112,13 +112,13 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
         persist === undefined
           ? ""
           : `batch ${persist.batch}: ${persist.snapshot === undefined ? "" : `snapshot ${persist.snapshot.index}, `}` +
-            `${persist.truncateFrom === undefined ? "" : `cut from ${persist.truncateFrom}, `}${entriesText(persist.entries)}, ` +
+            `${persist.truncateFrom === undefined ? "" : `truncate from ${persist.truncateFrom}, `}${entriesText(persist.entries)}, ` +
             `term ${persist.hardState.term} vote ${persist.hardState.vote ?? "-"} commit ${persist.hardState.commit}`
       const applies = commits.length > 0 ? ` commits ${entriesText(commits)}` : ""
       const role =
         status === undefined
           ? ""
-          : ` now ${status.role} of ${status.leader ?? "nobody"} in ${status.term}`
+          : ` now ${status.role}, leader ${status.leader ?? "unknown"}, term ${status.term}`
       return line(event.node.name, `output: ${messages.length} messages ${batch}${applies}${role}`)
     }
     case "Sent":
@@ -132,7 +132,7 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
       const { entry, node, tookEffect } = event
       return line(
         node.name,
-        `machine took ${entry.kind} ${entry.index}/${entry.term}${tookEffect ? "" : " without effect"}`
+        `state machine applied ${entry.kind} ${entry.index}/${entry.term}${tookEffect ? "" : " without effect"}`
       )
     }
     case "SnapshotStored":
@@ -159,8 +159,8 @@ export const describeEvent = ({ atMs, event }: Noted): string => {
 }
 
 /**
- * The line that repeats a run. Faults that are not those of the seed are read from `faultsFile`; a `config`
- * that is not the schedule's cannot be told on a line.
+ * The command that replays a run. Faults that the seed does not generate are read from `faultsFile`. The
+ * command cannot express a `config` that differs from the schedule's.
  */
 export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => {
   const { seed, nodes, durationMs, clients, faults, breaks = {}, schedule = "swarm" } = options
@@ -179,7 +179,7 @@ export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => 
   return `npx -y pnpm@12 simulate raft ${words.join(" ")}`
 }
 
-/** What a reader needs to know of a run that broke a rule: how to repeat it first. */
+/** Formats a failed run: the replay command, the violation, the last events and the faults. */
 export const describeFailure = (
   options: RunOptions,
   report: Report,

@@ -1,22 +1,22 @@
 /**
- * A cut that lasts: a minority of the voters cannot talk, or not be heard, or not hear. RA18 promises that
- * the others go on as if nothing were wrong (Ongaro §4.2.3, §6.2, §9.6).
+ * Cuts off a minority of the voters during the liveness phase, in one or both directions. RA18 requires the
+ * majority to keep working (Ongaro §4.2.3, §6.2, §9.6).
  */
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Partition } from "./Fault.ts"
 import type { Process } from "./Process.ts"
-import { canDecide, hasAppliedChanges, latestConfiguration, leaderOf } from "./quorums.ts"
+import { hasQuorum, hasAppliedChanges, latestConfiguration, leaderOf } from "./quorums.ts"
 
 export interface Minority {
   readonly nodes: ReadonlyArray<Process>
   readonly partition: Partition
 }
 
-/** The leader is among them in half of the cases. Undefined where every voter is needed. */
+/** Picks the minority, which includes the leader half of the time. Undefined if no voter can be spared. */
 export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined => {
   const configuration = latestConfiguration(cloud)
-  // Who has not applied a change may still need those who are cut off.
+  // A node with an unapplied membership change may still need the minority for its quorum.
   if (configuration === undefined || !cloud.nodes.every(hasAppliedChanges)) return undefined
   const leader = leaderOf(cloud)
   const takesLeader = random.chance(0.5)
@@ -31,15 +31,16 @@ export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined
       const process = cloud.node(id)
       return process !== undefined && process !== node && !nodes.includes(process)
     }
-    if (nodes.length < sizeMax && canDecide(configuration, isLeft)) nodes.push(node)
+    if (nodes.length < sizeMax && hasQuorum(configuration, isLeft)) nodes.push(node)
   }
   if (nodes.length === 0) return undefined
   return { nodes, partition: drawPartition(cloud, random, nodes) }
 }
 
 /**
- * What only half works needs check-quorum, else a leader that hears nobody leads on, and nothing commits; and
- * pre-vote, else a candidate that hears nobody raises the term against every other candidate.
+ * Draws a one-way partition only if check-quorum and pre-vote are both on. Without check-quorum, a leader
+ * that receives nothing stays leader, and nothing commits. Without pre-vote, a candidate that receives
+ * nothing keeps raising the term and disrupts every election.
  */
 const drawPartition = (
   cloud: Cloud,
@@ -59,8 +60,8 @@ const drawPartition = (
   }
 }
 
-/** After ten election timeouts: a sentence if those that are left do not follow one leader of their own. */
-export const notLedWithout = (cloud: Cloud, { nodes }: Minority): string | undefined => {
+/** Checks that the majority follows one leader outside the minority. Called after ten election timeouts. */
+export const checkMajorityLeader = (cloud: Cloud, { nodes }: Minority): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "the majority has no leader"
   if (nodes.includes(leader)) return `${leader.id} is cut off and leads`
@@ -70,7 +71,7 @@ export const notLedWithout = (cloud: Cloud, { nodes }: Minority): string | undef
     if (isCut && raft?.role === "leader" && cloud.config.checkQuorum)
       return `${id} is cut off and still leads`
     if (!isCut && voters.includes(id) && raft?.leader !== leader.id)
-      return `${id} of the majority follows ${raft?.leader ?? "nobody"}, not ${leader.id}`
+      return `${id} of the majority follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
   }
   return undefined
 }

@@ -1,4 +1,4 @@
-/** The last things that happened in a run, as lines for a reader, and the errors that its programs logged. */
+/** Keeps the last events of a run as text for the report, and the errors that its programs logged. */
 import * as Cause from "effect/Cause"
 import * as Logger from "effect/Logger"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -6,7 +6,7 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 const kept = 50
 
 export class Journal {
-  /** What was logged as an error or worse. */
+  /** Messages logged at level Error or Fatal. */
   readonly errors: Array<string> = []
   private readonly kernel: SimKernel
   private readonly ring: Array<string> = []
@@ -22,29 +22,30 @@ export class Journal {
     return Array.from({ length: this.count - first }, (_, at) => this.ring[(first + at) % kept]!)
   }
 
-  add(who: string, what: string): void {
+  /** Records an event. `what` is hashed, so rewording an event changes the hash of every run that has it. */
+  add(machine: string, what: string): void {
     this.kernel.hash.mixText(what)
-    this.note(who, what)
+    this.note(machine, what)
   }
 
-  /** Of what one process logs. Not part of the hash: a trace in it says where files are. */
-  logger(who: string): Logger.Logger<unknown, void> {
+  /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
+  logger(machine: string): Logger.Logger<unknown, void> {
     return Logger.make(({ logLevel, message, cause }) => {
       const words = Array.isArray(message) ? message : [message]
       const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
       const text = `${logLevel}: ${words.map(textOf).join(" ")}${trace}`
-      if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${who} logs ${text}`)
-      this.note(who, `logs ${text}`)
+      if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
+      this.note(machine, `logs ${text}`)
     })
   }
 
-  private note(who: string, what: string): void {
+  private note(machine: string, what: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.ring[this.count++ % kept] = `${time}  ${who.padEnd(5)} ${what}`
+    this.ring[this.count++ % kept] = `${time}  ${machine.padEnd(5)} ${what}`
   }
 }
 
-/** Short, and for anything: a journal does not fail. */
+/** Formats any value for the journal, including values that JSON cannot represent. */
 export const textOf = (value: unknown): string => {
   if (typeof value === "string") return value
   if (value instanceof Error && value.message !== "") return `${value.name}: ${value.message}`

@@ -1,4 +1,7 @@
-/** A machine of the simulation, and the lives of the process on it. */
+/**
+ * A simulated machine that starts, pauses, crashes and restarts the process of one node or client. Each start
+ * begins a new "life", numbered from 1.
+ */
 import { Load } from "@distri/core/cloud/Load"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -24,32 +27,32 @@ interface Options {
   readonly net: SimNet
   readonly journal: Journal
   readonly host: Host
-  /** Tells machines apart. */
+  /** Unique among the machines of a run. */
   readonly number: number
   readonly hardware: Hardware<never> | undefined
-  /** What runs in each life of its process. */
+  /** The program to run at each start. */
   readonly program: (machine: Machine) => Effect.Effect<unknown, unknown, any>
-  /** Its program ended by itself. */
+  /** Called if the program ends without having been stopped or crashed. */
   readonly onExit: (machine: Machine, exit: Exit.Exit<unknown, unknown>) => void
 }
 
-/** How a process dies. */
+/** The parameters of a crash. */
 type End = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
 
-/** More lives than any machine has. */
+/** An upper bound on the starts per machine, used to give each process a unique number. */
 const livesMax = 10_000
 
 export class Machine {
   life = 0
   process: SimProcess | undefined = undefined
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
-  /** What the program of this life built. */
+  /** The services of the running node, once its layer is built. */
   services: Context.Context<any> | undefined = undefined
   private readonly options: Options
-  /** This life is about to end: a crash is due after some tasks, or it was asked to end. */
-  isDoomed = false
+  /** Whether a crash is pending or a graceful shutdown has begun. */
+  isTerminating = false
   private wallOffsetMs = 0
-  private startsAgainMs: number | undefined = undefined
+  private restartAfterMs: number | undefined = undefined
   private readonly pauses = new Set<object>()
 
   constructor(options: Options) {
@@ -64,18 +67,18 @@ export class Machine {
     return this.host.name
   }
 
-  /** Its program has run to its end, or will not run again. */
+  /** Whether the process has ended and no restart is scheduled. */
   get isDone(): boolean {
-    return this.life > 0 && this.process === undefined && this.startsAgainMs === undefined
+    return this.life > 0 && this.process === undefined && this.restartAfterMs === undefined
   }
 
   boot(): void {
     if (this.process !== undefined) return
     const { net, host, journal, hardware, number, program, onExit } = this.options
-    this.startsAgainMs = undefined
-    this.isDoomed = false
+    this.restartAfterMs = undefined
+    this.isTerminating = false
     this.life++
-    host.isDark = false
+    host.isPoweredOff = false
     const process = new SimProcess(net.kernel, this.name, number * livesMax + this.life)
     process.wallOffsetMs = this.wallOffsetMs
     this.process = process
@@ -84,21 +87,21 @@ export class Machine {
     this.fiber = fiber
     fiber.addObserver((exit) => {
       if (!process.isAlive || this.process !== process) return
-      const isWanted = this.startsAgainMs !== undefined
-      this.gone(process, "has ended")
+      const isWanted = this.restartAfterMs !== undefined
+      this.endProcess(process, "has ended")
       hardware?.onEnd?.("exit")
       if (!isWanted) onExit(this, exit)
     })
   }
 
-  /** Runs something more in the process of this life, as a program of its own. */
-  more<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
+  /** Forks an additional program in the running process. Returns undefined if the process is down. */
+  fork<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
 
   crash(fault: End): void {
     const { process } = this
-    this.isDoomed = true
+    this.isTerminating = true
     process?.after(fault.afterTasks, () => this.die(process, fault))
     if (fault.afterTasks === 0 && process !== undefined) this.die(process, fault)
   }
@@ -106,10 +109,10 @@ export class Machine {
   /** Asks the process to end by interrupting its program; its finalizers run. */
   stop(downMs: number): void {
     const { process, fiber } = this
-    if (process === undefined || fiber === undefined || this.startsAgainMs !== undefined) return
+    if (process === undefined || fiber === undefined || this.restartAfterMs !== undefined) return
     this.options.journal.add(this.name, "is asked to end")
-    this.startsAgainMs = downMs
-    this.isDoomed = true
+    this.restartAfterMs = downMs
+    this.isTerminating = true
     process.kernel.enter(() => process.deliver(() => fiber.interruptUnsafe()))
   }
 
@@ -118,7 +121,7 @@ export class Machine {
     this.process?.pause()
   }
 
-  /** It runs again when all that paused it has ended. */
+  /** Ends one pause. The process resumes when all pauses have ended. */
   resume(by: object): void {
     if (this.pauses.delete(by) && this.pauses.size === 0) this.process?.resume()
   }
@@ -128,12 +131,12 @@ export class Machine {
     if (this.process !== undefined) this.process.wallOffsetMs = this.wallOffsetMs
   }
 
-  /** Nothing is wrong with it from here on. */
+  /** Cancels a pending crash, ends all pauses, and starts the process if it is waiting to restart. */
   heal(): void {
     this.process?.after(Infinity, () => {})
-    this.isDoomed = this.startsAgainMs !== undefined
+    this.isTerminating = this.restartAfterMs !== undefined
     for (const by of this.pauses) this.resume(by)
-    if (this.process === undefined && this.startsAgainMs !== undefined) this.boot()
+    if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
   }
 
   private run<A, E>(process: SimProcess, effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> {
@@ -162,14 +165,14 @@ export class Machine {
   private die(process: SimProcess, fault: End): void {
     if (!process.isAlive || this.process !== process) return
     const { host, hardware } = this.options
-    host.isDark = fault.isSilent
-    this.startsAgainMs = fault.downMs
-    this.gone(process, "crashes")
+    host.isPoweredOff = fault.isSilent
+    this.restartAfterMs = fault.downMs
+    this.endProcess(process, "crashes")
     hardware?.onEnd?.(fault.losesDisk ? "diskLost" : fault.isSilent ? "powerLoss" : "kill")
   }
 
-  /** Nothing of this life runs again. */
-  private gone(process: SimProcess, why: string): void {
+  /** Ends the process, releases its sockets, and schedules the restart, if any. */
+  private endProcess(process: SimProcess, why: string): void {
     const { net, host, journal } = this.options
     this.process = undefined
     this.fiber = undefined
@@ -177,9 +180,9 @@ export class Machine {
     process.end()
     net.end({ host, process })
     journal.add(this.name, why)
-    const { life, startsAgainMs } = this
-    if (startsAgainMs === undefined) return
-    net.kernel.setTimer(net.process, startsAgainMs, () => {
+    const { life, restartAfterMs } = this
+    if (restartAfterMs === undefined) return
+    net.kernel.setTimer(net.process, restartAfterMs, () => {
       if (this.life === life) this.boot()
     })
   }

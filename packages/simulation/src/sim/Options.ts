@@ -1,4 +1,4 @@
-/** What a run is asked for, and what is wrong with it. */
+/** The options of `Sim.run`, with their defaults and validation. */
 import * as Duration from "effect/Duration"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -19,27 +19,29 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   Output,
   Extra
 > {
-  /** Fixes the network, the faults, and all random numbers of the programs. */
+  /** Determines the network, the faults, and all random numbers of the programs. */
   readonly seed: number
-  /** Fixes which of several ready tasks runs next. Default: the seed. */
+  /** The seed that determines which of several ready tasks runs next. Default: `seed`. */
   readonly interleave?: number
   readonly nodes: number
   readonly clients: number
   /** Simulated time with faults. Default 60 s. It ends sooner when all clients have ended. */
   readonly duration?: Duration.Input
   /**
-   * Simulated time without faults after it, until the programs are well again. Clients that are asked to end
-   * and nodes that are not built have up to twice as long. Default 20 s.
+   * The simulated duration of the liveness phase, in which the programs recover without faults. Afterwards,
+   * clients get up to twice this time to stop, and nodes to finish starting. Default 20 s.
    */
+  readonly livenessPhase?: Duration.Input
+  /** @deprecated Use `livenessPhase`. */
   readonly healing?: Duration.Input
-  /** What may go wrong, or a list of what does. Default: nothing. */
+  /** The kinds of faults to draw, or an explicit list. Default: no faults. */
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
-  /** Rounds of `untilEnd` of each client. Default: as many as fit. */
+  /** The maximum number of `untilEnd` rounds per client. Default: unlimited. */
   readonly rounds?: number
   /** Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
   readonly budget?: Partial<Budget>
-  /** In place of what the seed draws. */
+  /** Overrides the values drawn from the seed. */
   readonly network?: Partial<NetProfile>
 }
 
@@ -49,7 +51,7 @@ export interface AnyOptions extends Omit<Options<any, any, any>, "hardware"> {
 }
 
 /**
- * A run that cannot be: nothing was run.
+ * The options are invalid, so nothing was run.
  *
  * @category errors
  * @since 0.1.0
@@ -58,14 +60,14 @@ export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
   problem: Schema.String
 }) {
   override get message() {
-    return `this run cannot be: ${this.problem}`
+    return `invalid simulation options: ${this.problem}`
   }
 }
 
 export const numbered = (letter: string, count: number): ReadonlyArray<string> =>
   Array.from({ length: count }, (_, number) => `${letter}${number + 1}`)
 
-/** The names of all machines: nodes, clients, and the client that verifies. */
+/** The names of the nodes, and of all nodes and clients together. */
 export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients">) => ({
   nodes: numbered("n", nodes),
   all: [...numbered("n", nodes), ...numbered("c", clients)]
@@ -74,19 +76,22 @@ export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients"
 export const durationMs = ({ duration = "60 seconds" }: Pick<AnyOptions, "duration">): number =>
   Duration.toMillis(Duration.fromInputUnsafe(duration))
 
-export const healingMs = ({ healing = "20 seconds" }: Pick<AnyOptions, "healing">): number =>
-  Duration.toMillis(Duration.fromInputUnsafe(healing))
+export const livenessPhaseMs = ({
+  healing = "20 seconds",
+  livenessPhase = healing
+}: Pick<AnyOptions, "healing" | "livenessPhase">): number =>
+  Duration.toMillis(Duration.fromInputUnsafe(livenessPhase))
 
 const isList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
   Array.isArray(faults)
 
-/** The list of a run, drawn where only a plan is given. */
+/** Returns the explicit fault list, or draws one from the plan. */
 export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
   const { faults = [], seed } = options
   return isList(faults) ? faults : drawFaults(seed, faults, namesOf(options), durationMs(options))
 }
 
-/** A sentence that says why these options make no run. */
+/** Returns an error message if the options are invalid. */
 export const problemOf = (options: AnyOptions): string | undefined => {
   const { seed, interleave = seed, nodes, clients, faults, rounds = Infinity } = options
   const whole = { seed, interleave, clients }
@@ -102,21 +107,21 @@ export const problemOf = (options: AnyOptions): string | undefined => {
   if (!(rounds >= 0)) return `rounds has to be a number of 0 or more, and is ${rounds}`
   for (const [name, ms] of Object.entries({
     duration: durationMs(options),
-    healing: healingMs(options)
+    [options.livenessPhase === undefined ? "healing" : "livenessPhase"]: livenessPhaseMs(options)
   })) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
   return isList(faults) ? faultsProblem(faults, namesOf(options).all) : undefined
 }
 
-const startedAgain = (fault: Fault): ReadonlyArray<string> =>
+const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
   fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
     ? machinesOf(fault)
     : []
 
 const decodeFault = Schema.decodeUnknownResult(Fault)
 
-/** What is wrong with the first bad fault of a list that came from outside. */
+/** Returns an error message for the first invalid fault in a user-supplied list. */
 export const faultsProblem = (
   faults: ReadonlyArray<unknown>,
   names: ReadonlyArray<string>
@@ -127,10 +132,10 @@ export const faultsProblem = (
     if (Result.isFailure(decoded)) return `${where}: ${decoded.failure.message}`
     const unknown = machinesOf(decoded.success).find((name) => !names.includes(name))
     if (unknown !== undefined) {
-      return `${where} names ${unknown}, and there are ${names.join(", ")}`
+      return `${where} names ${unknown}, but the machines are ${names.join(", ")}`
     }
-    const client = startedAgain(decoded.success).find((name) => !name.startsWith("n"))
-    if (client !== undefined) return `${where}: ${client} is a client, and only nodes start again`
+    const client = restartedMachines(decoded.success).find((name) => !name.startsWith("n"))
+    if (client !== undefined) return `${where}: ${client} is a client, and only nodes can restart`
   }
   return undefined
 }

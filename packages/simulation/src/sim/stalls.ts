@@ -1,45 +1,47 @@
 /**
- * Finds the nodes and clients that stand still (SIM2): a fiber that waits for the world outside of the
- * simulation is never woken, because no such world exists while it runs.
+ * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
+ * wakes, because the real event loop does not tick during a run.
  */
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamed } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"
-import type { Stage } from "./Stage.ts"
+import type { World } from "./World.ts"
 
-/** After the time to get well and to end: a sentence for each node that is not up, and each client that goes on. */
-export const stalled = (stage: Stage): ReadonlyArray<string> =>
+/** Describes each node that has not finished starting and each stalled client. Called at the end of a run. */
+export const stalled = (world: World): ReadonlyArray<string> =>
   [
-    ...stage.nodes.map(unbuilt),
-    ...stage.clients.map((client) => (client.isDone ? undefined : stallOf(stage, client)))
+    ...world.nodes.map(unbuilt),
+    ...world.clients.map((client) => (client.isDone ? undefined : stallOf(world, client)))
   ].filter((problem) => problem !== undefined)
 
 const unbuilt = ({ fiber, name, services }: Machine): string | undefined =>
   fiber === undefined || services !== undefined
     ? undefined
-    : `${name} is still not built, in ${whereabouts(fiber)}`
+    : `${name} is still not built, in ${innermostName(fiber)}`
 
-const stallOf = ({ kernel, recorder }: Stage, client: Machine): string | undefined => {
+const stallOf = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
   if (fiber === undefined || process === undefined) return undefined
-  const where = `in ${whereabouts(fiber)}`
+  const where = `in ${innermostName(fiber)}`
   const open = [...recorder.open].findLast((one) => one.client === name)
   if (open !== undefined) {
     const sinceMs = Math.round(open.sinceMs)
-    return `${name} waits since ${sinceMs} ms for the end of ${open.what}, ${where}`
+    return `${name} has been waiting since ${sinceMs} ms for the end of ${open.what}, ${where}`
   }
-  // It may be made to go on for ever. If nothing will ever wake it, it is not.
-  if (kernel.awaits(process)) return undefined
+  // A client may be designed to run forever. It is stalled only if it has no pending timer.
+  if (kernel.hasTimer(process)) return undefined
   return `${name} waits for something outside of the simulation, ${where}`
 }
 
-interface Family extends Fiber.Fiber<unknown, unknown> {
-  readonly children: () => Iterable<Family>
+interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
+  readonly children: () => Iterable<ParentFiber>
 }
 
-/** The name of the innermost fiber that one waits for, of those that have one. */
-const whereabouts = (fiber: Fiber.Fiber<unknown, unknown>): string => {
-  const [child] = [...(fiber as Family).children()].filter((one) => one.pollUnsafe() === undefined)
-  const inner = child === undefined ? unnamed : whereabouts(child)
+/** The name of the innermost named fiber, following the first running child at each level. */
+const innermostName = (fiber: Fiber.Fiber<unknown, unknown>): string => {
+  const [child] = [...(fiber as ParentFiber).children()].filter(
+    (one) => one.pollUnsafe() === undefined
+  )
+  const inner = child === undefined ? unnamed : innermostName(child)
   return inner === unnamed ? fiberName(fiber) : inner
 }

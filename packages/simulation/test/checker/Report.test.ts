@@ -58,31 +58,31 @@ describe("a report as text", () => {
     assert.isBelow(text.length, 6000)
   })
 
-  it("says how many steps did not suffice for what", () => {
+  it("shows the step count and the undecided partitions", () => {
     assert.strictEqual(
       describeCheck(stale(), 1),
       'unknown: 2 steps did not suffice for partition "x"'
     )
   })
 
-  it("says that all is well", () => {
+  it("shows a linearizable verdict", () => {
     const history = new History<KeyValue.Input<number>, KeyValue.Output<number>>()
     history.call("ann", { kind: "write", key: "x", value: 1 }).returned(undefined)
     assert.strictEqual(describeCheck(history), "linearizable, 1 steps")
   })
 
-  it("says what is wrong with a history", () => {
+  it("shows why a history is malformed", () => {
     const operation = { client: "ann", called: 2, returned: 1, outcome: undefined } as const
     const report = Linearizability.check(model, [
       { ...operation, input: { kind: "read", key: "x" } }
     ])
     assert.strictEqual(
       Linearizability.describe(model, report),
-      "no history: an operation of client ann is called at 2 and returns at 1"
+      "malformed history: an operation of client ann is called at 2 and returns at 1"
     )
   })
 
-  it("shows where the model threw, for a model that describes nothing, not even as JSON", () => {
+  it("shows where the model threw, even for values that JSON cannot represent", () => {
     const broken: Model<bigint, bigint, bigint> = {
       initial: () => 1n,
       step: () => {

@@ -1,4 +1,4 @@
-/** A simulator that finds nothing looks like a cloud without bugs: builds with one rule broken are found. */
+/** Checks that the simulator detects injected bugs. Otherwise a passing run would prove nothing. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/sim/Sim.ts"
@@ -72,13 +72,13 @@ describe("the simulated cloud finds", () => {
   )
 
   it.effect(
-    "[SIM8] a build that acknowledges what its disk may still lose",
+    "[SIM8] a build that acknowledges writes before they are durable",
     () =>
       Effect.gen(function* () {
         const run = blackedOut({ acknowledgeBeforeSync: true })
         const { broken, seed } = yield* firstBroken(run, 10)
-        // A writer finds another count than it was told, while it writes or in the end; or a node does not find
-        // what had been committed, and ends.
+        // Either a writer reads a count that differs from the acknowledged one, or a node stops because
+        // committed entries are missing.
         const { detail, rule } = broken[0]!
         if (rule === "NodeEnded") assert.include(detail, "RA4")
         else assert.include(["Verify", "ClientFailed"], rule)
@@ -88,7 +88,7 @@ describe("the simulated cloud finds", () => {
   )
 })
 
-/** Many writers are surprised by the end of all nodes. */
+/** Crashes all nodes while many writes are in flight. */
 const blackedOut = (breaks: CloudBreaks) => (seed: number) => {
   const crowd = makeCrowd(6)
   const cloud = { seed, nodes: 3, seconds: 32, healing: 8_000, clients: 1, hasDisk: true, breaks }

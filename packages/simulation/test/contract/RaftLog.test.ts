@@ -3,14 +3,14 @@ import { Disk } from "@distri/core/log/storage/Disk"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { type Engine, laws } from "../../src/contract/ReplicatedLogContract.ts"
+import { type Engine, tests } from "../../src/contract/ReplicatedLogContract.ts"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { engine } from "./raftEngine.ts"
 
 const timeout = 30_000
 
-/** A disk for each node, which outlives it. */
+/** One disk per node, kept across restarts. */
 const makeDisks = () => {
   const images = new Map<string, DiskImage>()
   return (node: string) => {
@@ -35,6 +35,6 @@ const engines: ReadonlyArray<readonly [string, Engine]> = [
 ]
 
 for (const [name, subject] of engines)
-  describe(`laws of RaftLog: ${name}`, { timeout }, () => {
-    for (const { law, name } of laws(subject)) it.effect(name, () => Effect.scoped(law))
+  describe(`contract of RaftLog: ${name}`, { timeout }, () => {
+    for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
   })

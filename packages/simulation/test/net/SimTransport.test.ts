@@ -11,14 +11,14 @@ import { contract } from "../../../core/test/transport/TransportContract.ts"
 import { SimProcess } from "../../src/kernel/SimProcess.ts"
 import { dial } from "../../src/net/dial.ts"
 import { drawNetProfile } from "../../src/net/NetProfile.ts"
-import type { Place } from "../../src/net/SimConnection.ts"
+import type { Endpoint } from "../../src/net/SimConnection.ts"
 import { SimNet } from "../../src/net/SimNet.ts"
 import * as SimTransport from "../../src/net/SimTransport.ts"
 import { Random } from "../../src/random/Random.ts"
 import { makeKernel, valueOf } from "../kernel/kernel.ts"
 
-/** A socket that says what no connection would say. */
-const rawNetwork = (net: SimNet, place: Place) =>
+/** A raw socket that can send malformed frames. */
+const rawNetwork = (net: SimNet, place: Endpoint) =>
   Layer.succeed(
     RawNetwork,
     RawNetwork.of({
@@ -45,7 +45,7 @@ const rawNetwork = (net: SimNet, place: Place) =>
     })
   )
 
-/** To adjust the clock of a test is to let simulated time pass. */
+/** Adjusting the test clock advances simulated time. */
 const adjustable = <A, E, R>(body: Effect.Effect<A, E, R>) =>
   Effect.flatMap(Clock.Clock, (clock) =>
     Effect.provideService(body, Clock.Clock, { ...clock, adjust: clock.sleep } as Clock.Clock)

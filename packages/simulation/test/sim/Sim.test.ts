@@ -23,7 +23,7 @@ const digests = (digest: Sim.Options<unknown, unknown>["digest"] & {}) =>
   Sim.run({ ...options(), nodes: 3, clients: 0, check: [Sim.stateMachinesAgree], digest })
 
 describe("Sim.run", () => {
-  it.effect("breaks nothing where nothing is wrong, and records what happened", () =>
+  it.effect("passes a correct program, and records its history", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options())
       assert.deepStrictEqual(rules(report), [])
@@ -33,7 +33,7 @@ describe("Sim.run", () => {
   )
 
   it.effect(
-    "[SIM1] gives the same run for the same seeds, and another for others",
+    "[SIM1] gives the same run for the same seeds, and a different run for other seeds",
     () =>
       Effect.gen(function* () {
         const hashes = new Set<string>()
@@ -45,7 +45,7 @@ describe("Sim.run", () => {
           for (const interleave of [100, 101, 102])
             hashes.add((yield* Sim.run(options({ seed, faults, interleave }))).hash)
         }
-        // Where nothing is ready at one instant, another order is the same one.
+        // The interleaving matters only if several tasks are ready at the same instant.
         assert.isAbove(hashes.size, 3)
       }),
     60_000
@@ -70,7 +70,7 @@ describe("Sim.run", () => {
     60_000
   )
 
-  it.effect("judges what the clients saw", () =>
+  it.effect("checks the clients' history", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ node: node(true) }))
       assert.deepStrictEqual(rules(report), ["Linearizable"])
@@ -78,7 +78,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("takes an answer that was lost for an unknown outcome", () =>
+  it.effect("records a lost reply as an unknown outcome", () =>
     Effect.gen(function* () {
       const reports = yield* Effect.forEach([1, 2, 3, 4, 5, 6], (seed) =>
         Sim.run(options({ seed, faults: { resets: true, partitions: true } }))
@@ -89,26 +89,22 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect(
-    "fails with the node that ends, the client that fails, and what is logged as an error",
-    () =>
-      Effect.gen(function* () {
-        const ended = yield* Sim.run(
-          options({ node: () => Layer.effectDiscard(Effect.fail(new Error("no port"))) })
-        )
-        assert.match(ended.broken[0]!.detail, /^n1 ended: Error: no port/)
-        const failed = yield* Sim.run(
-          options({ client: () => Effect.die(new Error("lost count")) })
-        )
-        assert.match(failed.broken[0]!.detail, /^c[123] failed: Error: lost count/)
-        const logged = yield* Sim.run(
-          options({ client: () => Effect.logError("it is", "broken"), check: [Sim.noErrors] })
-        )
-        assert.match(logged.broken[0]!.detail, /^c[123] logs Error: it is broken/)
-      })
+  it.effect("fails if a node ends, a client fails or an error is logged", () =>
+    Effect.gen(function* () {
+      const ended = yield* Sim.run(
+        options({ node: () => Layer.effectDiscard(Effect.fail(new Error("no port"))) })
+      )
+      assert.match(ended.broken[0]!.detail, /^n1 ended: Error: no port/)
+      const failed = yield* Sim.run(options({ client: () => Effect.die(new Error("lost count")) }))
+      assert.match(failed.broken[0]!.detail, /^c[123] failed: Error: lost count/)
+      const logged = yield* Sim.run(
+        options({ client: () => Effect.logError("it is", "broken"), check: [Sim.noErrors] })
+      )
+      assert.match(logged.broken[0]!.detail, /^c[123] logs Error: it is broken/)
+    })
   )
 
-  it.effect("asks the nodes for their state in the end", () =>
+  it.effect("compares the nodes' digests at the end", () =>
     Effect.gen(function* () {
       const hour = Effect.map(Clock.currentTimeMillis, (ms) => `${Math.floor(ms / 3_600_000)}`)
       assert.deepStrictEqual(rules(yield* digests(hour)), [])
@@ -118,23 +114,26 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("takes no answer for an answer, however alike all nodes fail", () =>
+  it.effect("does not treat identical digest failures as agreement", () =>
     Effect.gen(function* () {
       const failing = yield* digests(Effect.fail("no database"))
-      assert.match(failing.broken[0]!.detail, /n1 has none, since .*no database.*, n2 has none/)
+      assert.match(
+        failing.broken[0]!.detail,
+        /n1 has no digest, because .*no database.*, n2 has no digest/
+      )
       const silent = yield* digests(Effect.never)
-      assert.match(silent.broken[0]!.detail, /n1 has none, since it does not answer/)
+      assert.match(silent.broken[0]!.detail, /n1 has no digest, because it does not answer/)
       const { broken } = yield* Sim.run({
         ...options({ nodes: 3, check: [Sim.stateMachinesAgree] }),
         node: ({ name }) => (name === "n2" ? Layer.effectDiscard(Effect.never) : Layer.empty),
         client: () => Effect.void,
         digest: Effect.succeed("the same")
       })
-      assert.match(broken[0]!.detail, /n2 has none, since it is not built/)
+      assert.match(broken[0]!.detail, /n2 has no digest, because it is not built/)
     })
   )
 
-  it.effect("looks at invariants all the time", () =>
+  it.effect("checks invariants during the run", () =>
     Effect.gen(function* () {
       const early = Sim.invariant("Early", ({ nowMs }) => (nowMs > 500 ? "too late" : undefined))
       const { broken } = yield* Sim.run(options({ check: [early] }))
@@ -142,7 +141,7 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect("lets a last client judge", () =>
+  it.effect("runs the verify client last", () =>
     Effect.gen(function* () {
       const { broken } = yield* Sim.run(
         options({
@@ -172,7 +171,7 @@ const search = (changes: Partial<Sim.SearchOptions<Input, Output>> = {}) => {
   return Sim.search({ ...rest, seeds: [1, 2], ...changes })
 }
 
-describe("what comes from outside", () => {
+describe("stalls and outside influences", () => {
   it.effect("[SIM2] a call that waits for a promise fails the run, with its name", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(
@@ -181,7 +180,7 @@ describe("what comes from outside", () => {
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
       assert.match(
         report.broken[0]!.detail,
-        /^c1 waits since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
+        /^c1 has been waiting since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
       )
       assert.match(
         report.broken[1]!.detail,
@@ -190,7 +189,7 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("[SIM2] so does a client that does it without a call", () =>
+  it.effect("[SIM2] a client that awaits a promise outside a call fails the run", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: () => waiting, clients: 1 }))
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
@@ -198,14 +197,17 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("[SIM2] so does a call that nobody answers", () =>
+  it.effect("[SIM2] an unanswered call fails the run", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: stuck, clients: 2 }))
-      assert.match(report.broken[0]!.detail, /c1 waits since .* "Client.ask"; c2 waits since/)
+      assert.match(
+        report.broken[0]!.detail,
+        /c1 has been waiting since .* "Client.ask"; c2 has been waiting since/
+      )
     })
   )
 
-  it.effect("a client that is made to go on for ever does not stall", () =>
+  it.effect("a client that is designed to run forever is not reported as stalled", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(
         options({ client: () => Effect.forever(Effect.sleep("1 second")) })
@@ -214,20 +216,20 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("but then the last client cannot judge, and that is said", () =>
+  it.effect("reports that verify cannot run while another client is running", () =>
     Effect.gen(function* () {
       const endless = { client: () => Effect.forever(Effect.sleep("1 second")), clients: 1 }
       for (const client of [endless, { ...endless, client: stuck, check: [] }]) {
         const { broken } = yield* Sim.run(options({ ...client, verify: () => Effect.void }))
         assert.deepStrictEqual(
           broken.map(({ detail, rule }) => `${rule}: ${detail}`),
-          ["Verify: it did not run, since some client has not ended"]
+          ["Verify: verify did not run, because a client has not ended"]
         )
       }
     })
   )
 
-  it.effect("[SIM2] so does a node that is never built", () =>
+  it.effect("[SIM2] a node that never finishes starting fails the run", () =>
     Effect.gen(function* () {
       const opened = Layer.effectDiscard(Effect.never.pipe(Effect.withSpan("Driver.open")))
       const report = yield* Sim.run(options({ node: () => opened, client: () => Effect.void }))
@@ -243,14 +245,14 @@ describe("what comes from outside", () => {
     })
   )
 
-  it.effect("also by the time that it really takes, whatever clock the test has", () =>
+  it.effect("the real-time budget applies even under a test clock", () =>
     Effect.gen(function* () {
       const { broken } = yield* Sim.run(options({ duration: "1 hour", budget: { realMs: 20 } }))
       assert.match(broken[0]!.detail, /^the run takes more than 20 ms of real time/)
     })
   )
 
-  it.effect("nodes without clients have their faults too", () =>
+  it.effect("injects faults in a run without clients", () =>
     Effect.gen(function* () {
       const fault: Fault = { kind: "pause", at: 500, forMs: 10, node: "n1" }
       const report = yield* Sim.run(options({ clients: 0, faults: [fault] }))
@@ -271,7 +273,7 @@ describe("what comes from outside", () => {
   )
 })
 
-describe("options that make no run", () => {
+describe("invalid options", () => {
   const pause: Fault = { kind: "pause", at: 5, forMs: 10, node: "n1" }
   it.effect.each<readonly [Partial<ReturnType<typeof options>>, RegExp]>([
     [{ seed: 1.5 }, /seed has to be a whole number of 0 or more, and is 1.5/],
@@ -280,12 +282,15 @@ describe("options that make no run", () => {
     [{ rounds: Number.NaN }, /rounds has to be/],
     [{ duration: -5 }, /duration|negative/],
     [{ duration: Infinity }, /duration has to be finite/],
-    [{ faults: [{ ...pause, node: "n9" }] }, /fault 1 of 1 names n9, and there are n1, c1, c2, c3/],
+    [
+      { faults: [{ ...pause, node: "n9" }] },
+      /fault 1 of 1 names n9, but the machines are n1, c1, c2, c3/
+    ],
     [{ faults: [pause, { ...pause, at: -1 }] }, /fault 2 of 2: .*greater than or equal to 0/],
     [{ faults: [{ kind: "flood" } as never] }, /fault 1 of 1: /],
     [
       { faults: [{ kind: "restart", at: 0, node: "c1", downMs: 1 }] },
-      /fault 1 of 1: c1 is a client, and only nodes start again/
+      /fault 1 of 1: c1 is a client, and only nodes can restart/
     ]
   ])("are refused before anything runs: %j", ([changes, problem]) =>
     Effect.gen(function* () {
@@ -297,14 +302,14 @@ describe("options that make no run", () => {
 })
 
 describe("Sim.search", () => {
-  it.effect("finds nothing where nothing is", () =>
+  it.effect("finds no failure in a correct program", () =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search({ node: node() }))
     })
   )
 
   it.effect(
-    "makes a failure small: nothing of it is too much",
+    "shrinks a failure to a minimal run",
     () =>
       Effect.gen(function* () {
         const failure = (yield* search())!
@@ -323,7 +328,7 @@ describe("Sim.search", () => {
   )
 
   it.effect(
-    "[SIM9] says in one line how to repeat it, and that line does",
+    "[SIM9] prints a command that reproduces the failure",
     () =>
       Effect.gen(function* () {
         const { report, text } = (yield* search())!
@@ -339,18 +344,18 @@ describe("Sim.search", () => {
     60_000
   )
 
-  it.effect("makes nothing small that came from outside", () =>
+  it.effect("does not shrink a failure caused from outside the simulation", () =>
     Effect.gen(function* () {
       let runs = 0
       const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
       const { smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
       assert.isUndefined(smallest)
-      assert.notInclude(text, "the smallest that breaks it")
+      assert.notInclude(text, "the smallest failing run")
       assert.strictEqual(runs, 6)
     })
   )
 
-  it.effect("makes small what recorded no call", () =>
+  it.effect("shrinks a run that recorded no call", () =>
     Effect.gen(function* () {
       const { smallest } = (yield* search({ client: diesInRoundSeven, seeds: [1] }))!
       assert.strictEqual(smallest?.report.broken[0]?.rule, "ClientFailed")
@@ -358,18 +363,18 @@ describe("Sim.search", () => {
     })
   )
 
-  it.effect("fails a test with the text", () =>
+  it.effect("fails a test with the description of the failure", () =>
     Effect.gen(function* () {
       const error = yield* Effect.flip(
         Sim.passes({ ...options(), seeds: [1], node: node(true), shrinkRunsMax: 3 })
       )
       assert.strictEqual(error._tag, "SimulationFailed")
       assert.include(error.message, "not linearizable")
-      assert.include(error.message, "the smallest that breaks it, of 3 that were tried")
+      assert.include(error.message, "the smallest failing run, of 3 tried")
     })
   )
 
-  it.effect("refuses a seed from the environment that is none", () =>
+  it.effect("rejects an invalid SEED in the environment", () =>
     Effect.gen(function* () {
       const environment = ConfigProvider.fromUnknown({ SEED: "many" })
       const error = yield* Effect.flip(
@@ -379,7 +384,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it("takes pinned seeds first, and each once", () => {
+  it("lists pinned seeds first, without duplicates", () => {
     assert.deepStrictEqual(Sim.seeds({ pinned: [7, 2], fresh: 3 }), [7, 2, 1, 3])
     assert.deepStrictEqual(Sim.seeds({ fresh: 2, from: 40 }), [40, 41])
   })

@@ -1,9 +1,9 @@
 /**
- * RA16, second half: entries and the commit index that came with them are one write. Else a node could come
- * back with two committed changes of membership in its log, know of neither, and ask the voters before both.
+ * Checks RA16, second half: entries and their accompanying commit index are written atomically. Otherwise a
+ * node could restart with two committed membership changes in its log, consider neither committed, and
+ * request votes from an outdated configuration.
  *
- * A batch carries the commit index of the moment it is taken, and whatever a crash leaves of a disk is the
- * state after some batch, never one in between.
+ * Each batch must carry the current commit index, and after a crash the disk must be at a batch boundary.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -12,7 +12,7 @@ import type { LogView } from "@distri/raft/RaftView"
 import type { DiskImage, Invariant } from "../Invariant.ts"
 
 /** The disk after a batch. */
-interface Border {
+interface Boundary {
   readonly batch: number
   readonly last: LogIndex
   readonly lastTerm: Term | undefined
@@ -26,12 +26,12 @@ export const atomicBatches: Invariant = {
   title: "AtomicBatches",
   on: ["Took", "Synced", "Started", "DiskLost"],
   make: () => {
-    // Per node, the state that is synced and those that later batches will make of it.
-    const borders: Array<Array<Border>> = []
+    // Per node: the synced state, followed by the state after each unsynced batch.
+    const boundaries: Array<Array<Boundary>> = []
     return (_, event) => {
       if (!("node" in event)) return undefined
       const { number, name, raft, disk } = event.node
-      const possible = (borders[number] ??= [])
+      const possible = (boundaries[number] ??= [])
       if (event._tag === "Took") {
         const { persist } = event.output
         if (persist === undefined || raft === undefined) return undefined
@@ -44,20 +44,18 @@ export const atomicBatches: Invariant = {
         while (possible.length > 0 && possible[0]!.batch < event.batch.batch) possible.shift()
         return undefined
       }
-      // An empty disk has nothing of what was written to the old one.
+      // After a disk loss, the new disk need not match any batch.
       const known =
         event._tag === "DiskLost" ||
         possible.length === 0 ||
-        possible.some((border) => isAt(disk, border))
-      borders[number] = [present(disk)]
-      return known
-        ? undefined
-        : `${name} comes back with a part of a batch, up to ${disk.lastIndex}`
+        possible.some((boundary) => isAt(disk, boundary))
+      boundaries[number] = [present(disk)]
+      return known ? undefined : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
     }
   }
 }
 
-const after = ({ batch, hardState }: Batch, log: LogView): Border => ({
+const after = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
   batch,
   last: log.lastIndex,
   lastTerm: log.lastTerm,
@@ -66,7 +64,7 @@ const after = ({ batch, hardState }: Batch, log: LogView): Border => ({
   commit: hardState.commit
 })
 
-const present = (disk: DiskImage): Border => ({
+const present = (disk: DiskImage): Boundary => ({
   batch: 0,
   last: disk.lastIndex,
   lastTerm: disk.term(disk.lastIndex),
@@ -75,13 +73,13 @@ const present = (disk: DiskImage): Border => ({
   commit: disk.hardState.commit
 })
 
-const isAt = (disk: DiskImage, border: Border): boolean => {
+const isAt = (disk: DiskImage, boundary: Boundary): boolean => {
   const { term, vote, commit } = disk.hardState
   return (
-    disk.lastIndex === border.last &&
-    disk.term(disk.lastIndex) === border.lastTerm &&
-    term === border.term &&
-    vote === border.vote &&
-    commit === border.commit
+    disk.lastIndex === boundary.last &&
+    disk.term(disk.lastIndex) === boundary.lastTerm &&
+    term === boundary.term &&
+    vote === boundary.vote &&
+    commit === boundary.commit
   )
 }

@@ -1,6 +1,7 @@
 /**
- * RA15: what a leader has under way to its followers, and what it has taken and not applied, stays within
- * its limits. Only the last message of a window, and a single entry in a message, may be as long as they are.
+ * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied, stay
+ * within their limits. Only the last message of a window, or a message with a single entry, may exceed a byte
+ * limit.
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { App } from "@distri/raft/Message"
@@ -15,16 +16,16 @@ export const boundedQueues: Invariant = {
   make: () => (_, event) => {
     if (event._tag === "Sent") {
       const { message, node } = event
-      return message._tag === "App" ? overlong(message, node.limits) : undefined
+      return message._tag === "App" ? checkMessageSize(message, node.limits) : undefined
     }
     if (event._tag !== "Stepped" || event.node.raft?.role !== "leader") return undefined
     const { limits, name, raft } = event.node
-    const problem = overfull(raft, limits)
+    const problem = checkQueues(raft, limits)
     return problem === undefined ? undefined : `${name}: ${problem}`
   }
 }
 
-const overlong = ({ from, to, entries }: App, limits: RaftConfig): string | undefined => {
+const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): string | undefined => {
   if (entries.length < 2) return undefined
   let bytes = 0
   for (const entry of entries) bytes += entryBytes(entry)
@@ -33,20 +34,21 @@ const overlong = ({ from, to, entries }: App, limits: RaftConfig): string | unde
     : undefined
 }
 
-const overfull = (raft: RaftView, limits: RaftConfig): string | undefined => {
+const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
   const messageMaxBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headMaxBytes)
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)
-      return `${inflights.count} messages under way to ${id}`
+      return `${inflights.count} messages in flight to ${id}`
     if (inflights.bytes >= limits.inflightMaxBytes + messageMaxBytes) {
-      return `${inflights.bytes} bytes under way to ${id}`
+      return `${inflights.bytes} bytes in flight to ${id}`
     }
   }
-  // The no-op of a leader, and its changes of membership on the way out of a joint configuration, are not refused.
+  // Allow for two entries that are never rejected: the leader's no-op, and the change that leaves a joint
+  // configuration.
   return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * headMaxBytes
     ? `${raft.uncommittedBytes} bytes are uncommitted`
     : undefined
 }
 
-/** Above the head of any entry without data. */
+/** An upper bound on the size of an entry without data. */
 const headMaxBytes = 64

@@ -1,12 +1,12 @@
 /**
- * RA9, Raft §5.3: when an entry is committed, a quorum of the configuration in force has it on synced disks.
- * From then on those that lack it never form a quorum, whatever disks do: that would elect a leader without
- * it. A single disk may lose it, where it held an entry before that was committed by others.
+ * Checks RA9 (Raft §5.3): when an entry is committed, a quorum of the current configuration has synced it.
+ * Afterwards, the nodes that lack the entry must never form a quorum, or they could elect a leader without
+ * it. A single disk may still lose an entry that was committed through other nodes.
  *
- * All of it rests on what each node believes of its own disk, so that is compared with the disk as well.
+ * Commits rely on each node's `durable` index, so that index is compared with the disk too.
  *
- * **Gotcha**: a voter whose disk was lost keeps its place in the configuration, and no process has its id.
- * What it promised was true, and it never votes again, so it counts as a holder of what that disk held.
+ * **Gotcha**: a voter that lost its disk stays in the configuration, although no process has its id. Its
+ * acknowledgements were valid and it never votes again, so the lost disk still counts towards the quorum.
  */
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import { emptyConfiguration } from "@distri/raft/membership/Configuration"
@@ -21,20 +21,20 @@ export const committedIsDurable: Invariant = {
   on: ["Stepped", "Synced", "Started", "DiskLost"],
   make: () => {
     const committed = new CommittedLog()
-    // A lost disk never changes again, so it can be held on to.
+    // A lost disk never changes again, so its view can be retained.
     const lost = new Map<IncarnationId, DiskImage>()
     let inForce = emptyConfiguration
     return (world, event) => {
       switch (event._tag) {
         case "Stepped":
           if (event.event._tag === "Persisted") {
-            const mistake = mistaken(event.node)
+            const mistake = checkDurableIndex(event.node)
             if (mistake !== undefined) return mistake
           }
           if (!committed.learn(event.node)) return undefined
           inForce = event.node.raft!.configuration
           return checkCommit(
-            (id) => isOn(world.node(id)?.disk ?? lost.get(id), committed),
+            (id) => hasCommitted(world.node(id)?.disk ?? lost.get(id), committed),
             committed,
             inForce,
             event.node
@@ -44,7 +44,7 @@ export const committedIsDurable: Invariant = {
           return checkLoss(world, committed, inForce, event.node)
         case "Synced":
         case "Started":
-          return isOn(event.node.disk, committed)
+          return hasCommitted(event.node.disk, committed)
             ? undefined
             : checkLoss(world, committed, inForce, event.node)
         default:
@@ -54,17 +54,17 @@ export const committedIsDurable: Invariant = {
   }
 }
 
-const mistaken = ({ name, raft, disk }: SimNode): string | undefined => {
+const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined => {
   const { log } = raft!
   const { durable } = log
   if (durable < log.firstIndex || disk.snapshot.index >= durable) return undefined
   return disk.term(durable) === log.term(durable)
     ? undefined
-    : `${name} takes entry ${durable} of term ${log.term(durable)} for durable, and its disk has ${disk.term(durable)} there`
+    : `${name} considers entry ${durable} of term ${log.term(durable)} durable, but its disk has term ${disk.term(durable)} there`
 }
 
-/** Where logs match, the last entry stands for all before it. */
-const isOn = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
+/** Whether the disk has all committed entries. By log matching, checking the last one is enough. */
+const hasCommitted = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
   disk !== undefined &&
   (disk.snapshot.index >= committed.last ||
     disk.term(committed.last) === committed.term(committed.last))
@@ -88,10 +88,10 @@ const checkLoss = (
 ): string | undefined => {
   const lacks = (id: string) => {
     const node = world.node(id)
-    return node !== undefined && !isOn(node.disk, committed)
+    return node !== undefined && !hasCommitted(node.disk, committed)
   }
   if (configuration.voters.length === 0 || voteResult(configuration, lacks) !== "won") {
     return undefined
   }
-  return `with the disk of ${name}, a quorum is without the committed entry ${committed.last}`
+  return `with the disk of ${name}, a quorum lacks the committed entry ${committed.last}`
 }

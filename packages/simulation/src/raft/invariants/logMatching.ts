@@ -1,9 +1,9 @@
 /**
- * RA3, Raft §5.3: an index and a term name one entry in all logs, and with it all entries before.
+ * Checks RA3 (Raft §5.3): if two logs have an entry with the same index and term, they are identical up to
+ * that index.
  *
- * For each (index, term) that a log ever held, its entry and the term before it are remembered. If every
- * log agrees with that at each of its places, then two logs that meet at one place agree below it, by
- * induction; so only places that are new in a log are looked at.
+ * For each (index, term) seen in any log, the check records the entry and the preceding entry's term. If
+ * every log agrees with these records, RA3 follows by induction, so only new entries need checking.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -11,12 +11,12 @@ import type { LogView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
 import { sameEntry } from "./sameEntry.ts"
 
-interface Place {
+interface Seen {
   readonly entry: Entry
   readonly termBefore: Term | undefined
 }
 
-/** What a log held at the event before, by index. What lies below its first entry is out of date. */
+/** A copy of a node's log at the previous event. Entries below the log's first index are stale. */
 interface Mirror {
   last: LogIndex
   readonly entries: Map<LogIndex, Entry>
@@ -27,7 +27,7 @@ export const logMatching: Invariant = {
   title: "LogMatching",
   on: ["Stepped", "Started"],
   make: () => {
-    const places = new Map<LogIndex, Array<Place>>()
+    const seenByIndex = new Map<LogIndex, Array<Seen>>()
     const mirrors: Array<Mirror> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
@@ -42,7 +42,7 @@ export const logMatching: Invariant = {
         const before = log.entry(index - 1)
         if (before !== undefined && before.time > entry.time)
           return `${name}: time goes back at ${index}`
-        const problem = compare(places, entry, index, log.term(index - 1))
+        const problem = compare(seenByIndex, entry, index, log.term(index - 1))
         if (problem !== undefined) return `${name} at ${index} in term ${entry.term}: ${problem}`
       }
       mirror.last = log.lastIndex
@@ -51,7 +51,7 @@ export const logMatching: Invariant = {
   }
 }
 
-/** Logs change at their end only: back from there, the first entry that was there before ends the news. */
+/** The first index that changed since the previous event. Logs change only at the end, so scan backwards. */
 const firstNew = (mirror: Mirror, log: LogView): LogIndex => {
   if (log.lastIndex < log.firstIndex) return log.lastIndex + 1
   let index = Math.min(mirror.last, log.lastIndex)
@@ -60,24 +60,24 @@ const firstNew = (mirror: Mirror, log: LogView): LogIndex => {
 }
 
 const compare = (
-  places: Map<LogIndex, Array<Place>>,
+  seenByIndex: Map<LogIndex, Array<Seen>>,
   entry: Entry,
   index: LogIndex,
   termBefore: Term | undefined
 ): string | undefined => {
-  if (entry.index !== index) return `the entry says it is ${entry.index}`
+  if (entry.index !== index) return `the entry has index ${entry.index}`
   if (termBefore !== undefined && termBefore > entry.term) {
     return `terms go back along the log, from ${termBefore}`
   }
-  const known = places.get(index)
-  const place = known?.find((place) => place.entry.term === entry.term)
-  if (place === undefined) {
-    if (known === undefined) places.set(index, [{ entry, termBefore }])
+  const known = seenByIndex.get(index)
+  const seen = known?.find((seen) => seen.entry.term === entry.term)
+  if (seen === undefined) {
+    if (known === undefined) seenByIndex.set(index, [{ entry, termBefore }])
     else known.push({ entry, termBefore })
     return undefined
   }
-  if (!sameEntry(place.entry, entry)) return "another log holds another entry there"
-  return place.termBefore === termBefore
+  if (!sameEntry(seen.entry, entry)) return "another log holds another entry there"
+  return seen.termBefore === termBefore
     ? undefined
-    : `another log has term ${place.termBefore} before it, not ${termBefore}`
+    : `another log has term ${seen.termBefore} before it, not ${termBefore}`
 }

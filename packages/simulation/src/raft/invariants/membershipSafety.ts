@@ -1,7 +1,8 @@
 /**
- * RA10, Ongaro §4.1: every majority before a change of membership meets every majority after it. So voters
- * change by one, or through a joint configuration, and a leader has one change at a time in its log that
- * it has not applied. Those it found there when it was elected are another's, and were made one at a time.
+ * Checks RA10 (Ongaro §4.1): every majority before a membership change overlaps every majority after it.
+ * Voters must therefore change one at a time or through a joint configuration, and a leader must not append a
+ * change while another is unapplied. Changes inherited from earlier leaders were checked when they were
+ * appended.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Configuration } from "@distri/raft/membership/Configuration"
@@ -20,15 +21,15 @@ export const membershipSafety: Invariant = {
   title: "MembershipSafety",
   on: ["Stepped", "Started"],
   make: () => {
-    const lives: Array<Before> = []
+    const previousByNode: Array<Before> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
       if (raft === undefined) return undefined
       const { configuration, log } = raft
-      const before = lives[number]
+      const before = previousByNode[number]
       if (event._tag === "Started" || before === undefined) {
-        lives[number] = { configuration, last: log.lastIndex, applied: log.applied }
+        previousByNode[number] = { configuration, last: log.lastIndex, applied: log.applied }
         return undefined
       }
       const { configuration: old, last, applied } = before
@@ -38,14 +39,14 @@ export const membershipSafety: Invariant = {
       const problem =
         (raft.role === "leader" ? twoPending(raft, last) : undefined) ??
         (old !== configuration && changes(log, applied) === 1
-          ? tooFar(old, configuration)
+          ? checkQuorumOverlap(old, configuration)
           : undefined)
       return problem === undefined ? undefined : `${name}: ${problem}`
     }
   }
 }
 
-/** How many changes the last event applied: a snapshot stands for any number and shows none. */
+/** Counts the membership changes that the last event applied. Changes inside a snapshot are not counted. */
 const changes = (log: LogView, appliedBefore: LogIndex): number => {
   let count = 0
   for (let index = appliedBefore + 1; index <= log.applied; index++) {
@@ -54,7 +55,7 @@ const changes = (log: LogView, appliedBefore: LogIndex): number => {
   return count
 }
 
-/** Looks only at what this leader appended just now, and from there back over what is not applied. */
+/** Checks that no newly appended membership change follows an unapplied one. */
 const twoPending = ({ log }: RaftView, lastBefore: LogIndex): string | undefined => {
   for (let index = log.lastIndex; index > lastBefore; index--) {
     if (log.entry(index)?.kind !== "confChange") continue
@@ -67,20 +68,20 @@ const twoPending = ({ log }: RaftView, lastBefore: LogIndex): string | undefined
   return undefined
 }
 
-const tooFar = (old: Configuration, now: Configuration): string | undefined => {
+const checkQuorumOverlap = (old: Configuration, now: Configuration): string | undefined => {
   if (old.voters.length === 0) return undefined
   if (now.voters.length === 0) return "the last voter is gone"
   const oldHalves = [old.voters, old.votersOutgoing]
   const nowHalves = [now.voters, now.votersOutgoing]
-  // A decision takes majorities of both halves, so one half that meets is enough.
-  const meets = oldHalves.some((left) => nowHalves.some((right) => alwaysMeet(left, right)))
-  return meets
+  // A joint quorum needs a majority of both halves, so one overlapping pair of halves is enough.
+  const overlaps = oldHalves.some((left) => nowHalves.some((right) => alwaysOverlap(left, right)))
+  return overlaps
     ? undefined
-    : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} need not meet`
+    : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} may not overlap`
 }
 
-/** Two majorities are disjoint only if both find room in the union. */
-const alwaysMeet = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
+/** Two majorities must overlap if their sizes add up to more than the union of the voters. */
+const alwaysOverlap = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
   if (left.length === 0 || right.length === 0) return false
   const union = left.length + right.filter((id) => !left.includes(id)).length
   return majority(left.length) + majority(right.length) > union

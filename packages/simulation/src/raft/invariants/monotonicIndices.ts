@@ -1,6 +1,7 @@
 /**
- * RA7, Raft figure 2: in one life of a process term, commit and applied index never go back, nor does a
- * vote change inside a term, and they keep their order. A new life begins at what the disk holds.
+ * Checks RA7 (Raft figure 2): while a process runs, its term, commit index and applied index never decrease,
+ * its vote does not change within a term, and applied <= commit <= last. After a restart, the process resumes
+ * from the state on disk.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -19,17 +20,17 @@ export const monotonicIndices: Invariant = {
   title: "MonotonicIndices",
   on: ["Stepped", "Started"],
   make: () => {
-    const lives: Array<Before> = []
+    const previousByNode: Array<Before> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name, disk } = event.node
       if (raft === undefined) return undefined
-      const before = lives[number]
+      const before = previousByNode[number]
       const isNewLife = event._tag === "Started" || before === undefined
       const problem =
-        outOfOrder(raft) ?? (isNewLife ? forgotten(disk, raft) : wentBack(before, raft))
+        outOfOrder(raft) ?? (isNewLife ? checkRestored(disk, raft) : checkMonotonic(before, raft))
       if (problem !== undefined) return `${name}: ${problem}`
-      if (isNewLife) lives[number] = positions(raft)
+      if (isNewLife) previousByNode[number] = positions(raft)
       else remember(before, raft)
       return undefined
     }
@@ -52,14 +53,14 @@ const remember = (before: Before, { term, vote, log }: RaftView): void => {
 
 const outOfOrder = ({ log }: RaftView): string | undefined => {
   const { firstIndex, applied, commit, lastIndex } = log
-  // A received snapshot stands for what is not there, until it is on the disk and so applied.
+  // A received snapshot covers the missing entries until it is persisted and counts as applied.
   const isRetained = firstIndex - 1 <= Math.max(applied, log.snapshot.index)
   return isRetained && applied <= commit && commit <= lastIndex
     ? undefined
     : `first ${firstIndex}, applied ${applied}, commit ${commit}, last ${lastIndex} are out of order`
 }
 
-const wentBack = (before: Before, { term, vote, log }: RaftView): string | undefined => {
+const checkMonotonic = (before: Before, { term, vote, log }: RaftView): string | undefined => {
   if (term < before.term) return `the term went from ${before.term} to ${term}`
   if (term === before.term && before.vote !== undefined && vote !== before.vote) {
     return `the vote of term ${term} went from ${before.vote} to ${vote}`
@@ -69,7 +70,7 @@ const wentBack = (before: Before, { term, vote, log }: RaftView): string | undef
   return undefined
 }
 
-const forgotten = ({ hardState }: DiskImage, { term, log }: RaftView): string | undefined => {
+const checkRestored = ({ hardState }: DiskImage, { term, log }: RaftView): string | undefined => {
   if (term !== hardState.term) return `the disk has term ${hardState.term}, the node ${term}`
   return log.commit < hardState.commit
     ? `the disk has commit ${hardState.commit}, the node ${log.commit}`

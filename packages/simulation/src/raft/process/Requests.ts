@@ -1,6 +1,7 @@
 /**
- * What clients asked this node, in this life of its process. A write is answered when the entry with the
- * index and the term it was given is applied; another term there means that it is gone.
+ * Tracks the pending client requests of a simulated node; a crash discards them. A write succeeds when the
+ * entry with its assigned index and term is applied. A different term at that index means that the write was
+ * overwritten.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -11,7 +12,7 @@ import type { Process } from "../Process.ts"
 
 export type Answer =
   | { readonly _tag: "Done"; readonly result: number; readonly index: LogIndex }
-  /** Not in the log, and never will be by this attempt. `leader`: the name of who may know. */
+  /** This attempt is not in the log and never will be. `leader`: the name of the node to try next. */
   | { readonly _tag: "Refused"; readonly leader: string | undefined }
 
 export interface Request {
@@ -22,7 +23,7 @@ export interface Request {
 
 interface Read {
   readonly request: Request
-  /** The highest acknowledged index when this node was asked. */
+  /** The highest acknowledged index when the read arrived. */
   readonly acknowledged: LogIndex
 }
 
@@ -35,7 +36,7 @@ export class Requests {
   private proposals: Array<Request> = []
   private readonly proposed = new Map<number, ReadonlyArray<Request>>()
   private readonly waiters = new Map<LogIndex, Array<Waiter>>()
-  private readonly asked = new Map<number, Read>()
+  private readonly pendingReads = new Map<number, Read>()
   private indexed: Array<{ readonly request: Request; readonly index: LogIndex }> = []
   private readonly process: Process
 
@@ -43,16 +44,16 @@ export class Requests {
     this.process = process
   }
 
-  /** Writes that come within one turn become one proposal. */
+  /** Accepts a request. Writes that arrive within one event loop tick are batched into one proposal. */
   add(request: Request): void {
-    if (request.operation.kind === "read") return this.ask(request)
+    if (request.operation.kind === "read") return this.requestReadIndex(request)
     this.proposals.push(request)
     if (this.proposals.length === 1) {
-      this.process.after(this.process.pace.turnMs(), () => this.propose())
+      this.process.after(this.process.speed.turnMs(), () => this.propose())
     }
   }
 
-  /** Entries that nobody waits for, in one proposal. */
+  /** Proposes `count` filler entries that no client waits for. */
   addNoise(count: number): void {
     const { cloud } = this.process
     const token = cloud.nextToken()
@@ -69,9 +70,9 @@ export class Requests {
     for (const { token, leader } of refused) {
       const answer: Answer = { _tag: "Refused", leader: leader?.split("/")[0] }
       for (const request of this.proposed.get(token) ?? []) request.reply(answer)
-      this.asked.get(token)?.request.reply(answer)
+      this.pendingReads.get(token)?.request.reply(answer)
       this.proposed.delete(token)
-      this.asked.delete(token)
+      this.pendingReads.delete(token)
     }
     for (const { token, index } of reads) this.onIndexed(token, index)
   }
@@ -90,7 +91,7 @@ export class Requests {
     this.serve()
   }
 
-  /** What waited for an index that the snapshot skipped is never answered: nobody knows. */
+  /** Drops the writes that an installed snapshot skipped. Their outcome is unknown, so they get no reply. */
   onInstalled(): void {
     for (const index of this.waiters.keys()) {
       if (index <= this.process.machine.applied) this.waiters.delete(index)
@@ -98,9 +99,9 @@ export class Requests {
     this.serve()
   }
 
-  private ask(request: Request): void {
+  private requestReadIndex(request: Request): void {
     const token = this.process.cloud.nextToken()
-    this.asked.set(token, { request, acknowledged: this.process.cloud.history.acknowledged })
+    this.pendingReads.set(token, { request, acknowledged: this.process.cloud.history.acknowledged })
     this.process.step({ _tag: "ReadRequested", token })
   }
 
@@ -129,9 +130,9 @@ export class Requests {
   }
 
   private onIndexed(token: number, index: LogIndex): void {
-    const read = this.asked.get(token)
+    const read = this.pendingReads.get(token)
     if (read === undefined) return
-    this.asked.delete(token)
+    this.pendingReads.delete(token)
     const { request, acknowledged } = read
     this.process.cloud.emit({ _tag: "ReadIndexed", node: this.process, index, acknowledged })
     this.indexed.push({ request, index })

@@ -1,14 +1,14 @@
 /**
- * Brings batches to the disk, as the shell of a node does: what comes during one sync goes out with the
- * next, and nothing that promises durability leaves before it is there (RA11). A batch that need not be
- * synced is as durable as those before it.
+ * Persists the batches of a simulated node with group commit: batches that arrive during a sync wait for the
+ * next sync. A batch's `afterPersist` messages are sent only once it is durable (RA11). A batch without
+ * `mustSync` is confirmed at once if all earlier batches are confirmed.
  */
 import type { Batch } from "@distri/raft/Output"
 import type { Process } from "../Process.ts"
 
 export class Writer {
   private isSyncing = false
-  /** The last batch written, and the last one that the core was told to be durable. */
+  /** The number of the last batch written, and of the last batch reported to the Raft core as durable. */
   private written = 0
   private confirmed = 0
   private readonly process: Process
@@ -20,10 +20,10 @@ export class Writer {
   write(batch: Batch): void {
     const { disk, breaks } = this.process
     disk.write(batch)
-    const isBehindNone = this.confirmed === this.written
+    const areEarlierConfirmed = this.confirmed === this.written
     this.written = batch.batch
     if (breaks.answerBeforeSync === true && !this.process.sendAll(batch.afterPersist)) return
-    if ((!batch.mustSync && isBehindNone) || breaks.persistedBeforeSync === true) {
+    if ((!batch.mustSync && areEarlierConfirmed) || breaks.persistedBeforeSync === true) {
       this.confirm(batch)
     } else this.startSync()
   }
@@ -33,12 +33,12 @@ export class Writer {
     this.isSyncing = true
     const { disk } = this.process
     const count = disk.waiting
-    this.process.after(this.process.pace.syncMs(), () => this.finishSync(count))
+    this.process.after(this.process.speed.syncMs(), () => this.finishSync(count))
   }
 
   private finishSync(count: number): void {
     const { process } = this
-    if (process.passes("beforeSync")) return
+    if (process.crashesAt("beforeSync")) return
     this.isSyncing = false
     const synced: Array<Batch> = []
     for (let left = count; left > 0; left--) {
@@ -46,20 +46,20 @@ export class Writer {
       process.cloud.emit({ _tag: "Synced", node: process, batch })
       if (batch.batch > this.confirmed) synced.push(batch)
     }
-    if (process.passes("afterSync")) return
+    if (process.crashesAt("afterSync")) return
     if (process.cloud.profile.mergesBatches) this.confirmAll(synced)
     else for (const batch of synced) if (!this.confirm(batch)) return
     if (this.written > this.confirmed) this.startSync()
   }
 
-  /** One `Persisted` stands for all batches before it too. */
+  /** Reports only the last batch, because `Persisted` covers all earlier batches. */
   private confirmAll(batches: ReadonlyArray<Batch>): void {
     for (const batch of batches) if (!this.release(batch)) return
     const last = batches.at(-1)
     if (last !== undefined) this.process.step({ _tag: "Persisted", batch: last.batch })
   }
 
-  /** Says whether the process still lives. */
+  /** Returns whether the process is still up. */
   private confirm(batch: Batch): boolean {
     if (!this.release(batch)) return false
     return this.process.step({ _tag: "Persisted", batch: batch.batch })

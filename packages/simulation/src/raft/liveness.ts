@@ -1,15 +1,16 @@
 /**
- * What must be true again when all faults are over (RA18): one leader whom all members follow, proposals
- * that commit, a leader that stays through short stalls, and in the end the same state everywhere.
+ * The checks of the liveness phase, which begins when all faults have ended (RA18): all members follow one
+ * leader, proposals commit, the leader survives short stalls, and all members reach the same state. Each
+ * check returns a description of the violation, or undefined.
  */
 import { type Configuration, isVoter, members } from "@distri/raft/membership/Configuration"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Process } from "./Process.ts"
-import { canDecide, latestConfiguration, leaderOf } from "./quorums.ts"
+import { hasQuorum, latestConfiguration, leaderOf } from "./quorums.ts"
 
-/** Members of the leader's configuration, itself among them. */
+/** The members of the leader's configuration, including the leader. */
 const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
   const { voters, votersOutgoing, learners } = leader.raft!.configuration
   return cloud.nodes.filter(({ id }) =>
@@ -17,21 +18,23 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
   )
 }
 
-/** False when so many memories are lost that no cloud could go on, or when somebody disturbs it for ever. */
-export const canHeal = (cloud: Cloud): boolean => {
+/**
+ * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts forever.
+ */
+export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
     configuration !== undefined &&
-    canDecide(configuration, (id) => cloud.node(id) !== undefined) &&
-    !isDisturbed(cloud, configuration)
+    hasQuorum(configuration, (id) => cloud.node(id) !== undefined) &&
+    !isDisrupted(cloud, configuration)
   )
 }
 
 /**
- * A removed node that does not know of it raises the term again and again. Pre-vote or check-quorum keep the
- * others from listening; without both, Raft has nothing against it (Ongaro §4.2.3).
+ * A node that is unaware of its removal keeps raising the term. With pre-vote or check-quorum the other nodes
+ * ignore it; with neither, Raft has no defence (Ongaro §4.2.3).
  */
-const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
+const isDisrupted = (cloud: Cloud, configuration: Configuration): boolean => {
   if (cloud.config.preVote || cloud.config.checkQuorum) return false
   const known = members(configuration)
   return cloud.nodes.some(
@@ -39,32 +42,32 @@ const isDisturbed = (cloud: Cloud, configuration: Configuration): boolean => {
   )
 }
 
-/** After ten election timeouts: a sentence if not all members follow one leader. */
-export const notLed = (cloud: Cloud): string | undefined => {
+/** Checks that all members follow one leader. Called after ten election timeouts. */
+export const checkLeader = (cloud: Cloud): string | undefined => {
   const leaders = cloud.nodes.filter(({ raft }) => raft?.role === "leader")
   const [leader] = leaders
   if (leader === undefined) return "there is no leader"
   if (leaders.length > 1) return `${leaders.map(({ id }) => id).join(" and ")} lead`
   for (const { id, raft } of membersOf(cloud, leader)) {
     if (raft?.leader !== leader.id)
-      return `${id} follows ${raft?.leader ?? "nobody"}, not ${leader.id}`
+      return `${id} follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
     if (raft.term !== leader.raft!.term) return `${id} is in another term than its leader`
   }
   return undefined
 }
 
-/** After ten election timeouts: a sentence if no proposal was acknowledged since `acknowledged`. */
-export const notCommitting = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
+/** Checks that a write after index `acknowledged` was acknowledged. Called after ten election timeouts. */
+export const checkCommits = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
   cloud.history.acknowledged > acknowledged ? undefined : "no proposal commits"
 
-/** Time for each node to stall, one after the other. */
+/** The time slot for one node's stalls. */
 const stallEveryMs = 2_200
 
 /**
- * Stalls of the event loop that are shorter than an election timeout, of each node in turn. Says how long it
- * takes until all is over.
+ * Schedules event loop stalls on each node in turn, each shorter than an election timeout. Returns how many
+ * milliseconds to wait for all of them.
  */
-export const stall = (cloud: Cloud): number => {
+export const scheduleStalls = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs
   const gapMs = 0.1 * cloud.profile.tickMs
   const running = cloud.nodes.filter(({ isUp }) => isUp)
@@ -79,10 +82,10 @@ export const stall = (cloud: Cloud): number => {
 }
 
 /**
- * Asks for votes in the next term as a node would that has heard nothing for long and knows of no pre-vote.
- * Under a leader that is alive nobody listens (Ongaro §4.2.3).
+ * Sends vote requests for the next term, like a node that timed out and skips pre-vote. Voters that have a
+ * live leader must ignore them (Ongaro §4.2.3).
  */
-export const disturb = (cloud: Cloud, random: Random): void => {
+export const sendDisruptiveVotes = (cloud: Cloud, random: Random): void => {
   const leader = leaderOf(cloud)
   if (leader === undefined || !cloud.config.checkQuorum) return
   const { voters } = leader.raft!.configuration
@@ -106,17 +109,17 @@ export const disturb = (cloud: Cloud, random: Random): void => {
   }
 }
 
-/** After the disturbance and the stalls: nobody may have been elected. */
-export const notCalm = (cloud: Cloud, term: Term): string | undefined => {
+/** Checks that the leader of `term` still leads, for example after the vote requests and stalls. */
+export const checkLeaderStable = (cloud: Cloud, term: Term): string | undefined => {
   const leader = leaderOf(cloud)
-  if (leader === undefined) return "a leader stepped down although all followed it"
+  if (leader === undefined) return "a leader stepped down although all members followed it"
   return leader.raft!.term === term
     ? undefined
-    : `term ${term} had a leader whom all followed, and now it is term ${leader.raft!.term}`
+    : `term ${term} had a stable leader, but the term is now ${leader.raft!.term}`
 }
 
-/** At the end: all members have applied the same. */
-export const notEqual = (cloud: Cloud): string | undefined => {
+/** Checks that all members have applied the leader's whole log and have the same state. */
+export const checkConverged = (cloud: Cloud): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "there is no leader at the end"
   const { applied, digest } = leader.machine

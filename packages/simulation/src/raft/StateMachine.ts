@@ -1,13 +1,15 @@
 /**
- * The state machine that every node feeds with its log: some registers, and sessions that make a command
- * take effect once however often it stands in the log (Ongaro §6.3). A digest makes two machines comparable
- * at every index: of all entries and results so far, rolling, and of the registers as they are now. The last
- * is made anew from each snapshot, so one that lost registers does not pass for the machine it was taken of.
+ * The replicated state machine of the Raft simulator: a few registers, and client sessions that deduplicate
+ * commands (Ongaro §6.3).
+ *
+ * A digest makes state machines comparable at every index. It combines a rolling hash of all entries and
+ * results with the current registers. The register part is recomputed when a snapshot is installed, so a
+ * snapshot with wrong registers yields a different digest.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "./Command.ts"
-import type { MachineView } from "./Invariant.ts"
+import type { StateMachineView } from "./Invariant.ts"
 
 interface Session {
   readonly seq: number
@@ -15,16 +17,16 @@ interface Session {
   readonly result: number
 }
 
-/** A copy of a machine at an index: the bytes of a snapshot. */
-export interface MachineImage {
+/** The contents of a snapshot: a copy of the state machine at an index. */
+export interface StateMachineImage {
   readonly applied: LogIndex
-  /** Of all entries and results up to here. */
+  /** The rolling hash of all entries and results up to `applied`. */
   readonly history: number
   readonly registers: ReadonlyArray<number>
   readonly sessions: ReadonlyMap<number, Session>
 }
 
-/** What a command came to. `result` is undefined for a command behind the last one of its session. */
+/** The outcome of applying an entry. `result` is undefined for a command older than its session's latest. */
 export interface Applied {
   readonly tookEffect: boolean
   readonly result: number | undefined
@@ -32,8 +34,8 @@ export interface Applied {
 
 export const registersMax = 4
 
-/** A machine that has applied nothing, or is said to have applied all up to `index`. */
-export const emptyImage = (index: LogIndex): MachineImage => ({
+/** An empty state machine whose applied index is `index`. */
+export const emptyImage = (index: LogIndex): StateMachineImage => ({
   applied: index,
   history: index,
   registers: Array.from({ length: registersMax }, () => 0),
@@ -42,7 +44,7 @@ export const emptyImage = (index: LogIndex): MachineImage => ({
 
 const noEffect: Applied = { tookEffect: false, result: undefined }
 
-export class Machine implements MachineView {
+export class StateMachine implements StateMachineView {
   applied: LogIndex = 0
   digest = 0
   private history = 0
@@ -51,11 +53,11 @@ export class Machine implements MachineView {
   private digests: Array<number> = []
   private digestsFrom: LogIndex = 0
 
-  constructor(image: MachineImage) {
+  constructor(image: StateMachineImage) {
     this.install(image)
   }
 
-  install(image: MachineImage): void {
+  install(image: StateMachineImage): void {
     this.applied = image.applied
     this.history = image.history
     this.registers = [...image.registers]
@@ -65,7 +67,7 @@ export class Machine implements MachineView {
     this.digestsFrom = image.applied
   }
 
-  image(): MachineImage {
+  image(): StateMachineImage {
     return {
       applied: this.applied,
       history: this.history,
@@ -89,14 +91,14 @@ export class Machine implements MachineView {
 
   apply(entry: Entry): Applied {
     this.applied = entry.index
-    const applied = entry.kind === "command" ? this.carryOut(decodeCommand(entry.data)) : noEffect
+    const applied = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
     this.history = withEntry(this.history, entry, applied)
     this.digest = withRegisters(this.history, this.registers)
     this.digests.push(this.digest)
     return applied
   }
 
-  private carryOut(command: Command): Applied {
+  private execute(command: Command): Applied {
     const { session, seq, key, value } = command
     const before = this.sessions.get(session)
     if (before !== undefined && seq <= before.seq) {
@@ -113,7 +115,7 @@ export class Machine implements MachineView {
 
 const kinds: Record<Entry["kind"], number> = { command: 1, confChange: 2, noop: 3 }
 
-/** FNV-1a, a byte at a time for the head of the data (padding is all zeros), a number at a time for the rest. */
+/** Adds an entry to the FNV-1a hash. Only the first 24 data bytes are hashed, because padding is all zeros. */
 const withEntry = (before: number, entry: Entry, { tookEffect, result }: Applied): number => {
   const { data } = entry
   let digest = mix(mix(before, entry.index), entry.term)

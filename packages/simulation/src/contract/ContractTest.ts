@@ -1,0 +1,60 @@
+/** Types and assertions for the contract tests of `ReplicatedLog`. */
+import type { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+
+type Log = ReplicatedLog["Service"]
+
+/**
+ * The log under test, as seen from the leader and from another node. Both may be the same node.
+ *
+ * @category models
+ */
+export interface Subject {
+  readonly leader: Log
+  readonly other: Log
+}
+
+/** @category models */
+export interface Limits {
+  readonly retainedMaxBytes?: number
+}
+
+/**
+ * An implementation of `ReplicatedLog` under test. `R`: the services that it needs, shared between tests.
+ *
+ * @category models
+ */
+export interface Engine<R = never> {
+  /** Starts an empty log. */
+  readonly open: (limits?: Limits) => Effect.Effect<Subject, never, Scope.Scope | R>
+  /** Stops all nodes of the most recently opened log at once, and restarts them with their persisted state. */
+  readonly reopen?: Effect.Effect<Subject, never, Scope.Scope | R>
+  /** Sets the clock that timestamps entries. Omit it if the test cannot control that clock. */
+  readonly setTime?: (ms: number) => Effect.Effect<void>
+}
+
+/** @category models */
+export interface ContractTest<R = never> {
+  readonly name: string
+  readonly run: Effect.Effect<void, unknown, Scope.Scope | R>
+}
+
+export const contractTest = <R>(
+  name: string,
+  body: () => Generator<Effect.Effect<unknown, unknown, Scope.Scope | R>, void, never>
+): ContractTest<R> => ({ name, run: Effect.gen(body as never) })
+
+/** Thrown when an assertion of a contract test fails. */
+class ContractViolation extends Error {
+  override readonly name = "ContractViolation"
+}
+
+export function assert(holds: boolean, what: string): asserts holds {
+  if (!holds) throw new ContractViolation(what)
+}
+
+export const assertEqual = (found: unknown, expected: unknown, what: string): void => {
+  const [one, two] = [JSON.stringify(found), JSON.stringify(expected)]
+  assert(one === two, `${what}: expected ${two}, found ${one}`)
+}
