@@ -1,7 +1,8 @@
+/** Defines a log entry and the size that it counts for in limits. */
 import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
 
 /**
- * One entry of the log. The bytes are the caller's: they are neither copied nor looked into.
+ * One entry of the log. This package neither copies nor inspects the bytes of a command.
  *
  * - `command`: `data` is what was proposed.
  * - `confChange`: `data` is an encoded `ConfChange`; it takes effect when it is applied.
@@ -18,7 +19,7 @@ export interface Entry {
   readonly data: Uint8Array
 }
 
-/** What every entry costs in a message beside its data: term, index, kind, time, length. */
+/** The overhead of an entry in a message: term, index, kind, time and length. */
 export const headBytes = 24
 
 /** The bytes an entry counts for in the limits on messages, windows and uncommitted entries. */

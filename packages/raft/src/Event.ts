@@ -1,3 +1,4 @@
+/** Defines the input of `step`. The shell (the calling code, which does all I/O) produces these events. */
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, LogTime } from "./LogIndex.ts"
 import type { ConfChange } from "./membership/ConfChange.ts"
@@ -5,17 +6,19 @@ import type { Message } from "./Message.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * All that can happen to a node.
+ * Everything that can happen to a node.
  *
  * - `Proposed`: `entries` become one message for each follower. `token` comes back in `proposed` or `refused`.
- * - `ReadRequested`: `token` must not have been used by an earlier life of this incarnation: a late answer
- *   would be taken for the new one. Begin each life with a random number, or with its time.
- * - `Persisted`: the batch and all before it are durable. For a batch with a snapshot it also says that
- *   the state machine stands at that snapshot.
- * - `Applied`: the state machine has applied all up to `index`; changes of membership take effect here.
- * - `SnapshotTaken`: `snapshot` can be sent from now on, and entries before `keepFrom` are forgotten.
- * - `SnapshotSent`, `SnapshotFailed`: how the transfer of the snapshot at `index` to `peer` ended. One of them
- *   follows every `Snap` that was handed out, or `peer` gets no entries until it is heard to have caught up.
+ * - `ReadRequested`: `token` must be unique across restarts of this incarnation, or a late response could
+ *   be mistaken for the new one. At each start, count from a random number or from the current time.
+ * - `Persisted`: the batch and all earlier ones are durable. If the batch has a snapshot, the state machine
+ *   has also been restored from that snapshot.
+ * - `Applied`: the state machine has applied all entries up to `index`. Membership changes take effect
+ *   here.
+ * - `SnapshotTaken`: `snapshot` can be sent from now on, and entries before `keepFrom` are compacted.
+ * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`. The shell
+ *   must report one of them for every `Snap`. Otherwise `peer` gets no entries until a response shows that
+ *   it has caught up.
  *
  * @category models
  * @since 0.1.0

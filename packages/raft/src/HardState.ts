@@ -1,9 +1,10 @@
+/** Defines the state that a node persists in addition to its log. */
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
 
 /**
- * What a node must know again after a restart, beside its log (Raft figure 2, "persistent state").
- * `commit` may lag; but the value that came with entries is written in one batch with them.
+ * The state that must survive a restart (Raft figure 2, "persistent state"). The stored `commit` may lag,
+ * but a commit index that arrived with entries is written in the same batch as those entries.
  *
  * @category models
  * @since 0.1.0

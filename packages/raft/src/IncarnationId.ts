@@ -1,8 +1,8 @@
 /**
- * One log memory of one node, "node/incarnation". A node that lost its log comes back with another
- * incarnation, so an id never stands for two memories: that would be a voter that forgot its vote.
+ * Identifies a Raft member, as "node/incarnation". A node that has lost its log rejoins with a new
+ * incarnation. Under its old id it would be a voter that has forgotten its vote.
  *
- * Ids are ordered by code unit wherever an order reaches the outside.
+ * Wherever their order is observable, ids are sorted by UTF-16 code unit.
  *
  * @category models
  * @since 0.1.0

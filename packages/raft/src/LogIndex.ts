@@ -1,13 +1,13 @@
 /**
- * Names the places and times of a log. The brands are types only: nothing is checked at run time, a
- * plain number may be given, but a term where an index belongs is an error of the compiler.
+ * Defines the number types of a log: index, term and time. The brands exist at compile time only. A plain
+ * number is accepted, but passing a term as an index is a type error.
  */
 
-/** Marks a number as one of these kinds. Numbers without a mark pass, numbers of another kind do not. */
+/** An optional brand: accepts plain numbers and rejects numbers with another brand. */
 type Kind<Name extends string> = number & { readonly "~kind"?: Name }
 
 /**
- * The place of an entry. The first entry has 1; 0 stands before it. At most 2^53 - 1.
+ * The position of an entry, from 1 to 2^53 - 1. Index 0 means "before the first entry".
  *
  * @category models
  * @since 0.1.0
@@ -23,7 +23,7 @@ export type LogIndex = Kind<"LogIndex">
 export type Term = Kind<"Term">
 
 /**
- * Milliseconds since 1970 as a leader saw them. It never goes back along the log.
+ * Milliseconds since 1970 on the leader's clock. Never decreases along the log.
  *
  * @category models
  * @since 0.1.0

@@ -1,16 +1,26 @@
+/**
+ * Defines the messages between Raft nodes. As in etcd-io/raft, `App` is the paper's AppendEntries, `Snap`
+ * is InstallSnapshot, and `Resp` marks a response.
+ */
 import type { Entry } from "./Entry.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
-/** What every message has. `term` is the sender's, but for requests and grants of a pre-vote: theirs is the next. */
+/**
+ * The fields of every message. `term` is the sender's term, except in a pre-vote request or grant, where it
+ * is the term that the candidate would start.
+ */
 interface Envelope {
   readonly from: IncarnationId
   readonly to: IncarnationId
   readonly term: Term
 }
 
-/** Replicates entries after (`prevIndex`, `prevTerm`). Without entries it tells the commit index, or probes. */
+/**
+ * Replicates entries after (`prevIndex`, `prevTerm`). An empty App carries the commit index, or probes
+ * whether the logs match.
+ */
 export interface App extends Envelope {
   readonly _tag: "App"
   readonly prevIndex: LogIndex
@@ -20,8 +30,9 @@ export interface App extends Envelope {
 }
 
 /**
- * Accepted: the follower's log matches up to `index`. Refused: `index` is the `prevIndex` that did not
- * match, and `hint` the last place that can, in a term not above the one asked for (0, 0: none known).
+ * Without `hint`, the App was accepted and the follower's log matches up to `index`. With `hint`, the App
+ * was rejected: `index` is its `prevIndex`, and `hint` is the last entry that can still match, with a term
+ * of at most `prevTerm`. The hint is (0, 0) if no such entry is known.
  */
 export interface AppResp extends Envelope {
   readonly _tag: "AppResp"
@@ -29,7 +40,10 @@ export interface AppResp extends Envelope {
   readonly hint: undefined | { readonly index: LogIndex; readonly term: Term }
 }
 
-/** Says that the leader lives. `read` is the position of the last read that waits for a round, 0 for none. */
+/**
+ * Shows that the leader is alive. `read` is the position of the last unconfirmed read (see `ReadQueue`), or
+ * 0 if there is none.
+ */
 export interface Heartbeat extends Envelope {
   readonly _tag: "Heartbeat"
   readonly commit: LogIndex
@@ -42,16 +56,19 @@ export interface HeartbeatResp extends Envelope {
 }
 
 /**
- * Who asks for a vote, and who refuses it, say up to which entry they know the log to be committed. Without
- * that, those who only have a change of membership could wait for ever for the vote of the one who knows
- * that it is committed. (0, 0) where nothing is said.
+ * Vote requests and rejections carry the sender's commit index and its term; grants carry (0, 0). Otherwise
+ * nodes that have a membership change in their log could wait forever for the vote of the only node that
+ * knows the change is committed.
  */
 interface Committed {
   readonly commit: LogIndex
   readonly commitTerm: Term
 }
 
-/** Asks for a vote, or whether one would be given. `transfer`: the leader wishes it, so a live leader is no reason to refuse. */
+/**
+ * Requests a vote or a pre-vote. `transfer` means that the leader asked for this election, so voters do not
+ * ignore the request because the leader is alive.
+ */
 export interface Vote extends Envelope, Committed {
   readonly _tag: "Vote" | "PreVote"
   readonly lastIndex: LogIndex
@@ -64,13 +81,13 @@ export interface VoteResp extends Envelope, Committed {
   readonly granted: boolean
 }
 
-/** Offers a snapshot to a follower whose next entry is compacted. The bytes are fetched outside of the core. */
+/** Offers a snapshot to a follower whose next entry is compacted. The shell transfers the bytes. */
 export interface Snap extends Envelope {
   readonly _tag: "Snap"
   readonly snapshot: SnapshotMeta
 }
 
-/** Leader to the node that shall lead next: campaign at once. */
+/** Leader to the target of a leadership transfer: campaign immediately. */
 export interface TimeoutNow extends Envelope {
   readonly _tag: "TimeoutNow"
 }
@@ -82,8 +99,8 @@ export interface TransferLeader extends Envelope {
 }
 
 /**
- * Follower to leader: at which index may I read? `token` comes back with the answer. An answer may come late,
- * even to the next life of the node in the same term, so no two lives of an incarnation use the same tokens.
+ * Follower to leader: requests a read index. The response repeats `token`. A late response may arrive after
+ * the follower has restarted in the same term, so tokens must be unique across restarts.
  */
 export interface ReadIndex extends Envelope {
   readonly _tag: "ReadIndex"
@@ -97,7 +114,7 @@ export interface ReadIndexResp extends Envelope {
 }
 
 /**
- * What nodes of one cloud say to each other.
+ * Any message between the nodes of one cloud.
  *
  * @category models
  * @since 0.1.0

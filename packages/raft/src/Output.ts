@@ -1,3 +1,4 @@
+/** Defines the result of `take`: the work for the shell (the calling code, which does all I/O). */
 import type { Entry } from "./Entry.ts"
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
@@ -6,7 +7,8 @@ import type { Message } from "./Message.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * What a node is in its term (Raft figure 4). A pre-candidate asks whether it would win, without a new term.
+ * The role of a node (Raft figure 4). A pre-candidate checks whether it would win before it starts a new
+ * term.
  *
  * @category models
  * @since 0.1.0
@@ -17,27 +19,30 @@ export type Role = "follower" | "preCandidate" | "candidate" | "leader"
  * One atomic write: the batch is durable as a whole or not at all. Batches are written in order; several
  * may be merged into one write.
  *
- * `snapshot` replaces the whole log. Else entries from `truncateFrom` on are forgotten first, then
- * `entries` are appended. `afterPersist` promises what the batch holds: it may be sent only when the
- * batch, and all before it, are durable.
+ * If `snapshot` is set, it replaces the whole log. Otherwise the entries from `truncateFrom` on are
+ * deleted. Then `entries` are appended. The messages in `afterPersist` may be sent only when this batch and
+ * all earlier ones are durable.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Batch {
-  /** 1, 2, 3, ... in this life of the process. */
+  /** The sequence number, which begins at 1 each time the process starts. */
   readonly batch: number
   /** Always written with the entries (RA16). */
   readonly hardState: HardState
   readonly truncateFrom: LogIndex | undefined
   readonly entries: ReadonlyArray<Entry>
   readonly snapshot: SnapshotMeta | undefined
-  /** Entries, term, vote or snapshot changed. Without it the batch is durable as soon as those before it are. */
+  /**
+   * True if entries, term, vote or snapshot changed. If false, the batch counts as durable as soon as all
+   * earlier batches are.
+   */
   readonly mustSync: boolean
   readonly afterPersist: ReadonlyArray<Message>
 }
 
-/** Why nothing came of a proposal or a read. Nothing was stored. */
+/** Why a proposal or a read was rejected. Nothing was stored. */
 export type RefusalReason =
   | "NotLeader"
   | "Overloaded"
@@ -46,11 +51,12 @@ export type RefusalReason =
   | "InvalidChange"
 
 /**
- * All that the shell has to do after some events.
+ * The work that the events since the last `take` have produced.
  *
  * - `messages`: may be sent at once.
- * - `commits`: to apply, in order, each once in this life of the process.
- * - `proposed`: where the entries of a proposal stand. They took effect if the entry at `last` commits with `term`.
+ * - `commits`: entries to apply in order. Each is returned once, until the process restarts.
+ * - `proposed`: the indexes given to a proposal. The proposal took effect if the entry at `last` commits
+ *   with `term`.
  * - `reads`: may be served when the state machine has applied `index`.
  * - `status`: only when it changed.
  *

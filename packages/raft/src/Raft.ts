@@ -1,7 +1,7 @@
 /**
- * One node of a Raft cluster as a state machine that decides and does nothing: events go in with `step`, and
- * `take` gives out what the caller has to write, send and apply. There is no clock, no I/O and no
- * concurrency in here, and the same events with the same random draws give the same outputs.
+ * One node of a Raft cluster as a deterministic state machine. `step` processes an event, and `take`
+ * returns what the caller (the "shell") has to write, send and apply. This package has no clock, I/O or
+ * concurrency: the same events and random numbers produce the same outputs.
  *
  * ```
  *  ticks, messages, proposals, reads ──▶ step ──▶ (private state) ──▶ take ──▶ persist, messages, commits
@@ -47,7 +47,7 @@ export interface Raft {
 const stateOf = (raft: Raft): State => raft as unknown as State
 
 /**
- * A node as it comes up, with what its disk held. It follows nobody.
+ * Creates a node from the state restored from disk. The node starts as a follower without a known leader.
  *
  * @category constructors
  * @since 0.1.0
@@ -56,8 +56,8 @@ export const make = (config: RaftConfig, restored: Restored): Raft =>
   new State(config, restored) as unknown as Raft
 
 /**
- * Processes one event. `random` gives numbers in [0, 1) and is drawn only when an election timeout is set.
- * It throws `InvariantViolation` when a rule of Raft is broken: the node must stop and never go on.
+ * Processes one event. `random` returns numbers in [0, 1) and is called only to set an election timeout. If
+ * a rule of Raft is violated, `step` throws `InvariantViolation` and the node must stop.
  *
  * @category protocols
  * @since 0.1.0
@@ -101,7 +101,7 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
 }
 
 /**
- * Whether `take` would give out anything.
+ * Whether `take` would return anything.
  *
  * @category protocols
  * @since 0.1.0
@@ -109,7 +109,7 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
 export const hasOutput = (raft: Raft): boolean => Take.hasOutput(stateOf(raft))
 
 /**
- * Gives out all that came of the events since the last time. Any number of events may come before it.
+ * Returns the combined output of all events since the last `take`.
  *
  * @category protocols
  * @since 0.1.0
@@ -117,7 +117,7 @@ export const hasOutput = (raft: Raft): boolean => Take.hasOutput(stateOf(raft))
 export const take = (raft: Raft): Output => Take.take(stateOf(raft))
 
 /**
- * All of the private state in a canonical form: equal states, equal bytes. For tests of determinism (RA17).
+ * Encodes the private state canonically: equal states give equal bytes. For tests of determinism (RA17).
  *
  * @category protocols
  * @since 0.1.0
@@ -125,7 +125,7 @@ export const take = (raft: Raft): Output => Take.take(stateOf(raft))
 export const encode = (raft: Raft): Uint8Array => encodeState(stateOf(raft))
 
 /**
- * The live state of a node, to look at before the next `step`.
+ * Returns a read-only view of the state. The view is not a copy, so read it before the next `step`.
  *
  * @category models
  * @since 0.1.0

@@ -1,3 +1,4 @@
+/** Defines the options of a Raft node, with their defaults and constraints. */
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { Breaks } from "./internal/breaks.ts"
 import { invariant } from "./invariant.ts"
@@ -13,34 +14,38 @@ export interface RaftConfig {
   /** Ticks between heartbeats. Default 1. More means less traffic and slower resumption of paused followers. */
   readonly heartbeatTicks: number
   /**
-   * A follower that hears nothing campaigns after a random number of ticks in [electionTicks,
-   * 2 electionTicks). Default 10. Less means quicker failover, and elections when a node only pauses.
+   * A follower without messages from a leader campaigns after a random number of ticks in [electionTicks, 2
+   * * electionTicks). Default 10. A lower value speeds up failover, but short pauses then cause elections.
    */
   readonly electionTicks: number
-  /** A leader that does not hear from a quorum for `electionTicks` steps down. Default true. */
+  /** If no quorum responds for `electionTicks`, the leader steps down. Default true. */
   readonly checkQuorum: boolean
   /** Ask whether an election could be won before the term is raised (Ongaro §9.6). Default true. */
   readonly preVote: boolean
-  /** A leader that is removed, or made a learner, steps down when that is applied. Default true. */
+  /** A leader steps down when it applies its own removal or demotion to learner. Default true. */
   readonly stepDownOnRemoval: boolean
-  /** Bytes of entries in one App, at least one entry. Default 256 KiB. */
+  /** The most bytes of entries in one App. A larger entry is sent alone. Default 256 KiB. */
   readonly messageMaxBytes: number
-  /** App messages under way to one follower. Default 256. */
+  /** The most App messages in flight to one follower. Default 256. */
   readonly inflightMax: number
-  /** Bytes of entries under way to one follower. Default 4 MiB; above `messageMaxBytes`. */
+  /** The most bytes of entries in flight to one follower. Default 4 MiB; at least `messageMaxBytes`. */
   readonly inflightMaxBytes: number
-  /** Bytes that are proposed and not applied at the leader. Default 16 MiB; then `Overloaded`. */
+  /**
+   * The most proposed but unapplied bytes at the leader. Further proposals are rejected with `Overloaded`.
+   * Default 16 MiB.
+   */
   readonly uncommittedMaxBytes: number
   /**
-   * Reads that wait for a quorum at a leader, those of followers among them. Default 10,000; then `Overloaded`,
-   * and a follower's is dropped. They wait for a round of heartbeats, or until the leader steps down.
+   * The most reads, forwarded ones included, that may wait at the leader. A read waits until a quorum
+   * answers a heartbeat or the leader steps down. Above the limit, local reads are rejected with
+   * `Overloaded` and forwarded reads are dropped. Default 10,000.
    */
   readonly readsMax: number
-  /** Bytes of data of one entry. Default 1 MiB. A longer one is a bug of the shell. */
+  /** The most bytes of data in one entry. The shell must not propose more. Default 1 MiB. */
   readonly entryMaxBytes: number
   /**
-   * Hands out commits before the own disk has them, as the traces of etcd-io/raft in its synchronous mode
-   * expect. Default false. Not safe to use in a cloud.
+   * Returns committed entries before they are on the local disk, as the traces of etcd-io/raft's
+   * synchronous mode expect. Default false. Not safe in production.
    */
   readonly commitBeforePersist: boolean
   /** @internal Rules that a test of the simulator breaks on purpose. */
@@ -68,7 +73,7 @@ export const defaults: Omit<RaftConfig, "id"> = {
   commitBeforePersist: false
 }
 
-/** The shell checks what users give; what arrives here and does not fit is a bug of the shell. */
+/** The shell validates user input, so an invalid value here is a bug in the shell. */
 export const checkConfig = (config: RaftConfig): void => {
   invariant(config.id !== "", "RA15: a node has an id")
   invariant(config.heartbeatTicks >= 1, "RA15: a heartbeat takes at least one tick")
@@ -76,7 +81,7 @@ export const checkConfig = (config: RaftConfig): void => {
     config.electionTicks > config.heartbeatTicks,
     "RA15: an election timeout is longer than a heartbeat"
   )
-  invariant(config.inflightMax >= 1, "RA15: at least one message may be under way")
+  invariant(config.inflightMax >= 1, "RA15: at least one message may be in flight")
   invariant(
     config.inflightMaxBytes >= config.messageMaxBytes,
     "RA15: the window holds at least one message"

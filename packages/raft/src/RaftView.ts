@@ -1,3 +1,4 @@
+/** Defines the read-only view of a node's state that `view` returns. */
 import type { Entry } from "./Entry.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
@@ -6,7 +7,7 @@ import type { Role } from "./Output.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * The bounds and the entries of a log. snapshot <= ... the order that always holds is
+ * The indexes and entries of a log. Except while a received snapshot is being persisted,
  * firstIndex - 1 <= applied <= handedOut <= commit <= lastIndex, and durable <= lastIndex.
  */
 export interface LogView {
@@ -15,20 +16,20 @@ export interface LogView {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   readonly commit: LogIndex
-  /** The last entry that was given out in `commits`. */
+  /** The last entry that `take` returned in `commits`. */
   readonly handedOut: LogIndex
   readonly applied: LogIndex
-  /** The last entry that the own disk is known to hold. */
+  /** The last entry that the local disk is known to hold. */
   readonly durable: LogIndex
   /** The latest snapshot that can be sent. */
   readonly snapshot: SnapshotMeta
-  /** Undefined where the entry is compacted or not there yet. */
+  /** Returns undefined if the entry is compacted or does not exist yet. */
   readonly entry: (index: LogIndex) => Entry | undefined
-  /** Known one place before `firstIndex` too. */
+  /** Also returns the term at `firstIndex - 1`. */
   readonly term: (index: LogIndex) => Term | undefined
 }
 
-/** What a leader believes about one follower (see `progress/Progress.ts`). */
+/** The leader's replication state for one follower (see `progress/Progress.ts`). */
 export interface ProgressView {
   readonly id: IncarnationId
   readonly match: LogIndex
@@ -42,8 +43,7 @@ export interface ProgressView {
 }
 
 /**
- * A look into a node, for status pages and tests. It is the live state, not a copy: read it before the
- * next `step`.
+ * The state of a node, for status pages and tests. The view is not a copy: read it before the next `step`.
  *
  * @category models
  * @since 0.1.0
@@ -62,11 +62,13 @@ export interface RaftView {
   readonly heartbeatElapsed: number
   /** Ticks without a leader after which this node campaigns: drawn anew with each change of role. */
   readonly randomizedElectionTicks: number
-  /** Whom this leader is handing the leadership to. */
+  /** The target of the leadership transfer in progress. */
   readonly transferee: IncarnationId | undefined
   /** No change of membership is proposed until this index is applied. */
   readonly pendingConfIndex: LogIndex
   readonly uncommittedBytes: number
-  /** Messages that were thrown away: to another incarnation, or answers of nodes outside the configuration. */
+  /**
+   * The number of dropped messages: those addressed to another incarnation, and responses from non-members.
+   */
   readonly dropped: number
 }

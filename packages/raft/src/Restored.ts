@@ -1,11 +1,12 @@
+/** Defines the state that a node starts from: restored from disk, founding a cloud, or joining one. */
 import type { Entry } from "./Entry.ts"
 import type { HardState } from "./HardState.ts"
 import { emptyConfiguration, type Configuration } from "./membership/Configuration.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * What a node's disk held when it started. The state machine stands at `snapshot`; entries behind it are
- * handed out again in `commits` as far as they are known to be committed.
+ * The contents of a node's disk at startup. The state machine is restored from `snapshot`. Committed
+ * entries after the snapshot are returned again in `commits`.
  *
  * @category models
  * @since 0.1.0
@@ -13,14 +14,14 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
 export interface Restored {
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
-  /** Without a gap, the first one at or before `snapshot.index + 1`. */
+  /** Consecutive entries, starting at or before `snapshot.index + 1`. */
   readonly entries: ReadonlyArray<Entry>
 }
 
 /**
- * What the first nodes of a new cloud begin with, all the same: a snapshot of nothing at index 1. No log
- * begins before it, so whoever joins later gets a snapshot, and with it the configuration that the changes
- * in the log are made to.
+ * The initial state of every founder of a new cloud: an empty snapshot at index 1. No log starts before
+ * that index, so a node that joins later always receives a snapshot. The snapshot provides the
+ * configuration to which the membership changes in the log apply.
  *
  * @category constructors
  * @since 0.1.0
@@ -32,8 +33,8 @@ export const founding = (configuration: Configuration): Restored => ({
 })
 
 /**
- * What a node begins with that joins a cloud, or comes back as a new incarnation: it knows nobody, and waits
- * for a leader.
+ * The initial state of a node that joins a cloud, or rejoins as a new incarnation. The node knows no
+ * members and waits for a leader to contact it.
  *
  * @category constructors
  * @since 0.1.0
@@ -44,7 +45,7 @@ export const joining: Restored = {
   entries: []
 }
 
-/** Of an empty state machine. The term is 0 before the log begins, and 1 where it does. */
+/** A snapshot of an empty state machine. Its term equals its index. */
 function snapshotAt(index: 0 | 1, configuration: Configuration): SnapshotMeta {
   return { index, term: index, time: 0, configuration, reference: "", bytes: 0, digest: "" }
 }

@@ -1,11 +1,12 @@
+/** Defines the metadata of a snapshot. The calling code (the shell) stores and transfers the bytes. */
 import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
 import type { Configuration } from "./membership/Configuration.ts"
 
 /**
- * What the core knows of a snapshot; the bytes travel outside of it. It stands for the whole log up to
- * `index`. A new cloud begins with one at index 1 and term 1, of an empty state machine (`founding`).
+ * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an
+ * empty state machine at index 1 and term 1 (`founding`).
  *
- * `reference` says where the shell finds the bytes, `digest` is their hash as text.
+ * The shell uses `reference` to locate the bytes. `digest` is their hash.
  *
  * @category models
  * @since 0.1.0

@@ -1,3 +1,4 @@
+/** Holds the mutable state of one Raft node. */
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { Breaks } from "./internal/breaks.ts"
@@ -14,15 +15,17 @@ import { ReadQueue } from "./reading/ReadQueue.ts"
 import type { Restored } from "./Restored.ts"
 import { Outbox } from "./storage/Outbox.ts"
 
-/** A batch that the shell is writing, and what this node tells itself once it is durable. */
-export interface BatchUnderWay {
+/**
+ * A batch that is being written, with the responses that this node sends itself once the batch is durable.
+ */
+export interface BatchInFlight {
   readonly batch: number
   readonly answersToSelf: ReadonlyArray<Message>
 }
 
 /**
- * Everything one node knows (Raft figure 2). Functions named after the paper's rules change it; nobody
- * outside of this package can. A node starts as a follower of nobody, in the term it last knew.
+ * The state of one node (Raft figure 2). Only the functions of this package change it. A node starts as a
+ * follower in its last stored term, without a known leader.
  */
 export class State implements RaftView {
   readonly config: RaftConfig
@@ -48,13 +51,13 @@ export class State implements RaftView {
 
   readonly outbox = new Outbox()
   lastBatch = 0
-  underWay: Array<BatchUnderWay> = []
-  /** As of the last `take`: what is not new need not be handed out again. */
+  inFlight: Array<BatchInFlight> = []
+  /** The values at the last `take`, kept to detect changes. */
   handedHardState: HardState
   handedStatus: { readonly role: Role; readonly leader: IncarnationId | undefined; term: Term }
   dropped = 0
 
-  /** Of the event that is being processed: a number in [0, 1). */
+  /** The random source passed to the current `step`. Returns a number in [0, 1). */
   random: () => number = () => 0
 
   constructor(config: RaftConfig, restored: Restored) {

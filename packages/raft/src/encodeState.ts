@@ -1,8 +1,8 @@
 /**
- * Writes down all that a node knows, so that two runs can be compared after every event (RA17). Equal
- * states give equal bytes, whatever way led to them: what has no order of its own is sorted by id.
+ * Encodes the whole state of a node, so that two runs can be compared after every event (RA17). Equal
+ * states give equal bytes regardless of their history, because maps are sorted by id.
  *
- * The configuration of the node is left out, for it never changes. Nothing reads these bytes back.
+ * `RaftConfig` is omitted because it never changes. There is no decoder.
  */
 import type { HardState } from "./HardState.ts"
 import { compareIds, type IncarnationId } from "./IncarnationId.ts"
@@ -41,7 +41,7 @@ export const encodeState = (state: State): Uint8Array => {
   writeTracker(writer, state.tracker)
   writeReads(writer, state.reads)
   writeOutbox(writer, state.outbox)
-  writeList(writer, state.underWay, (writer, { batch, answersToSelf }) => {
+  writeList(writer, state.inFlight, (writer, { batch, answersToSelf }) => {
     writer.number(batch)
     writeList(writer, answersToSelf, writeMessage)
   })
@@ -106,7 +106,7 @@ const writeLog: Write<Log> = (writer, log) => {
   writer.number(disk.written)
   writeOptional(writer, disk.truncateFrom, writeNumber)
   writeOptional(writer, disk.snapshot, writeSnapshot)
-  writeList(writer, disk.underWay, (writer, { batch, last, snapshot }) => {
+  writeList(writer, disk.inFlight, (writer, { batch, last, snapshot }) => {
     writer.number(batch)
     writer.number(last)
     writeOptional<SnapshotMeta>(writer, snapshot, writeSnapshot)
@@ -154,7 +154,7 @@ const writeRead: Write<PendingRead> = (writer, { from, token }) => {
 
 const writeOutbox: Write<Outbox> = (writer, outbox) => {
   writeList(writer, outbox.messages.items, writeMessage)
-  writeList(writer, outbox.promises.items, writeMessage)
+  writeList(writer, outbox.afterPersist.items, writeMessage)
   writeList(writer, outbox.answersToSelf.items, writeMessage)
   writeList(writer, outbox.proposed.items, (writer, { token, first, last, term }) => {
     writer.number(token)

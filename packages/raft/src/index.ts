@@ -1,3 +1,5 @@
+/** The public API of `@distri/raft`: Raft as a state machine without I/O. Start reading at `Raft.ts`. */
+
 export { type Entry, entryBytes } from "./Entry.ts"
 export type { Event } from "./Event.ts"
 export type { HardState } from "./HardState.ts"

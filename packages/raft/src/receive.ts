@@ -1,11 +1,11 @@
 /**
- * A message comes in. First the terms are compared (Raft §5.1), then the role decides; votes are the same
- * for all roles. This file is figure 2 of the paper, one line a rule.
+ * Dispatches an incoming message, first by term (Raft §5.1) and then by role. Vote requests are handled
+ * alike in all roles. This file corresponds to figure 2 of the paper.
  */
 import { campaign, onVoteAnswer } from "./election/campaign.ts"
 import { becomeFollower } from "./election/roles.ts"
 import { startTransfer } from "./election/transfer.ts"
-import { answerVote, learnCommit, onVoteRequest, refusesToListen } from "./election/vote.ts"
+import { answerVote, learnCommit, onVoteRequest, ignoresVoteRequest } from "./election/vote.ts"
 import { invariant } from "./invariant.ts"
 import type { App, Heartbeat, Message, Snap, Vote, VoteResp } from "./Message.ts"
 import { onReadAnswer, onReadRequest } from "./reading/read.ts"
@@ -18,7 +18,7 @@ type FromLeader = App | Heartbeat | Snap
 const isFromLeader = (message: Message): message is FromLeader =>
   message._tag === "App" || message._tag === "Heartbeat" || message._tag === "Snap"
 
-const isOfVote = (message: Message): message is Vote | VoteResp => "commitTerm" in message
+const isVoteMessage = (message: Message): message is Vote | VoteResp => "commitTerm" in message
 
 const isAnswer = (message: Message): boolean => {
   switch (message._tag) {
@@ -34,16 +34,16 @@ const isAnswer = (message: Message): boolean => {
 }
 
 export const receive = (state: State, message: Message): void => {
-  // Another memory of this node, or a node that is no member any more. Requests of strangers are heard:
-  // a configuration that lags behind is normal.
-  const isStranger = isAnswer(message) && state.tracker.get(message.from) === undefined
-  if (message.to !== state.id || isStranger) {
+  // Drops messages for another incarnation of this node, and responses from non-members. Requests from
+  // non-members are processed, because the local configuration may lag behind.
+  const isFromNonMember = isAnswer(message) && state.tracker.get(message.from) === undefined
+  if (message.to !== state.id || isFromNonMember) {
     state.dropped++
     return
   }
   if (message.term < state.term) return onLowerTerm(state, message)
   if (message.term > state.term && !acceptTerm(state, message)) return
-  if (isOfVote(message)) learnCommit(state, message)
+  if (isVoteMessage(message)) learnCommit(state, message)
   if (message._tag === "Vote" || message._tag === "PreVote") return onVoteRequest(state, message)
   switch (state.role) {
     case "leader":
@@ -55,17 +55,17 @@ export const receive = (state: State, message: Message): void => {
   }
 }
 
-/** Says whether the message is to be looked at in what is the present term now. */
+/** Handles a higher term, usually by becoming a follower. Returns whether to process the message. */
 const acceptTerm = (state: State, message: Message): boolean => {
   switch (message._tag) {
     case "Vote":
-      if (refusesToListen(state, message)) return false
+      if (ignoresVoteRequest(state, message)) return false
       break
     case "PreVote":
-      // A question about the next term is not yet that term.
-      return !refusesToListen(state, message)
+      // A pre-vote request does not start the term that it names.
+      return !ignoresVoteRequest(state, message)
     case "PreVoteResp":
-      // A grant names the term that would come; a refusal tells that the candidate is behind.
+      // A grant carries the proposed term. A rejection with a higher term means that this node is behind.
       if (message.granted) return true
       break
     default:
@@ -75,8 +75,9 @@ const acceptTerm = (state: State, message: Message): boolean => {
 }
 
 /**
- * Messages of the past are dropped. Two get an answer: with check-quorum or pre-vote a node does not raise
- * the others' terms by campaigning, so a leader or candidate that is behind must learn it in this way.
+ * Drops a message from an earlier term, but responds to a stale leader or pre-candidate. With check-quorum
+ * or pre-vote, campaigning does not raise the terms of other nodes, so the sender has to learn the current
+ * term from this response.
  */
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state
@@ -85,7 +86,14 @@ const onLowerTerm = (state: State, message: Message): void => {
   } else if (message._tag === "App" || message._tag === "Heartbeat") {
     if (!config.checkQuorum && !config.preVote) return
     const to = message.from
-    state.outbox.promise({ _tag: "AppResp", from: id, to, term, index: 0, hint: undefined })
+    state.outbox.sendAfterPersist({
+      _tag: "AppResp",
+      from: id,
+      to,
+      term,
+      index: 0,
+      hint: undefined
+    })
   } else if (message._tag === "PreVote") {
     answerVote(state, message, term, false)
   }
@@ -131,7 +139,7 @@ const asCandidate = (state: State, message: Message): void => {
     case "App":
     case "Heartbeat":
     case "Snap":
-      // Somebody else won this term.
+      // Another node won this term.
       becomeFollower(state, message.term, message.from)
       return fromLeader(state, message)
     case "VoteResp":

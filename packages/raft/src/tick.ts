@@ -1,4 +1,4 @@
-/** Time passes: the only clock of the core is a count of ticks. */
+/** Handles the `Ticked` event, which drives election timeouts and heartbeats. Ticks are the only clock. */
 import { campaign, isPromotable } from "./election/campaign.ts"
 import { becomeFollower } from "./election/roles.ts"
 import { proposeLeaveJoint } from "./replication/propose.ts"
@@ -10,7 +10,7 @@ export const tick = (state: State): void => {
   else tickFollower(state)
 }
 
-/** Nobody was heard from for a random time: campaign (Raft §5.2). */
+/** Campaigns when the randomized election timeout expires (Raft §5.2). */
 const tickFollower = (state: State): void => {
   state.electionElapsed++
   if (isPromotable(state) && state.electionElapsed >= state.randomizedElectionTicks) {
@@ -25,7 +25,7 @@ const tickLeader = (state: State): void => {
   if (state.electionElapsed >= state.config.electionTicks) {
     state.electionElapsed = 0
     if (state.config.checkQuorum) checkQuorum(state)
-    if (state.transferee !== undefined) giveUpTransfer(state)
+    if (state.transferee !== undefined) abortTransfer(state)
   }
   if (state.role === "leader" && state.heartbeatElapsed >= state.config.heartbeatTicks) {
     state.heartbeatElapsed = 0
@@ -33,12 +33,12 @@ const tickLeader = (state: State): void => {
   }
 }
 
-const giveUpTransfer = (state: State): void => {
+const abortTransfer = (state: State): void => {
   state.transferee = undefined
   proposeLeaveJoint(state)
 }
 
-/** A leader that is cut off stops pretending (Ongaro §6.2): its clients look for another one. */
+/** A leader without an active quorum steps down, so that clients look for another leader (Ongaro §6.2). */
 const checkQuorum = (state: State): void => {
   if (!state.tracker.isQuorumActive()) becomeFollower(state, state.term, undefined)
   for (const progress of state.tracker.progress) {

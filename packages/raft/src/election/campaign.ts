@@ -1,6 +1,6 @@
 /**
- * Elections as the candidate sees them (Raft §5.2, Ongaro §9.6 for the pre-vote): whether to campaign, whom
- * to ask, and what the answers decide.
+ * The candidate's side of an election (Raft §5.2; Ongaro §9.6 for the pre-vote): decides whether to
+ * campaign, requests votes and counts them.
  */
 import { isVoter } from "../membership/Configuration.ts"
 import type { VoteResp } from "../Message.ts"
@@ -16,8 +16,8 @@ export const isPromotable = (state: State): boolean => {
 }
 
 /**
- * Begins an election, if this node may. `transfer` says that the present leader wishes it: no pre-vote,
- * and voters do not refuse because that leader is alive.
+ * Starts an election if this node is eligible. `transfer` means that the current leader asked for the
+ * election: there is no pre-vote, and voters respond although that leader is alive.
  */
 export const campaign = (state: State, transfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
@@ -33,9 +33,9 @@ export const campaign = (state: State, transfer: boolean): void => {
 }
 
 /**
- * A request for a vote claims a term, and the entries that its log ends with, so it is a promise and waits
- * for the disk. If it left earlier, a crash could forget both, and a late answer to the former life would
- * elect the next one in the same term, with less in its log. A pre-vote claims nothing.
+ * A vote request states the candidate's term and last entry, so it is sent only when both are durable.
+ * Otherwise a crash could lose both, and a late grant could elect the restarted node in the same term with
+ * a shorter log. A pre-vote is not binding and is sent immediately.
  */
 const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): void => {
   const { id: from, log, outbox } = state
@@ -45,18 +45,26 @@ const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): 
   for (const { id: to } of state.tracker.progress) {
     if (!isVoter(state.configuration, to)) continue
     if (to === from) {
-      // Its own vote counts when it is durable, as a vote for another would.
+      // The candidate's own vote, like any vote, counts only when it is durable.
       const answer = tag === "PreVote" ? "PreVoteResp" : "VoteResp"
-      outbox.promise({ _tag: answer, from, to, term, granted: true, commit: 0, commitTerm: 0 })
+      outbox.sendAfterPersist({
+        _tag: answer,
+        from,
+        to,
+        term,
+        granted: true,
+        commit: 0,
+        commitTerm: 0
+      })
     } else {
-      const question = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...known }
-      if (tag === "Vote" && state.breaks.askVoteEarly !== true) outbox.promise(question)
-      else outbox.send(question)
+      const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...known }
+      if (tag === "Vote" && state.breaks.askVoteEarly !== true) outbox.sendAfterPersist(request)
+      else outbox.send(request)
     }
   }
 }
 
-/** An answer to the question that this candidate asks now; others are late. */
+/** Counts a response. Responses to the other phase (vote or pre-vote) are stale and ignored. */
 export const onVoteAnswer = (state: State, message: VoteResp): void => {
   const asked = state.role === "preCandidate" ? "PreVoteResp" : "VoteResp"
   if (message._tag !== asked) return

@@ -1,6 +1,6 @@
 /**
- * Changes of role (Raft figure 4). Each enters with a clean slate for its term, so nothing that an earlier
- * term believed about followers, votes or reads is left.
+ * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate, resets follower
+ * progress, votes and pending reads, so that nothing carries over from an earlier term.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { invariant } from "../invariant.ts"
@@ -29,11 +29,11 @@ const reset = (state: State, term: Term): void => {
   state.tracker.reset(state.log.lastIndex, state.id)
   state.pendingConfIndex = 0
   state.uncommittedBytes = 0
-  forgetReads(state)
+  rejectPendingReads(state)
 }
 
-/** Reads of this node learn that nobody confirmed them; those of others time out at their nodes. */
-const forgetReads = (state: State): void => {
+/** Rejects the pending local reads. Forwarded reads time out at the followers that sent them. */
+const rejectPendingReads = (state: State): void => {
   if (state.reads.size > 0) {
     for (const read of state.reads.unanswered) {
       if (read.from === state.id) state.outbox.refuse(read.token, undefined, "NotLeader")
@@ -52,7 +52,7 @@ export const becomeFollower = (
   state.leader = leader
 }
 
-/** Asks first: the term stays, so a node that cannot win disturbs nobody (Ongaro §9.6). */
+/** Keeps the current term, so that a node that cannot win does not disrupt the cluster (Ongaro §9.6). */
 export const becomePreCandidate = (state: State): void => {
   invariant(state.role !== "leader", "RA1: a leader does not campaign")
   state.role = "preCandidate"

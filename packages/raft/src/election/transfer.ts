@@ -1,9 +1,13 @@
-/** Hands the leadership to a node that is chosen (Ongaro §3.10): bring it up to date, then let it campaign. */
+/**
+ * Transfers leadership (Ongaro §3.10): the leader brings the target up to date, then asks it to campaign.
+ */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { sendAppend, sendTimeoutNow } from "../replication/send.ts"
 import type { State } from "../State.ts"
 
-/** At the leader it begins; at a follower it is passed on; without a leader nothing comes of it. */
+/**
+ * A leader starts the transfer, and a follower forwards the request. If no leader is known, does nothing.
+ */
 export const requestTransfer = (state: State, to: IncarnationId): void => {
   if (state.role === "leader") return startTransfer(state, to)
   if (state.role !== "follower" || state.leader === undefined) return
@@ -12,8 +16,8 @@ export const requestTransfer = (state: State, to: IncarnationId): void => {
 }
 
 /**
- * From here on proposals are refused, so that the next leader can catch up. It is given up after
- * `electionTicks` (see `tick.ts`), or when another transferee is named.
+ * During a transfer the leader rejects proposals, so that the target can catch up. The transfer is aborted
+ * after `electionTicks` (see `tick.ts`), or when another target is requested.
  */
 export const startTransfer = (state: State, to: IncarnationId): void => {
   const progress = state.tracker.get(to)

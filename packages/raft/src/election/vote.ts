@@ -1,22 +1,23 @@
-/** Elections as the voter sees them (Raft §5.2, §5.4.1). */
+/** The voter's side of an election (Raft §5.2, §5.4.1). */
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Vote, VoteResp } from "../Message.ts"
 import type { State } from "../State.ts"
 import { becomeFollower } from "./roles.ts"
 
 /**
- * While a leader is alive, a voter does not listen to candidates (Ongaro §4.2.3): a node that missed some
- * heartbeats must not depose it. The leader itself can allow it, for a transfer.
+ * While its leader is alive, a voter ignores vote requests (Ongaro §4.2.3), so that a node that missed some
+ * heartbeats cannot depose the leader. Requests for a leadership transfer are exempt.
  */
-export const refusesToListen = (state: State, message: Vote): boolean =>
+export const ignoresVoteRequest = (state: State, message: Vote): boolean =>
   state.config.checkQuorum &&
   !message.transfer &&
   state.leader !== undefined &&
   state.electionElapsed < state.config.electionTicks
 
 /**
- * At most one vote a term (RA1, RA8), and only for a log at least as new as the own (RA4). The promise of
- * a pre-vote binds nobody. Learners answer too: they may have been promoted without knowing.
+ * Grants at most one vote per term (RA1, RA8), and only if the candidate's log is at least as up to date as
+ * the local log (RA4). A pre-vote is not binding. Learners respond too, because a learner may not know yet
+ * that it was promoted.
  */
 export const onVoteRequest = (state: State, message: Vote): void => {
   const mayVote =
@@ -32,7 +33,8 @@ export const onVoteRequest = (state: State, message: Vote): void => {
     state.electionElapsed = 0
     state.vote = message.from
   }
-  // A grant is for the term that was asked for; a refusal tells the term that the candidate missed.
+  // A grant carries the requested term. A rejection carries this node's term, in case the candidate is
+  // behind.
   answerVote(state, message, granted ? message.term : state.term, granted)
 }
 
@@ -43,16 +45,16 @@ export const answerVote = (state: State, message: Vote, term: Term, granted: boo
     to: message.from,
     term,
     granted,
-    ...(granted ? nothing : committed(state))
+    ...(granted ? noCommit : committed(state))
   }
   if (state.breaks.answerVoteEarly === true) state.outbox.send(answer)
-  else state.outbox.promise(answer)
+  else state.outbox.sendAfterPersist(answer)
 }
 
-/** Who wins commits by an entry of its own term; it needs no word of earlier ones. */
-const nothing = { commit: 0, commitTerm: 0 }
+/** A grant needs no commit index: the winner commits earlier entries with an entry of its own term. */
+const noCommit = { commit: 0, commitTerm: 0 }
 
-/** What this node knows to be committed, for the other end of a vote. */
+/** The commit index and its term, as sent in vote requests and rejections. */
 export const committed = ({
   log
 }: State): { readonly commit: LogIndex; readonly commitTerm: Term } => ({
@@ -61,13 +63,15 @@ export const committed = ({
 })
 
 /**
- * A removed leader may be the only one who knows that its removal is committed: the others have the entry,
- * still ask the old voters, and it refuses them, because its log is longer. So it says what it knows with
- * its refusal (tikv/raft-rs has the same, `maybe_commit_by_vote`).
+ * Advances the commit index from a vote message (as `maybe_commit_by_vote` in tikv/raft-rs).
+ *
+ * A removed leader may be the only node that knows its removal is committed. The other nodes still need its
+ * vote, and it rejects them because its log is longer. The commit index in the rejection ends this
+ * deadlock.
  */
 export const learnCommit = (state: State, { commit, commitTerm }: Vote | VoteResp): void => {
   if (state.role === "leader" || !state.log.maybeCommit(commit, commitTerm)) return
-  // RA16: an election is not finished by voters who may not be the right ones.
+  // RA16: the set of voters may have changed, so the election is abandoned.
   if (state.role !== "follower" && state.log.hasUnappliedConfChange()) {
     becomeFollower(state, state.term, undefined)
   }

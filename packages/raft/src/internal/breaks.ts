@@ -1,6 +1,6 @@
 /**
- * Rules to break on purpose, one switch each. A simulator that finds nothing looks like a program without
- * bugs: these builds show that it would. All are off, and only tests can reach them.
+ * Switches for mutation testing. Each one breaks a rule on purpose, to prove that the simulator detects
+ * that bug. All are off by default, and only tests set them.
  */
 export interface Breaks {
   /** RA6: commits entries of earlier terms by counting (Raft figure 8). */
@@ -13,11 +13,11 @@ export interface Breaks {
   readonly answerVoteEarly?: boolean
   /** RA11: asks for votes before the term that it claims is durable. */
   readonly askVoteEarly?: boolean
-  /** RA13: gives out a read index without asking a quorum. */
+  /** RA13: returns a read index without asking a quorum. */
   readonly readWithoutRound?: boolean
-  /** RA13: gives out a read index before an entry of the own term is committed. */
+  /** RA13: returns a read index before an entry of the current term is committed. */
   readonly readBeforeOwnCommit?: boolean
-  /** RA3, RA4: takes entries from the leader of an earlier term. */
+  /** RA3, RA4: accepts entries from the leader of an earlier term. */
   readonly acceptStaleAppend?: boolean
   /** RA9: counts learners as voters, for commits and in elections. */
   readonly countLearners?: boolean
@@ -25,9 +25,9 @@ export interface Breaks {
   readonly changeWhilePending?: boolean
   /** RA16: campaigns with a committed change of membership that is not applied. */
   readonly campaignUnapplied?: boolean
-  /** RA16: hands out the old commit index with the entries of a batch. */
+  /** RA16: persists the old commit index with the entries of a batch. */
   readonly dropCommitFromBatch?: boolean
-  /** RA9: takes an answer of the storage for durable though the entries were replaced since. */
+  /** RA9: treats entries as durable after a write, although they were replaced during that write. */
   readonly staleStorageAnswer?: boolean
   /** RA4: votes for candidates whose log is behind. */
   readonly voteForStaleLog?: boolean

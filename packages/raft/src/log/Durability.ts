@@ -1,3 +1,4 @@
+/** Tracks which log entries are durable, which are being written, and which still have to be written. */
 import type { Breaks } from "../internal/breaks.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex } from "../LogIndex.ts"
@@ -9,8 +10,8 @@ export type LogChange = Pick<Batch, "truncateFrom" | "entries" | "snapshot">
 
 export const noChange: LogChange = { truncateFrom: undefined, entries: [], snapshot: undefined }
 
-/** A batch that was handed out and is not confirmed. */
-export interface BatchUnderWay {
+/** A batch that `take` has returned and `Persisted` has not yet confirmed. */
+export interface BatchInFlight {
   readonly batch: number
   /** The last entry of the present log that the disk holds when this batch is durable. */
   last: LogIndex
@@ -18,24 +19,24 @@ export interface BatchUnderWay {
 }
 
 /**
- * Knows which entries of the present log the own disk holds.
+ * Tracks which entries of the current log are on the local disk.
  *
- * Terms can return: leader A's entries, then C's, then A's again at the same index. While C's are on
- * their way to the disk, the answer that A's first entries were written proves nothing about A's entries
- * now, though index and term are the same. So nothing is compared: what is cut off is taken from
- * `durable`, and from what each batch under way will make durable, at once.
+ * Comparing index and term would not be enough. An index can hold leader A's entry, then C's, then A's
+ * again. If the first write is confirmed while C's entry is being written, index and term match the log,
+ * but the disk is about to be overwritten. So a truncation immediately lowers `durable`, and `last` of
+ * every batch in flight.
  */
 export class Durability {
   /** The last entry that the disk is known to hold. Invariant: durable <= written. */
   durable: LogIndex
-  /** The last entry that was handed out, in this or an earlier batch; those behind it were not yet. */
+  /** The last entry that has been included in a batch. */
   written: LogIndex
-  /** Where the disk must forget entries before it takes those behind `written`. */
+  /** The index from which the next batch must delete entries before it appends new ones. */
   truncateFrom: LogIndex | undefined = undefined
-  /** A received snapshot that was not handed out yet. */
+  /** A received snapshot that is not in a batch yet. */
   snapshot: SnapshotMeta | undefined = undefined
-  /** In the order of the batches; `last` never falls along it. */
-  readonly underWay: Array<BatchUnderWay> = []
+  /** In batch order. `last` never decreases from one batch to the next. */
+  readonly inFlight: Array<BatchInFlight> = []
   private readonly breaks: Breaks
 
   constructor(restored: LogIndex, breaks: Breaks) {
@@ -44,21 +45,24 @@ export class Durability {
     this.breaks = breaks
   }
 
-  /** Whether something of a log that ends at `last` was not handed out. */
-  owes(last: LogIndex): boolean {
+  /** Whether a log that ends at `last` has changes that are not in a batch yet. */
+  hasUnwritten(last: LogIndex): boolean {
     return last > this.written || this.truncateFrom !== undefined || this.snapshot !== undefined
   }
 
-  /** The log forgets `index` and all behind it. */
-  cut(index: LogIndex): void {
-    // What was never handed out is not on the disk either.
+  /** Records that the entries from `index` on were deleted. */
+  truncate(index: LogIndex): void {
+    // Entries that were never in a batch are not on the disk.
     if (index > this.written) return
     this.written = index - 1
     this.truncateFrom = index
     this.keepAtMost(index - 1)
   }
 
-  /** `snapshot` replaces the log. All up to `commit` is in it, so what the disk holds of that stays true. */
+  /**
+   * Records that `snapshot` replaces the log. Durable entries up to `commit` stay valid, because the
+   * snapshot includes them.
+   */
   replace(snapshot: SnapshotMeta, commit: LogIndex): void {
     this.written = snapshot.index
     this.truncateFrom = undefined
@@ -66,11 +70,11 @@ export class Durability {
     this.keepAtMost(commit)
   }
 
-  /** All up to `last` is now under way to the disk, the latest of it with `batch`. */
+  /** Records that `batch` writes the remaining entries up to `last`. */
   handOut(batch: number, last: LogIndex): void {
-    const latest = this.underWay.at(-1)
+    const latest = this.inFlight.at(-1)
     invariant(latest === undefined || batch > latest.batch, "RA11: batches are numbered in order")
-    this.underWay.push({ batch, last, snapshot: this.snapshot })
+    this.inFlight.push({ batch, last, snapshot: this.snapshot })
     this.written = last
     this.truncateFrom = undefined
     this.snapshot = undefined
@@ -80,18 +84,18 @@ export class Durability {
   confirm(batch: number): SnapshotMeta | undefined {
     let snapshot: SnapshotMeta | undefined
     for (;;) {
-      const under = this.underWay.shift()
-      invariant(under !== undefined, "RA11: only a batch that is under way becomes durable")
-      // `last` is above `written` in the build only that believes stale answers.
-      this.durable = Math.min(under.last, this.written)
-      snapshot = under.snapshot ?? snapshot
-      if (under.batch === batch) return snapshot
+      const pending = this.inFlight.shift()
+      invariant(pending !== undefined, "RA11: only a batch that is in flight becomes durable")
+      // `last` exceeds `written` only with the test switch `staleStorageAnswer`.
+      this.durable = Math.min(pending.last, this.written)
+      snapshot = pending.snapshot ?? snapshot
+      if (pending.batch === batch) return snapshot
     }
   }
 
   private keepAtMost(last: LogIndex): void {
     this.durable = Math.min(this.durable, last)
     if (this.breaks.staleStorageAnswer === true) return
-    for (const under of this.underWay) under.last = Math.min(under.last, last)
+    for (const pending of this.inFlight) pending.last = Math.min(pending.last, last)
   }
 }

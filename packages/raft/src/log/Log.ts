@@ -1,3 +1,4 @@
+/** Implements the in-memory Raft log: append, commit, compact and restore from a snapshot. */
 import type { Entry } from "../Entry.ts"
 import type { Breaks } from "../internal/breaks.ts"
 import { invariant } from "../invariant.ts"
@@ -8,28 +9,28 @@ import { Durability, type LogChange, noChange } from "./Durability.ts"
 import { none, Retained } from "./Retained.ts"
 
 /**
- * The log of one node, and how far it is committed, handed out, applied and durable.
+ * The log of one node, and how far it is committed, handed out (returned by `take`), applied and durable.
  *
- * A follower's log is cut where it differs from its leader's, never at or below `commit`. A snapshot from
- * the leader replaces all of it. Until the disk has that snapshot nothing is handed out, and `handedOut`
- * and `applied` stay behind `firstIndex`.
+ * A follower truncates its log where it conflicts with the leader's, never at or below `commit`. A snapshot
+ * from the leader replaces the whole log. Until that snapshot is durable, no entries are handed out, and
+ * `handedOut` and `applied` stay below `firstIndex`.
  *
- * **Gotcha.** `durable` falls when entries are cut off. The other marks only rise (RA7).
+ * **Gotcha.** A truncation can lower `durable`. `commit`, `handedOut` and `applied` only increase (RA7).
  */
 export class Log extends Retained implements LogView {
   readonly disk: Durability
-  /** The latest one: restored, taken or received. */
+  /** The latest snapshot: restored, taken or received. */
   snapshot: SnapshotMeta
   commit: LogIndex
   handedOut: LogIndex
   applied: LogIndex
   /** A received snapshot that is not durable yet. */
   pendingSnapshot: SnapshotMeta | undefined = undefined
-  /** How far received snapshots that are durable have replaced the log. */
+  /** The index of the latest received snapshot that is durable. */
   replacedTo: LogIndex = 0
   private readonly breaks: Breaks
 
-  /** Begins with what the disk holds. The application begins with the snapshot. */
+  /** Starts from the contents of the disk. The state machine starts at the snapshot. */
   constructor(
     restored: {
       readonly snapshot: SnapshotMeta
@@ -40,7 +41,7 @@ export class Log extends Retained implements LogView {
   ) {
     const { snapshot, entries } = restored
     const first = entries[0]
-    // Where entries reach back behind the snapshot, the first one serves as the place before the others.
+    // If the entries overlap the snapshot, the first entry only supplies the index and term before the log.
     const overlaps = first !== undefined && first.index <= snapshot.index
     super(overlaps ? first.index : snapshot.index, overlaps ? first.term : snapshot.term)
     this.push(entries, overlaps ? 1 : 0)
@@ -68,7 +69,7 @@ export class Log extends Retained implements LogView {
   }
 
   get hasUnpersisted(): boolean {
-    return this.disk.owes(this.lastIndex)
+    return this.disk.hasUnwritten(this.lastIndex)
   }
 
   /** Adds a leader's own entries (RA2: at the end). */
@@ -77,10 +78,10 @@ export class Log extends Retained implements LogView {
   }
 
   /**
-   * Takes over the leader's entries that follow (prevIndex, prevTerm), and returns the index of the last
-   * one; undefined where this log does not hold that place (Raft figure 2, AppendEntries 2-4).
+   * Appends the leader's entries after (prevIndex, prevTerm), and returns the index of the last one.
+   * Returns undefined if this log has no entry with that index and term (Raft figure 2, AppendEntries 2-4).
    *
-   * Only a conflict cuts: a late message with fewer entries must not take away what another one brought.
+   * Only a conflict truncates the log: a late message with fewer entries must not delete newer entries.
    */
   maybeAppend(
     prevIndex: LogIndex,
@@ -99,21 +100,24 @@ export class Log extends Retained implements LogView {
     }
     const from = prevIndex + 1 + start
     if (from <= this.lastIndex) {
-      this.cutFrom(from)
-      this.disk.cut(from)
+      this.truncateFrom(from)
+      this.disk.truncate(from)
     }
     this.push(entries, start)
     return last
   }
 
-  /** Commits all up to `index`; nothing new where that is known. */
+  /** Commits up to `index`. Does nothing if `index` is already committed. */
   commitTo(index: LogIndex): void {
     if (index <= this.commit) return
     invariant(index <= this.lastIndex, "RA7: commit <= last")
     this.commit = index
   }
 
-  /** Commits what a quorum holds, if the last of it is an entry of the leader's `term` (RA6, Raft §5.4.2). */
+  /**
+   * Commits up to `index` if the entry there has `term` (RA6, Raft §5.4.2). Returns whether `commit`
+   * advanced.
+   */
   maybeCommit(index: LogIndex, term: Term): boolean {
     if (index <= this.commit || !this.matches(index, term)) return false
     this.commit = index
@@ -124,7 +128,7 @@ export class Log extends Retained implements LogView {
     return this.readyTo(beforePersist) > this.handedOut
   }
 
-  /** The next entries to apply. Each is given out once. */
+  /** The next entries to apply. Each is returned once. */
   takeCommits(beforePersist: boolean): ReadonlyArray<Entry> {
     const to = this.readyTo(beforePersist)
     if (to <= this.handedOut) return none
@@ -134,7 +138,7 @@ export class Log extends Retained implements LogView {
   }
 
   appliedTo(index: LogIndex): void {
-    // Entries handed out before a snapshot came may be reported after it.
+    // The shell may report entries as applied after a received snapshot has replaced them.
     if (index <= this.replacedTo) return
     invariant(index >= this.applied, "RA7: applied never goes back")
     invariant(index <= this.handedOut, "RA7: only what was handed out is applied")
@@ -148,7 +152,7 @@ export class Log extends Retained implements LogView {
 
   /** The application has taken `snapshot`: entries before `keepFrom` are not needed any more. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
-    // A newer one came from the leader meanwhile.
+    // A newer snapshot has arrived from the leader in the meantime.
     if (snapshot.index < this.snapshot.index) return
     invariant(snapshot.index <= this.applied, "RA14: a snapshot holds what is applied")
     invariant(this.matches(snapshot.index, snapshot.term), "RA14: a snapshot is of this log")
@@ -157,7 +161,7 @@ export class Log extends Retained implements LogView {
     if (keepFrom > this.firstIndex) this.dropBefore(keepFrom)
   }
 
-  /** A received `snapshot`, of more than is committed here, replaces the log. */
+  /** Replaces the log with a received snapshot, whose index must be above `commit`. */
   restore(snapshot: SnapshotMeta): void {
     invariant(snapshot.index > this.commit, "RA7: commit never goes back")
     this.disk.replace(snapshot, this.commit)
@@ -167,21 +171,24 @@ export class Log extends Retained implements LogView {
     this.commit = snapshot.index
   }
 
-  /** What the disk has not been given yet. */
+  /** The changes that are not in a batch yet. */
   unpersisted(): LogChange | undefined {
     if (!this.hasUnpersisted) return undefined
     const { snapshot, truncateFrom, written } = this.disk
     return { truncateFrom, entries: this.range(written + 1, this.lastIndex), snapshot }
   }
 
-  /** Gives that to the disk as part of `batch`, also when it is nothing. */
+  /** Assigns the unpersisted changes to `batch` and returns them. An empty batch is recorded too. */
   handOut(batch: number): LogChange {
     const change = this.unpersisted() ?? noChange
     this.disk.handOut(batch, this.lastIndex)
     return change
   }
 
-  /** `batch` and all before it are durable. Returns the snapshot that became durable, which is then applied. */
+  /**
+   * Records that `batch` and all earlier batches are durable. If they include a snapshot, marks the
+   * snapshot as applied and returns it.
+   */
   persisted(batch: number): SnapshotMeta | undefined {
     const snapshot = this.disk.confirm(batch)
     if (snapshot === undefined) return undefined

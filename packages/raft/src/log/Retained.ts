@@ -1,22 +1,23 @@
+/** Stores the log entries that have not been compacted. `Log` extends this class. */
 import { type Entry, entryBytes } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
 
-/** No entries; shared, so that nothing costs nothing. */
+/** A shared empty array, to avoid allocations. */
 export const none: ReadonlyArray<Entry> = []
 
 /**
- * Holds the entries that are in memory, and compares them with the logs of others.
+ * Holds the entries that are in memory, and compares them with the logs of other nodes.
  *
- * It is an array that begins behind the place `before`. The term at that place stays known when the entry
- * is gone, because the consistency check of the first retained entry asks for it (Raft §7). Entries are
- * shared with whoever asks for them, and never change.
+ * The array starts at index `before + 1`. The term at `before` is kept after compaction, because the
+ * consistency check for the first retained entry needs it (Raft §7). Entries are immutable and are returned
+ * without copying.
  */
 export class Retained {
   private before: LogIndex
   private beforeTerm: Term
   private entries: Array<Entry> = []
-  /** What was read last: each follower's message, the disk and the application ask for the same entries. */
+  /** Caches the last range: the followers, the disk and the state machine usually need the same entries. */
   private latest: ReadonlyArray<Entry> = none
 
   constructor(before: LogIndex, beforeTerm: Term) {
@@ -38,11 +39,11 @@ export class Retained {
 
   entry(index: LogIndex): Entry | undefined {
     const at = index - this.before - 1
-    // An array that is read outside of its bounds is slow from then on.
+    // V8 deoptimizes the access after an out-of-bounds read.
     return at >= 0 && at < this.entries.length ? this.entries[at] : undefined
   }
 
-  /** Known for the place before `firstIndex` too. */
+  /** Also returns the term at `firstIndex - 1`. */
   term(index: LogIndex): Term | undefined {
     return index === this.before ? this.beforeTerm : this.entry(index)?.term
   }
@@ -51,16 +52,16 @@ export class Retained {
     return this.term(index) === term
   }
 
-  /** Whether a log that ends there is at least as new as this one (Raft §5.4.1). */
+  /** Whether a log that ends at (`index`, `term`) is at least as up to date as this one (Raft §5.4.1). */
   isUpToDate(index: LogIndex, term: Term): boolean {
     const lastTerm = this.lastTerm
     return term > lastTerm || (term === lastTerm && index >= this.lastIndex)
   }
 
   /**
-   * The greatest index, not above the given one, whose term is not above the given one: where two logs
-   * may still agree. It skips whole terms (Raft §5.3). A place whose term is not known is taken as it is,
-   * with term 0.
+   * Returns the last entry at or before `index` whose term is at most `term`: the last point where two logs
+   * can still match. This skips whole terms (Raft §5.3). If the search reaches an index with an unknown
+   * term, returns that index with term 0.
    */
   findConflictByTerm(
     index: LogIndex,
@@ -107,18 +108,21 @@ export class Retained {
   protected push(entries: ReadonlyArray<Entry>, start: number): void {
     for (let at = start; at < entries.length; at++) {
       const entry = entries[at]!
-      invariant(entry.index === this.lastIndex + 1, "RA3: each entry stands right behind another")
+      invariant(
+        entry.index === this.lastIndex + 1,
+        "RA3: each entry directly follows the previous one"
+      )
       this.entries.push(entry)
     }
   }
 
-  /** Forgets `from` and all behind it. */
-  protected cutFrom(from: LogIndex): void {
+  /** Deletes the entries from index `from` on. */
+  protected truncateFrom(from: LogIndex): void {
     this.entries.length = from - this.firstIndex
     this.latest = none
   }
 
-  /** Forgets all before `from`; the place right before it must be known. */
+  /** Deletes the entries before index `from`. The term at `from - 1` must be known. */
   protected dropBefore(from: LogIndex): void {
     const term = this.term(from - 1)
     invariant(term !== undefined, "RA7: only what is retained is dropped")
@@ -128,7 +132,7 @@ export class Retained {
     this.beforeTerm = term
   }
 
-  /** Forgets everything. The log goes on behind `before`. */
+  /** Deletes all entries. The next entry has index `before + 1`. */
   protected clear(before: LogIndex, beforeTerm: Term): void {
     this.entries = []
     this.latest = none

@@ -1,3 +1,4 @@
+/** Defines a configuration change: a request to add, promote, demote or remove members. */
 import type { IncarnationId } from "../IncarnationId.ts"
 
 /** One step of a change. `Remove` takes away a voter or a learner. */
@@ -10,8 +11,9 @@ export interface ConfChangeStep {
  * A change of membership. One that touches at most one voter is made in a single step; others go through
  * a joint configuration. No changes at all means: leave the joint configuration.
  *
- * - `Auto`: single step where that suffices, else a joint configuration that the leader leaves by itself.
- * - `JointImplicit`: always joint, left by itself.  `JointExplicit`: always joint, left by an empty change.
+ * - `Auto`: a single step if possible, otherwise like `JointImplicit`.
+ * - `JointImplicit`: enters a joint configuration, which the leader leaves automatically.
+ * - `JointExplicit`: enters a joint configuration, which the caller leaves by proposing an empty change.
  *
  * @category models
  * @since 0.1.0

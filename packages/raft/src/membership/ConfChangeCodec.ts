@@ -1,6 +1,6 @@
 /**
- * The bytes of a change of membership, as they lie in the log. They outlive the version that wrote them,
- * so the first byte is the version of the form.
+ * Encodes and decodes a membership change as the data of a log entry. Later releases must be able to read
+ * these bytes, so the first byte is the format version.
  */
 import { Reader } from "../wire/Reader.ts"
 import { Writer } from "../wire/Writer.ts"
@@ -22,7 +22,7 @@ export const encodeChange = (change: ConfChange): Uint8Array => {
   return writer.finish()
 }
 
-/** Undefined where the bytes are not those of a change. */
+/** Returns undefined if the bytes are malformed. */
 export const decodeChange = (bytes: Uint8Array): ConfChange | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== version) return undefined

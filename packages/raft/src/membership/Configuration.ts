@@ -1,13 +1,15 @@
+/** Defines the membership of a cluster, which Raft calls its configuration. */
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 
 /**
- * Who votes and who only listens. All lists are sorted by code unit and hold no id twice.
+ * The voters and the learners (members that replicate the log without voting). Each list is sorted by code
+ * unit and has no duplicates.
  *
  * While `votersOutgoing` is not empty the configuration is joint (Raft §6): decisions need a majority of
- * both lists of voters. `learnersNext` are outgoing voters that become learners when it is left, and
- * `autoLeave` says that the leader leaves it by itself.
+ * both lists of voters. `learnersNext` are outgoing voters that become learners when the joint
+ * configuration ends. If `autoLeave` is set, the leader ends it automatically.
  *
- * Nobody in `voters` or `votersOutgoing` is in `learners`, and nobody in `voters` is in `learnersNext`.
+ * `learners` is disjoint from `voters` and `votersOutgoing`. `learnersNext` is disjoint from `voters`.
  *
  * @category models
  * @since 0.1.0
@@ -21,7 +23,7 @@ export interface Configuration {
 }
 
 /**
- * Nobody at all: what a node knows before its first snapshot.
+ * The configuration of a node before its first snapshot: no members.
  *
  * @category constructors
  * @since 0.1.0
@@ -45,11 +47,11 @@ export const withVoters = (ids: Iterable<IncarnationId>): Configuration => ({
   voters: sortedIds(ids)
 })
 
-/** The ids in the order that all lists of a configuration have, each once. */
+/** Sorts ids and removes duplicates, as the lists of a configuration require. */
 export const sortedIds = (ids: Iterable<IncarnationId>): ReadonlyArray<IncarnationId> =>
   [...new Set(ids)].toSorted(compareIds)
 
-/** Everybody to whom a leader sends the log, sorted. */
+/** All voters and learners, sorted. */
 export const members = (configuration: Configuration): ReadonlyArray<IncarnationId> =>
   sortedIds([...configuration.voters, ...configuration.votersOutgoing, ...configuration.learners])
 
@@ -61,13 +63,13 @@ export const isJoint = (configuration: Configuration): boolean =>
 export const isVoter = (configuration: Configuration, id: IncarnationId): boolean =>
   configuration.voters.includes(id) || configuration.votersOutgoing.includes(id)
 
-/** Whether `id` decides alone. */
+/** Whether `id` alone is a quorum. */
 export const isOnlyVoter = (
   { voters, votersOutgoing }: Configuration,
   id: IncarnationId
 ): boolean => votersOutgoing.length === 0 && voters.length === 1 && voters[0] === id
 
-/** Whether `id` only listens. An outgoing voter that becomes a learner still votes, so it is none yet. */
+/** False for a member of `learnersNext`, which still votes. */
 export const isLearner = (configuration: Configuration, id: IncarnationId): boolean =>
   configuration.learners.includes(id)
 

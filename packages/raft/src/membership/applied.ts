@@ -1,6 +1,6 @@
 /**
- * What happens as the state machine moves forward. A change of membership takes effect here, not when it
- * enters the log; the guards that make this safe are RA10 and RA16.
+ * Handles the `Applied` event. A membership change takes effect when it is applied, not when it is
+ * appended. RA10 and RA16 make this safe.
  */
 import { becomeFollower } from "../election/roles.ts"
 import { entryBytes } from "../Entry.ts"
@@ -17,7 +17,7 @@ import { type Configuration, isVoter } from "./Configuration.ts"
 export const onApplied = (state: State, index: LogIndex): void => {
   const { log } = state
   invariant(index <= log.handedOut, "RA7: only what was handed out can be applied")
-  // A snapshot that came meanwhile took the place of what it covers, its changes of membership included.
+  // Skips entries, membership changes included, that a received snapshot has replaced in the meantime.
   for (let at = Math.max(log.applied + 1, log.firstIndex); at <= index; at++) {
     const entry = log.entry(at)
     invariant(entry !== undefined, "RA7: an entry is kept until it is applied")
@@ -33,8 +33,11 @@ export const onApplied = (state: State, index: LogIndex): void => {
 const applyConfChange = (state: State, data: Uint8Array): void => {
   const change = decodeChange(data)
   invariant(change !== undefined, "RA10: a change of membership in the log is well formed")
-  // From nothing, a change that adds a node would make it the only voter: a cloud of its own.
-  invariant(state.configuration.voters.length > 0, "RA10: who applies a change knows the voters")
+  // Adding a node to an empty configuration would make it the only voter of a separate cluster.
+  invariant(
+    state.configuration.voters.length > 0,
+    "RA10: a node that applies a change knows the voters"
+  )
   const next = applyChange(state.configuration, change)
   invariant(
     typeof next !== "string",
@@ -51,7 +54,7 @@ const switchTo = (state: State, configuration: Configuration): void => {
     if (state.config.stepDownOnRemoval) becomeFollower(state, state.term, undefined)
     return
   }
-  // A smaller quorum may have committed more, and a new member wants its first message.
+  // A smaller quorum may have committed more, and a new member needs its first message.
   if (advanceCommit(state)) {
     broadcastAppend(state)
   } else {

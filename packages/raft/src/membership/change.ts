@@ -1,22 +1,25 @@
 /**
- * Computes the configuration that a change leads to, or says why there is none. A single step changes at
- * most one voter, so that every majority before it meets every majority after it (Ongaro §4.1); anything
- * larger passes through a joint configuration (Raft §6), which is entered here and left by another change.
+ * Computes the configuration after a membership change, or the reason why the change is invalid. A single
+ * step changes at most one voter, so that every old majority overlaps every new majority (Ongaro §4.1). A
+ * larger change enters a joint configuration (Raft §6), and a second change leaves it.
  *
- * Only `applyChange` refuses a change that changes nothing; the steps below it may be repeated.
+ * Only `applyChange` rejects a change that has no effect. The functions that it calls accept one.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { ConfChange, ConfChangeStep } from "./ConfChange.ts"
 import { type Configuration, isJoint, sameConfiguration, sortedIds } from "./Configuration.ts"
 
 /**
- * Why a change leads nowhere.
+ * Why a change is invalid.
  *
- * - `AlreadyJoint`, `NotJoint`: it enters a joint configuration inside of one, or leaves one that is not.
- * - `Joint`: it is a single step, while the configuration is joint.
- * - `NoVoters`: nobody would be left to vote.  `NoVotersYet`: nobody votes now, so there is no first half.
- * - `SeveralVoters`: more than one voter in a single step.
- * - `Unchanged`: all of it is so already.  `NoName`: it names the empty id.
+ * - `AlreadyJoint`: the change enters a joint configuration, but the configuration is already joint.
+ * - `NotJoint`: the change leaves a joint configuration, but the configuration is not joint.
+ * - `Joint`: the change is a single step, but the configuration is joint.
+ * - `NoVoters`: no voter would remain.
+ * - `NoVotersYet`: there are no voters to form the outgoing half of a joint configuration.
+ * - `SeveralVoters`: a single step changes more than one voter.
+ * - `Unchanged`: the change has no effect.
+ * - `NoName`: a step has an empty id.
  *
  * @category errors
  * @since 0.1.0
@@ -32,9 +35,9 @@ export type ChangeProblem =
   | "NoName"
 
 /**
- * What `change` makes of `configuration`. The steps are taken in order, the last about a node counts.
+ * Applies the steps of `change` in order. If several steps name the same node, the last one wins.
  *
- * Equal to what etcd-io/raft does, but that `Auto` with several steps that touch one voter is not joint.
+ * Unlike in etcd-io/raft, an `Auto` change with several steps is not joint if at most one voter changes.
  *
  * @category combinators
  * @since 0.1.0
@@ -57,18 +60,21 @@ const transition = (configuration: Configuration, change: ConfChange) => {
   return next === "SeveralVoters" ? enterJoint(configuration, true, change.changes) : next
 }
 
-/** Takes the steps at once. At most one voter may differ in the end; learners may as they like. */
+/**
+ * Applies the steps without a joint configuration. At most one voter may change, and any number of
+ * learners.
+ */
 export const simple = (
   configuration: Configuration,
   steps: ReadonlyArray<ConfChangeStep>
 ): Configuration | ChangeProblem => {
   if (isJoint(configuration)) return "Joint"
-  const next = takeSteps(configuration, steps)
+  const next = applySteps(configuration, steps)
   if (next.voters.length === 0) return "NoVoters"
   return differences(configuration.voters, next.voters) > 1 ? "SeveralVoters" : next
 }
 
-/** The present voters stay as the outgoing half, and the steps are taken on the other. */
+/** Keeps the current voters as the outgoing half, and applies the steps to the incoming half. */
 export const enterJoint = (
   configuration: Configuration,
   autoLeave: boolean,
@@ -77,11 +83,11 @@ export const enterJoint = (
   if (isJoint(configuration)) return "AlreadyJoint"
   if (configuration.voters.length === 0) return "NoVotersYet"
   const both = { ...configuration, votersOutgoing: configuration.voters, autoLeave }
-  const next = takeSteps(both, steps)
+  const next = applySteps(both, steps)
   return next.voters.length === 0 ? "NoVoters" : next
 }
 
-/** The outgoing half is dropped. Those of it who shall be learners are so now. */
+/** Drops the outgoing half, and turns `learnersNext` into learners. */
 export const leaveJoint = (configuration: Configuration): Configuration | ChangeProblem => {
   if (!isJoint(configuration)) return "NotJoint"
   return {
@@ -93,8 +99,8 @@ export const leaveJoint = (configuration: Configuration): Configuration | Change
   }
 }
 
-/** Each step takes its node out wherever it is, and then puts it where it belongs. */
-const takeSteps = (
+/** Each step removes its node from all three sets, then adds it to the set for its new role, if any. */
+const applySteps = (
   configuration: Configuration,
   steps: ReadonlyArray<ConfChangeStep>
 ): Configuration => {
@@ -107,7 +113,7 @@ const takeSteps = (
     learnersNext.delete(node)
     if (kind === "AddVoter") voters.add(node)
     if (kind === "AddLearner") {
-      // Who still votes in the outgoing half cannot listen only: voters and learners never overlap.
+      // Voters and learners never overlap, so an outgoing voter waits in `learnersNext`.
       const place = configuration.votersOutgoing.includes(node) ? learnersNext : learners
       place.add(node)
     }

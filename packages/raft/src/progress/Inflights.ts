@@ -1,15 +1,15 @@
 /**
- * Counts the App messages under way to one follower, so that a slow one is not flooded: a window over the
- * last index of each message, in the order sent. An answer frees all messages up to its index.
+ * Limits the App messages in flight to one follower, so that a slow follower is not flooded. A sliding
+ * window holds the last index of each message. An acknowledgement frees all messages up to its index.
  *
- * The limit of bytes is soft: the message that reaches it still goes out, the next one does not. Two rings
- * of numbers, which grow when needed: most followers never have more than a few messages under way.
+ * The byte limit is soft: the message that crosses it is sent, the next one is not. The two ring buffers
+ * grow on demand, because most followers have only a few messages in flight.
  */
 import { invariant } from "../invariant.ts"
 import type { LogIndex } from "../LogIndex.ts"
 
-/** How many messages a window without any growth has room for. */
-const roomAtFirst = 8
+/** The capacity of the ring buffers when they are first allocated. */
+const initialCapacity = 8
 
 export class Inflights {
   readonly #max: number
@@ -38,7 +38,10 @@ export class Inflights {
     return this.#count >= this.#max || this.#bytes >= this.#maxBytes
   }
 
-  /** A message whose last entry is at `index` was sent. Indexes never fall, and the window is not full. */
+  /**
+   * Records a sent message whose last entry is `index`. Indexes must not decrease, and the window must not
+   * be full.
+   */
   add(index: LogIndex, bytes: number): void {
     invariant(!this.isFull, "RA15: nothing is sent into a full window")
     if (this.#count === this.#sizes.length) this.#grow()
@@ -64,7 +67,7 @@ export class Inflights {
     this.#bytes = 0
   }
 
-  /** The last index of each message under way, and its bytes, oldest first. For `encode` and tests. */
+  /** The last index of each message in flight, and its bytes, oldest first. For `encode` and tests. */
   messages(): ReadonlyArray<{ readonly index: LogIndex; readonly bytes: number }> {
     return Array.from({ length: this.#count }, (_, age) => {
       const position = (this.#start + age) % this.#sizes.length
@@ -72,17 +75,17 @@ export class Inflights {
     })
   }
 
-  /** Only a full ring grows, so its messages are the two parts around the start, swapped. */
+  /** Doubles the full ring buffers, and moves the oldest message to position 0. */
   #grow(): void {
-    const room = Math.max(roomAtFirst, 2 * this.#sizes.length)
-    this.#lastIndexes = unrolled(this.#lastIndexes, this.#start, room)
-    this.#sizes = unrolled(this.#sizes, this.#start, room)
+    const capacity = Math.max(initialCapacity, 2 * this.#sizes.length)
+    this.#lastIndexes = unrolled(this.#lastIndexes, this.#start, capacity)
+    this.#sizes = unrolled(this.#sizes, this.#start, capacity)
     this.#start = 0
   }
 }
 
-const unrolled = (ring: ReadonlyArray<number>, start: number, room: number): Array<number> => {
+const unrolled = (ring: ReadonlyArray<number>, start: number, capacity: number): Array<number> => {
   const grown = [...ring.slice(start), ...ring.slice(0, start)]
-  while (grown.length < room) grown.push(0)
+  while (grown.length < capacity) grown.push(0)
   return grown
 }

@@ -1,5 +1,5 @@
 /**
- * What a leader believes about one follower: how far its log matches, what to send next, how fast
+ * The leader's replication state for one follower: how far the logs match, and what to send next
  * (Raft figure 2, `matchIndex` and `nextIndex`).
  *
  *            accepted                     next entry is compacted
@@ -7,8 +7,9 @@
  *         <------------                  <------------------------
  *     refused, unreachable              snapshot sent, failed, or overtaken
  *
- * `probe`: where the logs part is not known, so one message at a time. `replicate`: messages follow each
- * other without waiting, up to the window. `snapshot`: nothing is sent until the snapshot has arrived.
+ * - `probe`: the point where the logs diverge is unknown, so the leader sends one message at a time.
+ * - `replicate`: the leader pipelines messages until the window is full.
+ * - `snapshot`: the leader sends no entries until the snapshot has arrived.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { invariant } from "../invariant.ts"
@@ -16,7 +17,7 @@ import type { LogIndex } from "../LogIndex.ts"
 import type { ProgressView } from "../RaftView.ts"
 import { Inflights } from "./Inflights.ts"
 
-/** What may be under way to one follower: messages, and bytes of entries (`Infinity`: no matter how many). */
+/** The most messages and entry bytes in flight to one follower. `Infinity` means no limit. */
 export interface InflightLimits {
   readonly inflightMax: number
   readonly inflightMaxBytes: number
@@ -28,19 +29,22 @@ export class Progress implements ProgressView {
   match: LogIndex = 0
   /** The next entry to send. Invariant: `match < next`. */
   next: LogIndex
-  /** The highest commit index on its way. Lowered where the message that carried it may be lost. */
+  /** The highest commit index sent. Lowered if the message that carried it may have been lost. */
   sentCommit: LogIndex = 0
   state: "probe" | "replicate" | "snapshot" = "probe"
-  /** Index of the snapshot on its way, 0 for none. */
+  /** The index of the snapshot in flight, or 0. */
   pendingSnapshot: LogIndex = 0
-  /** It answered since the quorum was last checked. */
+  /** The follower has responded since the quorum was last checked. */
   recentActive: boolean
-  /** A probe is out, or the window is full. The answer to a heartbeat lifts it, in case all was lost. */
+  /**
+   * A probe is in flight, or the window is full. A heartbeat response clears the flag, in case the messages
+   * were lost.
+   */
   isFlowPaused = false
   isLearner: boolean
   readonly inflights: Inflights
 
-  /** One who joins counts as active, or a check of the quorum could fail before it had time to answer. */
+  /** A new member starts as active. Otherwise a quorum check could fail before the member can respond. */
   constructor(id: IncarnationId, isLearner: boolean, next: LogIndex, limits: InflightLimits) {
     this.id = id
     this.isLearner = isLearner
@@ -54,7 +58,7 @@ export class Progress implements ProgressView {
     return this.state === "snapshot" || this.isFlowPaused
   }
 
-  /** A new term: nothing is known, and the first guess is that the logs are equal. */
+  /** Resets for a new term. The first probe assumes that the logs are equal. */
   reset(lastIndex: LogIndex): void {
     this.#become("probe")
     this.match = 0
@@ -63,7 +67,7 @@ export class Progress implements ProgressView {
     this.recentActive = false
   }
 
-  /** After a snapshot the guess is that it arrived: the probe begins behind it. */
+  /** If a snapshot was sent, assumes that it arrived and probes from the next index. */
   becomeProbe(): void {
     const snapshot = this.pendingSnapshot
     this.#become("probe")
@@ -84,7 +88,10 @@ export class Progress implements ProgressView {
     this.sentCommit = index
   }
 
-  /** An App with `count` entries from `next` on was sent. Without entries it may go into a full window. */
+  /**
+   * Records a sent App with `count` entries from `next` on. An empty App is allowed when the window is
+   * full.
+   */
   sentEntries(count: number, bytes: number): void {
     invariant(this.state !== "snapshot", "RA15: no entries are sent while a snapshot is on its way")
     if (this.state === "probe") {
@@ -98,12 +105,12 @@ export class Progress implements ProgressView {
     this.isFlowPaused = this.inflights.isFull
   }
 
-  /** Whether `commit` would tell the follower anything that is not on its way. */
+  /** Whether sending `commit` could advance the follower's commit index beyond what was already sent. */
   canBumpCommit(commit: LogIndex): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1
   }
 
-  /** The follower accepted up to `index`. False: known before. */
+  /** Records that the follower accepted entries up to `index`. Returns false if that was already known. */
   maybeUpdate(index: LogIndex): boolean {
     if (index <= this.match) return false
     this.match = index
@@ -113,8 +120,9 @@ export class Progress implements ProgressView {
   }
 
   /**
-   * The follower refused the App after `rejected`; its log may match up to `hint`. False: the answer is an
-   * old one. At `replicate` the caller goes on with `becomeProbe`.
+   * Lowers `next` after the follower rejected the App whose `prevIndex` was `rejected`. The logs may match
+   * up to `hint`. Returns false if the rejection is stale. In state `replicate`, the caller must then call
+   * `becomeProbe`.
    */
   maybeDecrease(rejected: LogIndex, hint: LogIndex): boolean {
     if (this.state === "replicate") {
@@ -123,7 +131,7 @@ export class Progress implements ProgressView {
       this.#lowerSentCommit()
       return true
     }
-    // One probe is out at a time, so a genuine answer is about it.
+    // Only one probe is in flight, so a rejection of any other index is stale.
     if (rejected !== this.next - 1) return false
     this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
     this.#lowerSentCommit()

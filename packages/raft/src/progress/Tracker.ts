@@ -1,10 +1,10 @@
 /**
- * Keeps the configuration in force with what is known of each member: its progress, at a leader, and its
- * vote, at a candidate. Quorums are asked here.
+ * Tracks the active configuration, each member's progress (at a leader) and each member's vote (at a
+ * candidate), and computes quorums from them.
  *
- * **Gotcha**: a progress belongs to an id, and an id to one memory. Who is taken out and put in again
- * within one change therefore keeps its progress: what matched still matches. (etcd-io/raft begins anew;
- * no trace shows a difference.) Who is away for a whole change begins anew here too.
+ * **Gotcha**: a member that one change removes and adds again keeps its progress. This is safe because an
+ * id always refers to the same log. (etcd-io/raft resets the progress; no trace shows a difference.) A
+ * member that a later change adds again starts with new progress.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { Breaks } from "../internal/breaks.ts"
@@ -14,7 +14,7 @@ import * as Joint from "../quorum/Joint.ts"
 import type { VoteResult } from "../quorum/Majority.ts"
 import { type InflightLimits, Progress } from "./Progress.ts"
 
-/** The state of an election. Votes of those who are no voters do not count. */
+/** The state of an election. Votes from non-voters do not count. */
 export interface Tally {
   readonly granted: number
   readonly rejected: number
@@ -50,7 +50,9 @@ export class Tracker {
     return this.#byId.get(id)
   }
 
-  /** Who stays keeps its progress; who comes is probed at `lastIndex`, the last of our log. */
+  /**
+   * Existing members keep their progress. New members are probed at `lastIndex`, the end of the local log.
+   */
   reconfigure(configuration: Configuration, lastIndex: LogIndex): void {
     this.#configuration = configuration
     this.#progress = members(configuration).map((id) => {
@@ -67,7 +69,7 @@ export class Tracker {
     this.#electorate = this.#electorateOf(configuration)
   }
 
-  /** A new term: nothing is known of anyone but ourselves, and the votes are forgotten. */
+  /** Clears the votes and the progress of all other members, for a new term. */
   reset(lastIndex: LogIndex, self: IncarnationId): void {
     this.#votes.clear()
     for (const progress of this.#progress) {
@@ -86,7 +88,7 @@ export class Tracker {
     return Joint.voteResult(this.#electorate, isActive) === "won"
   }
 
-  /** The votes so far, of whoever sent one. */
+  /** The votes received so far, including those from non-voters. */
   get votes(): ReadonlyMap<IncarnationId, boolean> {
     return this.#votes
   }

@@ -1,12 +1,12 @@
 /**
- * Decides by two lists of voters at once, while the membership passes from one to the other (Raft §6): what
- * is decided needs a majority of both. With no outgoing voters it is the majority of `voters`.
+ * Computes quorums for a joint configuration (Raft §6): a decision needs a majority of the incoming voters
+ * and a majority of the outgoing voters. If there are no outgoing voters, a majority of `voters` is enough.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import * as Majority from "./Majority.ts"
 
-/** The part of a configuration that decides, by ids or by what stands for them. */
+/** The voters of a configuration, as ids or as objects such as `Progress`. */
 export interface Electorate<Voter = IncarnationId> {
   readonly voters: ReadonlyArray<Voter>
   readonly votersOutgoing: ReadonlyArray<Voter>
@@ -22,7 +22,7 @@ export const committedIndex = <Voter>(
     Majority.committedIndex(votersOutgoing, matched)
   )
 
-/** Won when both are, lost as soon as one is. */
+/** The election is won if it is won in both halves, and lost if it is lost in either. */
 export const voteResult = <Voter>(
   { voters, votersOutgoing }: Electorate<Voter>,
   vote: (voter: Voter) => boolean | undefined

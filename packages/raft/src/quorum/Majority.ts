@@ -1,15 +1,15 @@
 /**
- * Decides by the majority of one list of voters (Raft §5.2, §5.4). Any two majorities of a list share a
- * voter: that is all the safety of Raft comes from.
+ * Computes majority quorums for one list of voters (Raft §5.2, §5.4). Raft's safety rests on the fact that
+ * any two majorities of a list share a voter.
  *
- * A voter is an id, or whatever stands for it: where quorums are asked often, no id has to be looked up.
+ * `Voter` is generic, so that hot paths can pass objects and avoid lookups by id.
  *
- * **Gotcha**: no voters agree to everything. It makes the empty half of a configuration that is not joint
- * drop out (see `Joint.ts`); a configuration without any voters is kept out by `membership/change.ts`.
+ * **Gotcha**: an empty list agrees to everything, so that an empty outgoing half has no effect in
+ * `Joint.ts`. `membership/change.ts` rejects a configuration without any voters.
  */
 import type { LogIndex } from "../LogIndex.ts"
 
-/** `pending`: both ends are still possible. */
+/** `pending`: both outcomes are still possible. */
 export type VoteResult = "won" | "lost" | "pending"
 
 /** How many of `count` voters are a majority. */
@@ -19,8 +19,8 @@ export const majority = (count: number): number => Math.floor(count / 2) + 1
  * The greatest index that a majority has reached; a voter that `matched` does not know has 0. `Infinity`
  * when there are no voters.
  *
- * It runs for every answer of a follower. Counting costs the square of a number that is at most seven, and
- * unlike sorting it needs no memory.
+ * This runs for every response from a follower. Counting is quadratic, but there are at most seven voters,
+ * and unlike sorting it does not allocate.
  */
 export const committedIndex = <Voter>(
   voters: ReadonlyArray<Voter>,
@@ -39,7 +39,9 @@ export const committedIndex = <Voter>(
   return committed
 }
 
-/** The state of an election; `vote` is undefined for who has not answered. No voters: won. */
+/**
+ * Counts an election. `vote` returns undefined for a voter that has not responded. An empty list is "won".
+ */
 export const voteResult = <Voter>(
   voters: ReadonlyArray<Voter>,
   vote: (voter: Voter) => boolean | undefined

@@ -1,9 +1,10 @@
+/** Queues linearizable reads at the leader until a quorum confirms its leadership. */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import type { Configuration } from "../membership/Configuration.ts"
 import { committedIndex } from "../quorum/Joint.ts"
 
-/** One read that asks at which index it may be served. `from` is where the answer goes. */
+/** A request for a read index. The response goes to `from`. */
 export interface PendingRead {
   readonly from: IncarnationId
   readonly token: number
@@ -14,15 +15,16 @@ interface WaitingRead extends PendingRead {
 }
 
 /**
- * The reads of a leader (Ongaro §6.4). Each gets the next position, and heartbeats carry the last position
- * given: a quorum that answers it confirms that this node was still the leader after all reads up to it
- * had come in, so one round serves any number of reads.
+ * The pending reads of a leader (Ongaro §6.4). Each read gets a sequence number, its position, and
+ * heartbeats carry the latest position. When a quorum acknowledges a position, this node was still the
+ * leader after all reads up to that position arrived. So one round of heartbeats confirms any number of
+ * reads.
  *
- * Reads that come before an entry of the own term is committed are held: until then the commit index may
- * lie below what an earlier leader acknowledged.
+ * Reads are held until an entry of the current term is committed. Before that, the commit index may be
+ * lower than an index that an earlier leader acknowledged.
  */
 export class ReadQueue {
-  /** Came before the first commit of this term. */
+  /** Reads that arrived before the first commit of this term. */
   held: Array<PendingRead> = []
   /** A read came since the last round of heartbeats. */
   needsRound = false
@@ -31,7 +33,7 @@ export class ReadQueue {
   readonly #acknowledged = new Map<IncarnationId, number>()
   readonly #position = (id: IncarnationId): number | undefined => this.#acknowledged.get(id)
 
-  /** The position for heartbeats; 0 when nobody waits. */
+  /** The position for heartbeats; 0 if no read is waiting. */
   get position(): number {
     return this.#waiting.length === 0 ? 0 : this.#confirmed + this.#waiting.length
   }
@@ -50,7 +52,7 @@ export class ReadQueue {
     if (position > (this.#acknowledged.get(from) ?? 0)) this.#acknowledged.set(from, position)
   }
 
-  /** Takes out the reads that a quorum has confirmed by now. */
+  /** Removes and returns the reads that a quorum has confirmed by now. */
   confirm(configuration: Configuration): ReadonlyArray<WaitingRead> {
     const confirmed = committedIndex(configuration, this.#position)
     if (confirmed <= this.#confirmed) return []
@@ -59,12 +61,12 @@ export class ReadQueue {
     return reads
   }
 
-  /** All reads that were not answered, and what was acknowledged: for `encode`, and when the leader steps down. */
+  /** All held and waiting reads. Used when the leader steps down. */
   get unanswered(): ReadonlyArray<PendingRead> {
     return [...this.held, ...this.#waiting]
   }
 
-  /** The private numbers, in a fixed order, for the canonical encoding of the state. */
+  /** Exposes the private fields to `encodeState`. */
   get inspection(): {
     readonly waiting: ReadonlyArray<PendingRead & { readonly index: LogIndex }>
     readonly confirmed: number

@@ -1,13 +1,13 @@
 /**
- * Linearizable reads without log entries (Ongaro §6.4): the leader notes its commit index and, before it
- * gives that out, hears from a quorum that it still leads.
+ * Serves linearizable reads without log entries (ReadIndex, Ongaro §6.4). The leader records its commit
+ * index, and returns that index after a quorum has confirmed its leadership.
  */
 import type { ReadIndex, ReadIndexResp } from "../Message.ts"
 import { broadcastHeartbeat } from "../replication/send.ts"
 import type { State } from "../State.ts"
 import type { PendingRead } from "./ReadQueue.ts"
 
-/** A read of this node: asked for here when it leads, forwarded when it follows. */
+/** Handles a local read. A leader queues it, and a follower forwards it to the leader. */
 export const requestRead = (state: State, token: number): void => {
   if (state.role === "leader") {
     if (hasRoom(state)) enqueueRead(state, { from: state.id, token })
@@ -22,12 +22,12 @@ export const requestRead = (state: State, token: number): void => {
 
 const hasRoom = (state: State): boolean => state.reads.size < state.config.readsMax
 
-/** A read of a follower. Who has no room drops it: its sender asks again. */
+/** Handles a forwarded read. If the queue is full, the leader drops the read and the follower retries. */
 export const onReadRequest = (state: State, { from, token }: ReadIndex): void => {
   if (hasRoom(state)) enqueueRead(state, { from, token })
 }
 
-/** The answer to a read of this follower. Who became something else meanwhile is not asked. */
+/** Handles the leader's response to a forwarded read. Called only while this node is a follower. */
 export const onReadAnswer = (state: State, message: ReadIndexResp): void => {
   state.outbox.reads.push({ token: message.token, index: message.index })
 }
@@ -40,7 +40,7 @@ const enqueueRead = (state: State, read: PendingRead): void => {
   else reads.add(read, log.commit)
 }
 
-/** The first entry of the own term is committed: what waited for it takes its index now. */
+/** Once an entry of the current term is committed, queues the held reads at the commit index. */
 export const releaseHeldReads = (state: State): void => {
   if (state.reads.held.length === 0 || state.log.term(state.log.commit) !== state.term) return
   const { held } = state.reads

@@ -1,4 +1,4 @@
-/** What the answers of followers tell the leader (Raft §5.3), and what commits because of them (§5.4.2). */
+/** Handles followers' responses at the leader (Raft §5.3), and advances the commit index (§5.4.2). */
 import { invariant } from "../invariant.ts"
 import type { AppResp, HeartbeatResp } from "../Message.ts"
 import type { Progress } from "../progress/Progress.ts"
@@ -7,8 +7,8 @@ import type { State } from "../State.ts"
 import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 
 /**
- * Commits what a quorum has, but by counting only an entry of the own term (RA6): entries of earlier
- * terms that a quorum has can still be replaced (Raft figure 8).
+ * Commits the last entry that a quorum has, if that entry is from the current term (RA6). An entry from an
+ * earlier term can still be replaced even when a quorum has it (Raft figure 8).
  */
 export const advanceCommit = (state: State): boolean => {
   const index = state.tracker.committed()
@@ -44,9 +44,9 @@ const onRefused = (
 const onAccepted = (state: State, progress: Progress, message: AppResp): void => {
   const { index, from } = message
   invariant(index <= state.log.lastIndex, "RA4: a follower has no entries that its leader lacks")
-  const isNews =
+  const hasAdvanced =
     progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe")
-  if (!isNews) return
+  if (!hasAdvanced) return
   resume(state, progress, index)
   if (advanceCommit(state)) {
     broadcastAppend(state)
@@ -66,7 +66,7 @@ const resume = (state: State, progress: Progress, index: number): void => {
   if (progress.state === "probe") progress.becomeReplicate()
   else if (progress.state === "replicate") progress.inflights.freeUpTo(index)
   else if (progress.match + 1 >= state.log.firstIndex) {
-    // It has caught up with the retained log, with or without the snapshot that was sent.
+    // The follower has caught up with the retained log, with or without the snapshot that was sent.
     progress.becomeProbe()
     progress.becomeReplicate()
   }
@@ -77,7 +77,7 @@ export const onHeartbeatAnswer = (state: State, message: HeartbeatResp): void =>
   if (progress === undefined) return
   progress.recentActive = true
   progress.isFlowPaused = false
-  // An answer shows that messages arrive again, so what got lost before is probed for.
+  // The follower is reachable, so probe for entries that may have been lost.
   if (progress.match < state.log.lastIndex || progress.state === "probe") {
     sendAppend(state, progress, true)
   }

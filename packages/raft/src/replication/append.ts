@@ -1,3 +1,4 @@
+/** Appends a leader's new entries to its own log. */
 import type { Entry } from "../Entry.ts"
 import { entryBytes } from "../Entry.ts"
 import type { LogTime } from "../LogIndex.ts"
@@ -5,18 +6,18 @@ import type { State } from "../State.ts"
 
 const noData = new Uint8Array(0)
 
-/** A time of the log never goes back, whatever the clock of a leader does. */
+/** Entry times never decrease, even if the leader's clock goes back. */
 export const entryTime = (state: State, timeMs: LogTime): LogTime =>
   Math.max(timeMs, state.log.lastTime)
 
 /**
- * Puts entries of the leader at the end of its log (RA2: nothing else changes there), and promises itself
- * an acknowledgement: the leader counts for an entry only when its own disk has it.
+ * Appends entries to the leader's log (RA2), and queues the leader's acknowledgement to itself. The leader
+ * counts towards the quorum only when the entries are on its own disk.
  */
 export const appendEntries = (state: State, entries: ReadonlyArray<Entry>): void => {
   for (const entry of entries) state.uncommittedBytes += entryBytes(entry)
   state.log.append(entries)
-  state.outbox.promise({
+  state.outbox.sendAfterPersist({
     _tag: "AppResp",
     from: state.id,
     to: state.id,

@@ -1,4 +1,4 @@
-/** What a follower does with its leader's messages (Raft figure 2, AppendEntries; §7 for snapshots). */
+/** Handles the leader's messages at a follower (Raft figure 2, AppendEntries; §7 for snapshots). */
 import { invariant } from "../invariant.ts"
 import type { Log } from "../log/Log.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
@@ -6,7 +6,7 @@ import type { App, AppResp, Heartbeat, Snap } from "../Message.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"
 import type { State } from "../State.ts"
 
-/** Answers are promises about the log, so they wait for the disk (RA11). */
+/** The leader relies on the response, so it is sent only when the log is durable (RA11). */
 const answer = (
   state: State,
   message: App | Snap,
@@ -22,12 +22,12 @@ const answer = (
     hint
   }
   if (state.breaks.answerAppendEarly === true) state.outbox.send(response)
-  else state.outbox.promise(response)
+  else state.outbox.sendAfterPersist(response)
 }
 
 /**
- * What is committed here stands in the log of every later leader (Raft §5.4). Where it does not, two histories
- * exist, and a node that went on would spread the damage.
+ * Every later leader must have the entries that are committed here (Raft §5.4). A mismatch means that the
+ * histories have diverged, and the node stops rather than spread the damage.
  */
 const checkHistory = ({ log }: State, { prevIndex, prevTerm, entries }: App): void => {
   checkCommitted(log, prevIndex, prevTerm)
@@ -54,7 +54,7 @@ export const onAppend = (state: State, message: App): void => {
     const from = Math.min(prevIndex, log.lastIndex)
     return answer(state, message, prevIndex, log.findConflictByTerm(from, prevTerm))
   }
-  // What lies behind the last new entry was not compared with the leader's log.
+  // Entries after `last` have not been compared with the leader's log.
   log.commitTo(Math.min(message.commit, last))
   answer(state, message, last)
 }
@@ -76,9 +76,9 @@ export const onSnapshot = (state: State, message: Snap): void => {
 }
 
 /**
- * Takes a snapshot in place of the log, unless it brings nothing new. Where the log already holds its last
- * entry, only the commit index moves: the entries behind it are worth keeping. It may be older than this
- * node's membership: then the entry that makes it a member follows.
+ * Replaces the log with the snapshot, and returns whether it did. A snapshot at or below the commit index
+ * is ignored. If the log has the snapshot's last entry, only the commit index advances, which keeps later
+ * entries. The snapshot need not list this node as a member: a later entry then adds the node.
  */
 const restore = (state: State, snapshot: SnapshotMeta): boolean => {
   const { log } = state

@@ -1,4 +1,7 @@
-/** Proposals, which only a leader takes (Raft §5.3; §4.1 of Ongaro for membership). */
+/**
+ * Handles proposals of commands (Raft §5.3) and of membership changes (Ongaro §4.1). Only a leader accepts
+ * them.
+ */
 import { entryBytes, headBytes, type Entry } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
 import type { LogTime } from "../LogIndex.ts"
@@ -10,7 +13,7 @@ import type { State } from "../State.ts"
 import { appendEntries, entryTime } from "./append.ts"
 import { broadcastAppend } from "./send.ts"
 
-/** Nothing is stored of a refused proposal. */
+/** Returns the reason to reject a proposal of this size, if there is one. */
 const refusal = (state: State, bytes: number): RefusalReason | undefined => {
   if (state.role !== "leader" || state.tracker.get(state.id) === undefined) return "NotLeader"
   if (state.transferee !== undefined) return "Transferring"
@@ -50,11 +53,11 @@ export const propose = (
 }
 
 /**
- * One change at a time (RA10): the next is proposed only when the one before it, and all that this leader
- * found in its log when it was elected, are applied here.
+ * Allows one change at a time (RA10). The leader must first have applied the previous change, and all
+ * entries that were in its log when it was elected.
  */
 const changeRefusal = (state: State, change: ConfChange): RefusalReason | undefined => {
-  // While a change is pending, the configuration that the next one would meet is not known.
+  // While a change is pending, the next change cannot be validated: its starting configuration is unknown.
   const isPending = state.pendingConfIndex > state.log.applied
   if (isPending) return state.breaks.changeWhilePending === true ? undefined : "ConfChangePending"
   return typeof applyChange(state.configuration, change) === "string" ? "InvalidChange" : undefined
@@ -73,7 +76,7 @@ export const proposeChange = (
   state.outbox.accept(token, entry.index, entry.index, entry.term)
 }
 
-/** The leader leaves a joint configuration by itself, as soon as it is applied and no transfer is going on. */
+/** With `autoLeave`, proposes to leave an applied joint configuration, unless a transfer is in progress. */
 export const proposeLeaveJoint = (state: State): void => {
   if (!state.configuration.autoLeave || state.pendingConfIndex > state.log.applied) return
   if (refusal(state, 0) !== undefined) return

@@ -1,16 +1,16 @@
-/** What the shell learns about a peer outside of the protocol. Hints only: they change no promise. */
+/** Handles the transport's reports about a peer. They affect only flow control, never safety. */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import type { State } from "../State.ts"
 
-/** Messages to `peer` are lost, so entries are not sent ahead until it answers. */
+/** Messages to `peer` are being lost, so the leader stops pipelining until the peer responds. */
 export const onPeerUnreachable = (state: State, peer: IncarnationId): void => {
   if (state.role !== "leader") return
   const progress = state.tracker.get(peer)
   if (progress?.state === "replicate") progress.becomeProbe()
 }
 
-/** The transfer of a snapshot ended. What the follower has now is learnt by a probe after its next answer. */
+/** After a snapshot transfer, the leader waits for the follower's next response and then probes its log. */
 export const onSnapshotEnded = (
   state: State,
   peer: IncarnationId,

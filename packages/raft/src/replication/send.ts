@@ -1,13 +1,13 @@
 /**
- * What a leader sends to its followers (Raft §5.3): entries as far as the follower's window allows, a
- * snapshot where the entries are gone, heartbeats.
+ * Sends a leader's messages (Raft §5.3): entries as far as the follower's window allows, a snapshot if
+ * those entries are compacted, and heartbeats.
  */
 import { entryBytes } from "../Entry.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { Progress } from "../progress/Progress.ts"
 import type { State } from "../State.ts"
 
-/** Entries after what the follower is believed to have. Says whether something was sent. */
+/** Sends the entries from `progress.next` on. Returns whether a message was sent. */
 export const sendAppend = (state: State, progress: Progress, evenIfEmpty: boolean): boolean => {
   if (progress.isPaused) return false
   const { log } = state
@@ -37,7 +37,7 @@ export const sendAppend = (state: State, progress: Progress, evenIfEmpty: boolea
   return true
 }
 
-/** A follower that was silent gets none: it may be gone, and a snapshot is large. */
+/** Skips a follower that has not responded recently: it may be down, and a snapshot is large. */
 const sendSnapshot = (state: State, progress: Progress): boolean => {
   if (!progress.recentActive) return false
   const { snapshot } = state.log
@@ -52,7 +52,7 @@ const sendSnapshot = (state: State, progress: Progress): boolean => {
   return true
 }
 
-/** To all others: new entries, or else the commit index and the question whether the logs match. */
+/** Sends each follower its new entries, or an empty App with the commit index. */
 export const broadcastAppend = (state: State): void => {
   for (const progress of state.tracker.progress) {
     if (progress.id !== state.id) sendAppend(state, progress, true)
@@ -77,6 +77,6 @@ export const broadcastHeartbeat = (state: State): void => {
   }
 }
 
-/** To the node that leads next: campaign now, without waiting for a timeout. */
+/** Asks the target of a leadership transfer to campaign without waiting for its election timeout. */
 export const sendTimeoutNow = (state: State, to: IncarnationId): void =>
   state.outbox.send({ _tag: "TimeoutNow", from: state.id, to, term: state.term })

@@ -1,29 +1,30 @@
+/** Buffers the output of `step` until the next `take`. */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Message } from "../Message.ts"
 import type { Output, RefusalReason } from "../Output.ts"
-import { Pile } from "./Pile.ts"
+import { OutputBuffer } from "./OutputBuffer.ts"
 
 /**
- * What piles up between two `take`s. A message either leaves at once (`send`) or promises something that
- * the disk must hold first (`promise`). A node answers itself as it answers others: its own vote, and its
- * own acknowledgement of entries, are promises that never leave it and count when the batch is durable.
+ * A message is either sent immediately (`send`) or after the current batch is durable (`sendAfterPersist`).
+ * A node's own vote and its acknowledgement of its own entries are messages of the second kind, delivered
+ * locally.
  */
 export class Outbox {
-  readonly messages = new Pile<Message>()
-  readonly promises = new Pile<Message>()
-  readonly answersToSelf = new Pile<Message>()
-  readonly proposed = new Pile<Output["proposed"][number]>()
-  readonly reads = new Pile<Output["reads"][number]>()
-  readonly refused = new Pile<Output["refused"][number]>()
+  readonly messages = new OutputBuffer<Message>()
+  readonly afterPersist = new OutputBuffer<Message>()
+  readonly answersToSelf = new OutputBuffer<Message>()
+  readonly proposed = new OutputBuffer<Output["proposed"][number]>()
+  readonly reads = new OutputBuffer<Output["reads"][number]>()
+  readonly refused = new OutputBuffer<Output["refused"][number]>()
 
   send(message: Message): void {
     this.messages.push(message)
   }
 
-  promise(message: Message): void {
+  sendAfterPersist(message: Message): void {
     if (message.to === message.from) this.answersToSelf.push(message)
-    else this.promises.push(message)
+    else this.afterPersist.push(message)
   }
 
   accept(token: number, first: LogIndex, last: LogIndex, term: Term): void {
@@ -34,14 +35,14 @@ export class Outbox {
     this.refused.push({ token, leader, reason })
   }
 
-  get hasPromises(): boolean {
-    return !this.promises.isEmpty || !this.answersToSelf.isEmpty
+  get waitsForPersist(): boolean {
+    return !this.afterPersist.isEmpty || !this.answersToSelf.isEmpty
   }
 
   get isEmpty(): boolean {
     return (
       this.messages.isEmpty &&
-      !this.hasPromises &&
+      !this.waitsForPersist &&
       this.proposed.isEmpty &&
       this.reads.isEmpty &&
       this.refused.isEmpty

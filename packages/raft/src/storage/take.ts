@@ -1,4 +1,6 @@
-/** Hands out what came of the events since the last time, as one write and what may be sent around it. */
+/**
+ * Builds the `Output` for all events since the last `take`, with their disk writes merged into one batch.
+ */
 import { startReadRound } from "../reading/read.ts"
 import type { Batch, Output } from "../Output.ts"
 import type { State } from "../State.ts"
@@ -10,7 +12,7 @@ const isStatusNew = ({ handedStatus: handed, role, leader, term }: State): boole
   handed.role !== role || handed.leader !== leader || handed.term !== term
 
 const needsBatch = (state: State): boolean =>
-  state.log.hasUnpersisted || state.outbox.hasPromises || isHardStateNew(state)
+  state.log.hasUnpersisted || state.outbox.waitsForPersist || isHardStateNew(state)
 
 export const hasOutput = (state: State): boolean =>
   !state.outbox.isEmpty ||
@@ -44,7 +46,7 @@ const takeBatch = (state: State): Batch => {
   const dropsCommit = state.breaks.dropCommitFromBatch === true && entries.length > 0
   const hardState = dropsCommit ? { ...current, commit: handed.commit } : current
   state.handedHardState = hardState
-  state.underWay.push({ batch, answersToSelf: outbox.answersToSelf.take() })
+  state.inFlight.push({ batch, answersToSelf: outbox.answersToSelf.take() })
   return {
     batch,
     hardState,
@@ -52,7 +54,7 @@ const takeBatch = (state: State): Batch => {
     entries,
     snapshot,
     mustSync: entries.length > 0 || snapshot !== undefined || isVoteNew,
-    afterPersist: outbox.promises.take()
+    afterPersist: outbox.afterPersist.take()
   }
 }
 

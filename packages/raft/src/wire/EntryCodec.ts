@@ -1,9 +1,8 @@
 /**
- * The bytes of entries that follow each other in a log, in messages and records.
+ * Encodes and decodes consecutive log entries, for messages and disk records.
  *
- * Where they begin is said elsewhere, so the index of an entry takes no bytes and cannot be wrong; terms
- * and times never fall along a log, so only their growth is written. Most entries take four bytes more
- * than their data.
+ * The caller stores the first index, so entries carry no index. Terms and times never decrease along a log,
+ * so they are delta-encoded. Most entries have four bytes of overhead.
  */
 import { type Entry, entryBytes } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
@@ -14,7 +13,7 @@ import type { Writer } from "./Writer.ts"
 
 const kinds = ["command", "confChange", "noop"] as const
 
-/** At least what `writeEntries` takes, for ordinary numbers. */
+/** Estimates the buffer size for `writeEntries`. The estimate is too low only for very large numbers. */
 export const entriesSize = (entries: ReadonlyArray<Entry>): number => {
   let size = 8
   for (const entry of entries) size += entryBytes(entry)
@@ -43,7 +42,7 @@ export const writeEntries = (
   }
 }
 
-/** The data of the entries are views of what the reader reads. */
+/** Each entry's `data` is a view of the reader's buffer, not a copy. */
 export const readEntries = (reader: Reader, first: LogIndex, term: Term): ReadonlyArray<Entry> => {
   const count = reader.count(4)
   if (count > 0) reader.sum(first, count - 1)

@@ -1,5 +1,5 @@
 /**
- * Bytes that no node of this version writes. `problem` is for a log, not for a program.
+ * The result of decoding invalid bytes. `problem` is meant for log output; do not match on it.
  *
  * @category errors
  * @since 0.1.0

@@ -1,9 +1,9 @@
 /**
- * The bytes of a message between nodes: version, kind, sender, receiver, term, and what the kind carries.
- * The frame around it, with its length and the id of the cloud, is the shell's.
+ * Encodes and decodes a message: version, kind, sender, receiver, term and the fields of that kind. The
+ * caller adds the frame, with the length and the cloud's id.
  *
- * Every message has one form, and only that form is accepted. What nodes of this version never send is
- * `Malformed`; whether a message makes sense is for `step` to find out.
+ * Every message has exactly one encoding, and any other bytes decode to `Malformed`. Checking a message
+ * against the protocol is left to `step`.
  */
 import type { App, Message } from "../Message.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -17,7 +17,7 @@ import { Writer } from "./Writer.ts"
 
 const version = 1
 
-/** The number of a kind is its place: new kinds come last. */
+/** A kind is encoded as its index in this list, so add new kinds at the end. */
 const tags = [
   "App",
   "AppResp",
@@ -50,8 +50,8 @@ export const encodeMessage = (message: Message): Uint8Array => {
 }
 
 /**
- * Never throws. The entries of an App are views of one copy of `bytes`: they keep each other in memory,
- * but not the buffer of a socket, which may be used again.
+ * Never throws. The entries of an App are views of one copy of `bytes`, so the caller may reuse its buffer.
+ * The copy stays in memory as long as any of those entries does.
  *
  * @category constructors
  * @since 0.1.0

@@ -1,13 +1,13 @@
 /**
- * Reads what a `Writer` wrote. It never throws: after the first thing that is wrong it remembers the
- * problem, stands at the end, and answers with zeros and empty values; look at `problem` when done.
+ * Decodes what a `Writer` wrote, and never throws. At the first error the reader sets `problem`, skips to
+ * the end, and returns zeros and empty values from then on. Check `problem` after reading.
  *
- * It takes each value in the one form that a `Writer` gives it, so bytes that are accepted come back
- * unchanged when the value is written again.
+ * The reader accepts only the canonical encoding of each value, so decoding and encoding again gives the
+ * same bytes.
  */
 import type { Malformed } from "./Malformed.ts"
 
-/** The last texts of ASCII that were read. Every message names two of the same few nodes. */
+/** A cache of recently decoded ASCII strings. Every message contains two of the same few node ids. */
 let recent: ReadonlyArray<string> = []
 const recentMax = 16
 const recentMaxBytes = 256
@@ -64,12 +64,14 @@ export class Reader {
     return 0
   }
 
-  /** Both together, if that is still a number. */
+  /** Adds two numbers, and fails if the sum is not a safe integer. */
   sum(left: number, right: number): number {
     return this.bounded(left + right)
   }
 
-  /** How many things follow that take at least `least` bytes each: never more than there can be. */
+  /**
+   * Reads the length of a list whose items take at least `least` bytes each. Fails if too few bytes remain.
+   */
   count(least: number): number {
     const count = this.number()
     if (count * least <= this.remaining) return count
@@ -98,14 +100,14 @@ export class Reader {
       if (byte < 0x80) {
         this.at++
         text += String.fromCharCode(byte)
-      } else text += this.beyondAscii(end, text)
+      } else text += this.multiByteCharacter(end, text)
     }
     if (this.problem === undefined && text.length === length && length <= recentMaxBytes)
       recent = [text, ...recent.slice(0, recentMax - 1)]
     return text
   }
 
-  /** `value`, or what is wrong. Nothing may follow. */
+  /** Returns `value`, or `Malformed` if reading failed or bytes are left over. */
   finish<A>(value: A): A | Malformed {
     if (this.remaining > 0) this.fail("goes on after its end")
     return this.problem === undefined ? value : { _tag: "Malformed", problem: this.problem }
@@ -125,8 +127,8 @@ export class Reader {
     return 0
   }
 
-  /** The next character of a text that ends at `end`; `before` is what was read of it. */
-  private beyondAscii(end: number, before: string): string {
+  /** Decodes one multi-byte character of a string that ends at `end`. `before` is the string so far. */
+  private multiByteCharacter(end: number, before: string): string {
     const head = this.byte()
     const more = head >= 0xf0 ? 3 : head >= 0xe0 ? 2 : 1
     const least = more === 3 ? 0x1_0000 : more === 2 ? 0x800 : 0x80
@@ -137,8 +139,8 @@ export class Reader {
       isValid = (byte & 0xc0) === 0x80
       point = (point << 6) | (byte & 0x3f)
     }
-    // Two halves of a pair, each for itself, would be written as one character.
-    const isSplit = isLowHalf(point) && isHighHalf(before.charCodeAt(before.length - 1))
+    // A surrogate pair encoded as two characters is not canonical: `Writer` encodes it as one.
+    const isSplit = isLowSurrogate(point) && isHighSurrogate(before.charCodeAt(before.length - 1))
     if (isValid && point >= least && point <= 0x10_ffff && !isSplit) {
       return String.fromCodePoint(point)
     }
@@ -147,5 +149,5 @@ export class Reader {
   }
 }
 
-const isHighHalf = (unit: number): boolean => unit >= 0xd800 && unit < 0xdc00
-const isLowHalf = (unit: number): boolean => unit >= 0xdc00 && unit < 0xe000
+const isHighSurrogate = (unit: number): boolean => unit >= 0xd800 && unit < 0xdc00
+const isLowSurrogate = (unit: number): boolean => unit >= 0xdc00 && unit < 0xe000

@@ -1,7 +1,6 @@
 /**
- * The bytes of what a node stores, for a write-ahead log. The log adds what guards them: a length and a
- * checksum. What comes out of `decode...` holds no view of the bytes that went in, so that an entry does
- * not keep a whole segment in memory.
+ * Encodes and decodes the records of a write-ahead log, which adds a length and a checksum. The decoders
+ * copy their input, so that an entry does not keep a whole segment in memory.
  */
 import type { Entry } from "../Entry.ts"
 import type { HardState } from "../HardState.ts"
@@ -111,7 +110,7 @@ const readHardState = (reader: Reader): HardState => ({
   commit: reader.number()
 })
 
-/** Entries with the place where they begin; none begin at 0. */
+/** Writes the first index and then the entries. An empty list has the first index 0. */
 const writeRun = (writer: Writer, entries: ReadonlyArray<Entry>): void => {
   const first = entries[0]?.index ?? 0
   writer.number(first)

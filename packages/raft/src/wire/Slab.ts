@@ -1,16 +1,18 @@
+/** A slab allocator for small byte arrays. */
+
 const slabBytes = 64 * 1024
 const sharedMaxBytes = 8 * 1024
 
 /**
- * Hands out small byte arrays as views of one buffer. A buffer of its own takes ten times as long to make, and
- * another 300 bytes. No byte is handed out twice, and a buffer stays in memory while any view of it does: use
- * one slab for arrays that are dropped at about the same time.
+ * Allocates small byte arrays as views of a shared buffer. A separate buffer takes ten times as long to
+ * allocate and has 300 bytes of overhead. Bytes are never reused, and a buffer stays in memory while any
+ * view of it does. So use one slab for arrays with similar lifetimes.
  */
 export class Slab {
   private buffer = new ArrayBuffer(0)
   private used = 0
 
-  /** `length` zeros. */
+  /** Returns a zero-filled array. */
   take(length: number): Uint8Array<ArrayBuffer> {
     if (length > sharedMaxBytes) return new Uint8Array(length)
     if (this.buffer.byteLength - this.used < length) {

@@ -1,4 +1,4 @@
-/** The bytes of what the core knows of a snapshot, in messages and records. */
+/** Encodes and decodes snapshot metadata, for messages and disk records. */
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 import type { Configuration } from "../membership/Configuration.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"

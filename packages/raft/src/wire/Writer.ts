@@ -1,12 +1,12 @@
 /**
- * Writes numbers, texts and bytes one after the other, each value in exactly one form.
+ * Encodes numbers, strings and bytes into a buffer. Each value has exactly one encoding.
  *
- * - number: seven bits a byte, the lowest first; the high bit says that more follow.
- * - text: length in bytes, then UTF-8. A half of a surrogate pair that stands alone is written like any
- *   other code point of three bytes, so that every string survives and no two become one.
+ * - number: a varint of seven bits per byte, lowest first. The high bit is set if more bytes follow.
+ * - text: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
+ *   that every string round-trips.
  * - bytes: length, then the bytes.
  *
- * The buffer grows when `size` was guessed too low, so a guess only costs time.
+ * If `size` is too small, the buffer grows, which only costs time.
  */
 import { invariant } from "../invariant.ts"
 import { Slab } from "./Slab.ts"
@@ -39,7 +39,7 @@ export class Writer {
     if (this.length + 8 > this.bytes.length) this.grow(8)
     const bytes = this.bytes
     let length = this.length
-    // Operators on bits see the lowest 32 only.
+    // Bitwise operators use only the lowest 32 bits.
     while (value >= 0x1000_0000) {
       bytes[length++] = (value % 128) | 128
       value = Math.floor(value / 128)

@@ -1,9 +1,10 @@
+/** Copies entry data out of short-lived buffers. */
 import { Slab } from "./Slab.ts"
 
-/** The log drops entries in their order, so nearly all of a buffer goes at once. */
+/** The log compacts entries in order, so the entries of one buffer are freed at about the same time. */
 const slab = new Slab()
 
-/** A copy of `bytes` for as long as the log holds its entries. */
+/** Returns a copy of `bytes` that the log can retain. */
 export const keep = (bytes: Uint8Array): Uint8Array => {
   const copy = slab.take(bytes.length)
   copy.set(bytes)

@@ -1,7 +1,9 @@
+/** Collects one kind of output for `Outbox`. */
+
 const none: ReadonlyArray<never> = []
 
-/** What gathers until somebody takes it all. Most of the time there is nothing, and nothing is made of it. */
-export class Pile<Item> {
+/** A list that `take` empties. The list is usually empty, and then `take` does not allocate. */
+export class OutputBuffer<Item> {
   #items: Array<Item> = []
 
   get items(): ReadonlyArray<Item> {
