@@ -1,10 +1,9 @@
 /**
- * Runs nodes in the hand of a test: a message waits until it is delivered, a write until it is persisted, a
- * commit until it is applied. Disks and state machines are quick unless a test says otherwise; the network
- * never is. Nothing is random but what a test gives.
+ * Runs nodes under a test's control. Messages wait until the test delivers them. Writes and commits
+ * complete immediately, unless the test holds them back. All randomness comes from the test.
  *
- * **Gotcha.** All nodes of a cluster share a ledger of what was handed out at each index. A second history
- * throws `RA5`, in whatever test it appears.
+ * **Gotcha.** The nodes of a cluster share a ledger of the entry committed at each index. A conflicting
+ * commit throws `RA5` in any test.
  */
 import type { Entry } from "../src/Entry.ts"
 import type { Event } from "../src/Event.ts"
@@ -30,7 +29,7 @@ const decoder = new TextDecoder()
 export const bytesOf = (text: string): Uint8Array => encoder.encode(text)
 export const textOf = (entry: Entry): string => decoder.decode(entry.data)
 
-/** Entries behind `previous` with these terms. Two with the same index and term are equal. */
+/** Entries after `previous` with these terms. Two with the same index and term are equal. */
 export const entriesAfter = (previous: number, terms: ReadonlyArray<number>): Array<Entry> =>
   terms.map((term, offset) => ({
     term,
@@ -40,7 +39,7 @@ export const entriesAfter = (previous: number, terms: ReadonlyArray<number>): Ar
     data: bytesOf(`${term}.${previous + 1 + offset}`)
   }))
 
-/** A disk: by default an empty one, in term 0. The log ends at `snapshot` or holds entries of `terms` behind it. */
+/** The contents of a disk: `snapshot`, followed by entries with `terms`. By default empty, in term 0. */
 export const disk = (
   members: ReadonlyArray<string> | Configuration,
   saved: {
@@ -73,7 +72,7 @@ export const change = (
 
 export const leaveJoint: ConfChange = { transition: "Auto", changes: [] }
 
-/** Numbers in [0, 1), each time the same: a split election is not split for ever. */
+/** A repeatable sequence of numbers in [0, 1). They vary, so that a split vote does not repeat forever. */
 const numbersFrom = (seed: number) => {
   let state = seed
   return () => {
@@ -82,7 +81,7 @@ const numbersFrom = (seed: number) => {
   }
 }
 
-/** What was handed out at each index, in a cloud. */
+/** The entry committed at each index, across the cluster. */
 type Ledger = Map<number, string>
 
 const write = (image: Restored, batch: Batch): Restored => {
@@ -98,14 +97,14 @@ export class Node {
   readonly id: string
   readonly config: RaftConfig
   raft: Raft
-  /** What surely survives a crash. */
+  /** The durable state, which survives a crash. */
   disk: Restored
-  /** Handed out and not durable, oldest first. */
+  /** Batches that are not durable yet, oldest first. */
   writes: Array<Batch> = []
-  /** Handed out and not applied. */
+  /** Committed entries that are not applied yet. */
   commits: Array<Entry> = []
   applied: Array<Entry> = []
-  /** What may leave, in order. A cluster takes it from here. */
+  /** Messages ready to send, in order. The cluster collects them from here. */
   outbox: Array<Message> = []
   proposed: Array<Output["proposed"][number]> = []
   reads: Array<Output["reads"][number]> = []
@@ -148,7 +147,7 @@ export class Node {
 
   progress(id: string): ProgressView {
     const found = this.view.progress.find((progress) => progress.id === id)
-    if (found === undefined) throw new Error(`${this.id} knows nothing of ${id}`)
+    if (found === undefined) throw new Error(`${this.id} has no progress for ${id}`)
     return found
   }
 
@@ -213,7 +212,7 @@ export class Node {
     this.disk = { ...this.disk, snapshot, entries }
   }
 
-  /** Loses all but the disk. */
+  /** Discards all state except the disk. */
   restart(): void {
     this.writes = []
     this.commits = []
@@ -222,7 +221,7 @@ export class Node {
     this.raft = make(this.config, this.disk)
   }
 
-  /** Takes what may leave, or of that what has one of these tags; the rest is thrown away. */
+  /** Empties the outgoing messages and returns them, filtered by tag if tags are given. */
   sent(): ReadonlyArray<Message>
   sent<T extends Tag>(...tags: ReadonlyArray<T>): ReadonlyArray<Of<T>>
   sent(...tags: ReadonlyArray<Tag>): ReadonlyArray<Message> {
@@ -234,7 +233,7 @@ export class Node {
   /** Takes the answer to the message that was just received. */
   answer(): Message {
     const [message, ...others] = this.sent()
-    if (message === undefined || others.length > 0) throw new Error("there is not just one answer")
+    if (message === undefined || others.length > 0) throw new Error("expected exactly one response")
     return message
   }
 
@@ -285,13 +284,13 @@ export class Cluster {
   readonly nodes: ReadonlyMap<string, Node>
   /** Sent and not delivered, oldest first. */
   mail: Array<Message> = []
-  /** What never arrives, beside what is sent over a cut link. */
+  /** Selects messages to drop, in addition to those sent over a cut link. */
   loses: (message: Message) => boolean = () => false
   private readonly cuts = new Set<string>()
 
   /**
-   * Nodes with empty logs that all vote, or with these disks. A log that begins with its first entry is made
-   * for the founders: whoever joins later begins with their names too.
+   * Creates voters with empty logs, or nodes with the given disks. The logs start at index 1, so a node
+   * that joins later gets no snapshot and must start with the founders' configuration.
    */
   constructor(
     setup: ReadonlyArray<string> | Readonly<Record<string, Restored>>,
@@ -330,7 +329,7 @@ export class Cluster {
     for (const id of ids) this.cut(id, ...[...this.nodes.keys()].filter((other) => other !== id))
   }
 
-  /** The groups do not hear of each other. */
+  /** Cuts all links between the groups. */
   partition(left: ReadonlyArray<string>, right: ReadonlyArray<string>): void {
     for (const id of left) this.cut(id, ...right)
   }
@@ -340,7 +339,7 @@ export class Cluster {
     this.loses = () => false
   }
 
-  /** Delivers what was sent until now and fits; the answers wait. */
+  /** Delivers the matching messages sent so far. Their responses stay queued. */
   deliver(fits: (message: Message) => boolean = () => true): void {
     this.collect()
     const chosen = this.mail.filter(fits)
@@ -355,10 +354,10 @@ export class Cluster {
       this.deliver()
       if (this.mail.length === 0) return
     }
-    throw new Error("the nodes never come to rest")
+    throw new Error("the nodes never stop sending messages")
   }
 
-  /** Lets `id` campaign, whatever comes of it. */
+  /** Lets `id` campaign, without checking the outcome. */
   campaign(id: string): void {
     this.node(id).campaign()
     this.settle()
@@ -374,7 +373,7 @@ export class Cluster {
     this.settle()
   }
 
-  /** All nodes, or these, in turn; then all messages. */
+  /** Ticks the given nodes (default: all), then delivers all messages. */
   tick(times = 1, ids: Iterable<string> = this.nodes.keys()): void {
     const ticking = [...ids]
     for (let time = 0; time < times; time++) {

@@ -3,7 +3,7 @@ import { encodeState } from "../src/encodeState.ts"
 import type { State } from "../src/State.ts"
 import { Schedule } from "./fuzz/Schedule.ts"
 
-/** What never changes, is not state, or is a copy of state: nothing of it belongs into the bytes. */
+/** Fields that are not encoded, because they are constant, derived, or not state. */
 const left = new Set(["config", "breaks", "random", "latest"])
 
 const changed = (value: unknown): unknown => {
@@ -19,7 +19,9 @@ const changed = (value: unknown): unknown => {
   }
 }
 
-/** Changes each number, text and flag that can be reached, one at a time. Says which ones made no difference. */
+/**
+ * Mutates each reachable number, string and flag in turn. Returns those that did not change the encoding.
+ */
 const unnoticed = (state: State): ReadonlyArray<string> => {
   const before = encodeState(state)
   const isNoticed = () => {
@@ -51,7 +53,7 @@ const unnoticed = (state: State): ReadonlyArray<string> => {
 }
 
 describe("encodeState", () => {
-  it("[RA17] misses nothing that a node knows", () => {
+  it("[RA17] covers every field of the state", () => {
     for (let seed = 0; seed < 10; seed++) {
       const schedule = new Schedule(seed, {})
       schedule.run(300)
@@ -59,7 +61,7 @@ describe("encodeState", () => {
     }
   })
 
-  it("[RA17] sees what is not a field: votes, reads and windows", () => {
+  it("[RA17] covers private state: votes, reads and windows", () => {
     const schedule = new Schedule(1, {})
     schedule.run(300)
     const [state] = schedule.states as [State]
@@ -77,7 +79,7 @@ describe("encodeState", () => {
     differs(() => state.outbox.refuse(1, undefined, "NotLeader"))
   })
 
-  it("[RA17] does not show in which order votes and answers came", () => {
+  it("[RA17] does not depend on the order of votes and responses", () => {
     const [left, right] = [
       ["a/1", "b/1"],
       ["b/1", "a/1"]

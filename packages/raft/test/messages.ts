@@ -1,9 +1,9 @@
-/** Messages as a test writes them by hand, and nodes that got where they are by such messages. */
+/** Builds messages for tests, and uses them to put nodes into a given role. */
 import type { Message } from "../src/Message.ts"
 import type { Restored } from "../src/Restored.ts"
 import { entriesAfter, Node, type Of, type Options } from "./Cluster.ts"
 
-/** Entries of `terms` behind (index, term). */
+/** Entries of `terms` after (index, term). */
 export const app = (
   from: string,
   to: string,
@@ -89,11 +89,11 @@ export const snap = (
   return { _tag: "Snap", from, to, term, snapshot }
 }
 
-/** What the receiver of `message` says when it has all of it. */
+/** The response that accepts all of `message`. */
 export const acceptance = ({ from, to, term, prevIndex, entries }: Of<"App">): Message =>
   accepted(to, from, term, prevIndex + entries.length)
 
-/** A node that all others voted for. Nobody answered its first entry, and what it sent is gone. */
+/** A newly elected leader. Its first entry is unacknowledged, and its sent messages are discarded. */
 export const leading = (id: string, restored: Restored, options: Options = {}): Node => {
   const node = new Node(id, restored, options)
   node.campaign()
@@ -107,7 +107,7 @@ export const leading = (id: string, restored: Restored, options: Options = {}): 
   return node
 }
 
-/** The same, when all others have its first entry too. */
+/** A leader whose first entry all followers have acknowledged. */
 export const established = (id: string, restored: Restored, options: Options = {}): Node => {
   const node = leading(id, restored, options)
   const { term, log } = node.view

@@ -8,7 +8,7 @@ const problemOf = (text: string): BadTrace => {
     if (problem instanceof BadTrace) return problem
     throw problem
   }
-  throw new Error("it was taken for a trace")
+  throw new Error("an invalid trace was accepted")
 }
 
 describe("parseDirectives", () => {
@@ -41,7 +41,7 @@ ok
     ])
   })
 
-  it("reads lists that are separated by commas, blanks, both, or nothing to separate", () => {
+  it("reads lists separated by commas, spaces or both, and lists without a separator", () => {
     const [directive] = parseDirectives("vote cfg=(1,2) idx=(_, 5) votes=(y n) cfgj=()\n----\n")
     assert.deepStrictEqual(directive!.args, [
       { key: "cfg", values: ["1", "2"] },
@@ -59,7 +59,7 @@ ok
     assert.strictEqual(short!.expected, "ok")
   })
 
-  it("goes on in the next line behind a backslash, and takes lines that end with CR LF", () => {
+  it("continues a line after a backslash, and accepts CR LF", () => {
     const [directive] = parseDirectives("deliver-msgs 1 \\\r\n  drop=(2,3)\r\n----\r\nok\r\n")
     assert.deepStrictEqual(bare(directive!), ["1"])
     assert.deepStrictEqual(valuesOf(directive!, "drop"), ["2", "3"])
@@ -72,7 +72,7 @@ ok
     assert.match(problemOf("# nothing but words\n").message, /no command/)
   })
 
-  it("gives arguments by their names", () => {
+  it("looks up arguments by name", () => {
     const [directive] = parseDirectives("add-nodes 3 prevote=true inflight=2 voters=(1 2)\n----\n")
     assert.deepStrictEqual(bare(directive!), ["3"])
     assert.strictEqual(valueOf(directive!, "inflight"), "2")

@@ -16,7 +16,7 @@ export interface Argument {
 }
 
 export interface Directive {
-  /** Of the command, from 1: how a difference is named. */
+  /** The command's line number, from 1, for error reports. */
   readonly line: number
   readonly command: string
   readonly args: ReadonlyArray<Argument>

@@ -1,11 +1,11 @@
 /**
- * Membership arithmetic: what a change makes of a configuration, and of the progress of its members.
+ * Runs the membership traces, which check how a change affects a configuration and its members' progress.
  *
  *   simple                  enter-joint autoleave=true          leave-joint
  *   v1 l2 r3                v1 v2
  *
  * `v` makes a voter, `l` a learner, `r` removes. The log grows by one entry with each directive, which
- * shows in the progress of who joins.
+ * shows in the progress of new members.
  */
 import type { ConfChangeStep } from "../../src/membership/ConfChange.ts"
 import * as Change from "../../src/membership/change.ts"
@@ -42,7 +42,7 @@ const change = (configuration: Configuration, directive: Directive) => {
   }
 }
 
-/** The words of the reference. */
+/** The error messages of the reference, etcd-io/raft. */
 const problems: Record<Change.ChangeProblem, string> = {
   AlreadyJoint: "config is already joint",
   NotJoint: "can't leave a non-joint config",
@@ -62,8 +62,8 @@ const kinds: Record<string, ConfChangeStep["kind"] | "Update"> = {
 }
 
 /**
- * `v1 l2 r3` as steps. Updates, which pass a text along, and steps about node 0 exist in the reference
- * only, and change nothing there.
+ * Parses `v1 l2 r3` into steps. Update steps and steps for node 0 exist only in the reference, where they
+ * have no effect.
  */
 export const parseSteps = (input: string): ReadonlyArray<ConfChangeStep> =>
   input

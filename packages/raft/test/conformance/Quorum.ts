@@ -1,11 +1,11 @@
 /**
- * Quorum arithmetic: which index a set of voters has committed, and how a vote stands.
+ * Runs the quorum traces, which check the committed index and the vote result of a set of voters.
  *
  *   committed cfg=(1,2) cfgj=(2,3) idx=(100,_,99)      vote cfg=(1,2) votes=(y,n)
  *
  * `idx` and `votes` hold one value for each voter, first those of `cfg`, then the further ones of `cfgj`;
- * `_` is a voter nothing is known of. Where the mathematics leaves no choice (a configuration joint with
- * itself, swapped halves, a naive count) the other way is computed too, and shown when it differs.
+ * `_` means unknown. Each result is cross-checked with equivalent computations (a configuration joint with
+ * itself, swapped halves, a naive count), and any difference is printed.
  */
 import type { IncarnationId } from "../../src/IncarnationId.ts"
 import * as Joint from "../../src/quorum/Joint.ts"
@@ -69,11 +69,11 @@ const committed = (
       ]
   const lines = [...differing(others, result, indexName), indexName(result)]
   const chart = bars(everyone, matched)
-  // The reference ends the picture of nobody without a new line.
+  // For an empty quorum, the reference (etcd-io/raft) prints no trailing newline.
   return everyone.length === 0 ? `${chart}${lines.join("\n")}` : [chart, ...lines].join("\n")
 }
 
-/** What lies below the committed index may sink further without a change. */
+/** Lowering an index that is below the committed index must not change the result. */
 const overlays = (voters: Ids, matched: Known<number>, result: number) =>
   voters.flatMap((id) => {
     const own = matched(id) ?? 0

@@ -1,4 +1,4 @@
-/** Whether the harness would notice: a check that passes whatever happens looks like a core without bugs. */
+/** Tests that the trace runner detects wrong output. */
 import { assert, describe, it } from "@effect/vitest"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -76,7 +76,7 @@ const inFolder = (files: Record<string, string>, check: (folder: string) => void
 }
 
 describe("runTrace", () => {
-  it("passes what is right, and sees from the commands what is needed", () => {
+  it("passes a correct trace, and infers its tier from the commands", () => {
     const { difference, passed, tier, total } = runTrace(quorum)
     assert.isUndefined(difference)
     assert.deepStrictEqual({ passed, tier, total }, { passed: 2, tier: "Q", total: 2 })
@@ -100,20 +100,20 @@ describe("runTrace", () => {
     assert.isAbove(count, 100)
   })
 
-  it("does not go on after a difference, and stops where it is told to", () => {
+  it("stops at the first difference, or at the requested line", () => {
     const wrong = runTrace(quorum.replace("\n4\n", "\n5\n"))
     assert.deepStrictEqual([wrong.passed, wrong.total], [0, 2])
     assert.strictEqual(runTrace(quorum, 5).total, 1)
   })
 
-  it("reports what nobody can run: unknown commands, unknown nodes, and what is no trace", () => {
+  it("reports unknown commands, unknown nodes and malformed traces", () => {
     assert.match(runTrace("campagne 1\n----\nok\n").difference!.actual, /unknown command campagne/)
     assert.match(runTrace("campaign 1\n----\nok\n").difference!.actual, /there is no node 1/)
     assert.match(runTrace("A page of text.\n").difference!.actual, /no ---- after the command/)
     assert.match(runTrace("vote cfg=(1,2) votes=(y)\n----\nVoteWon").difference!.actual, /1 values/)
   })
 
-  it("shows what is missing and what is too much", () => {
+  it("shows missing and extra lines", () => {
     const { difference } = runTrace(quorum.replace("xx> ", "xxx>").replace("\n4\n", "\n"))
     assert.strictEqual(
       describeDifference(difference!),
@@ -145,7 +145,7 @@ describe("the command line", () => {
     assert.match(failed.text, /^there is no folder \/no\/such\/folder$/)
   })
 
-  it("fails when a file fails, with its place", () => {
+  it("fails with file and line when a trace fails", () => {
     const wrong = quorum.replace("VoteLost", "VoteWon")
     inFolder({ "a.txt": quorum, "b.txt": wrong, "c.txt": election }, (folder) => {
       const { code, text } = output([folder], "")
@@ -159,7 +159,7 @@ describe("the command line", () => {
     })
   })
 
-  it("fails where nothing is left to run", () => {
+  it("fails when no file is selected", () => {
     inFolder({ "a.txt": quorum }, (folder) => {
       assert.strictEqual(output([folder, "--file", "b"], "").code, 1)
       assert.strictEqual(output([folder, "--tier", "M"], "").code, 1)
@@ -168,7 +168,7 @@ describe("the command line", () => {
     inFolder({}, (folder) => assert.strictEqual(output([folder], "").code, 1))
   })
 
-  it("explains itself", () => {
+  it("prints its help", () => {
     assert.match(output(["--help"], "the/default").text, /Default: the\/default/)
   })
 })

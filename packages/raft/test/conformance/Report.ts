@@ -1,6 +1,6 @@
 /**
- * Runs a file of directives and says how far it got. After the first difference the rest of the file is
- * not run: the nodes are then in another state than the one it speaks of.
+ * Runs a file of directives and reports the result. Stops at the first difference, because the nodes are
+ * then no longer in the state that the rest of the file expects.
  */
 import { BadTrace, type Directive, parseDirectives } from "./Directive.ts"
 import { makeRunner, type Tier, tierOf } from "./Runner.ts"
@@ -19,7 +19,7 @@ export interface Report {
   readonly difference: Difference | undefined
 }
 
-/** `upTo`: the last line of interest; what comes behind it is not run. */
+/** Directives after line `upTo` are not run. */
 export const runTrace = (text: string, upTo = Infinity): Report => {
   try {
     return runDirectives(parseDirectives(text), upTo)
@@ -49,7 +49,7 @@ const runDirectives = (all: ReadonlyArray<Directive>, upTo: number): Report => {
   return { tier, passed, total: directives.length, difference: undefined }
 }
 
-/** A broken rule of the core stops its node, but not the report about it. */
+/** Catches an invariant violation so that the report can show it. */
 const outputOf = (run: (directive: Directive) => string, directive: Directive): string => {
   try {
     return run(directive)
@@ -61,7 +61,7 @@ const outputOf = (run: (directive: Directive) => string, directive: Directive): 
 
 const logLine = /^\s*(DEBUG|INFO|WARN|ERROR|FATAL) /
 
-/** The core logs nothing. Where only log lines are expected, the reference would else have said "ok". */
+/** This package does not log. If a trace expects only log lines, the expected output is "ok". */
 export const withoutLogLines = (output: string): string => {
   const kept = output
     .split("\n")
@@ -70,7 +70,7 @@ export const withoutLogLines = (output: string): string => {
   return kept.length === 0 ? "ok" : kept.join("\n")
 }
 
-/** Both outputs in one, with what is missing behind `-` and what is too much behind `+`. */
+/** A diff of the outputs: `-` marks missing lines and `+` extra lines. */
 export const describeDifference = ({ actual, expected }: Difference): string => {
   const left = expected.split("\n")
   const right = actual.split("\n")
@@ -93,7 +93,7 @@ export const describeDifference = ({ actual, expected }: Difference): string => 
   return lines.join("\n")
 }
 
-/** The length of the longest common subsequence of all ends of the two lists. */
+/** The length of the longest common subsequence of all suffixes of the two lists. */
 const commonLengths = (
   left: ReadonlyArray<string>,
   right: ReadonlyArray<string>

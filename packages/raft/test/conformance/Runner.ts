@@ -1,13 +1,13 @@
 /**
- * What carries out the directives of one file. Each file starts from nothing; which runner it needs is
- * seen from its commands, never from its name.
+ * Selects the runner for a trace file from the file's commands, not its name. Each file starts with fresh
+ * state.
  */
 import type { Directive } from "./Directive.ts"
 import { makeEnvironment } from "./interaction/commands.ts"
 import { makeMembership } from "./Membership.ts"
 import { runQuorum } from "./Quorum.ts"
 
-/** Gives the output of one directive. State lives between the calls. */
+/** Returns the output of one directive, and keeps state between calls. */
 export type Runner = (directive: Directive) => string
 
 /**

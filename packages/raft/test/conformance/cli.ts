@@ -29,7 +29,7 @@ const options = {
   help: { type: "boolean" }
 } as const
 
-/** Returns the exit code: 0 where all that was run passed, and where there is no default folder. */
+/** Returns the exit code: 0 if all traces passed, or if the default folder does not exist. */
 export const run = (args: ReadonlyArray<string>, { defaultFolder, print }: Terminal): number => {
   const parsed = parse(args)
   if (typeof parsed === "string") {
@@ -62,7 +62,7 @@ export const run = (args: ReadonlyArray<string>, { defaultFolder, print }: Termi
   return summarize(files, wanted, Number(line), print)
 }
 
-/** What was asked for, or what cannot be understood of it. */
+/** The parsed arguments, or an error message. */
 const parse = (args: ReadonlyArray<string>) => {
   try {
     return parseArgs({ args: [...args], allowPositionals: true, options })
@@ -92,6 +92,6 @@ const summarize = (
   const passed = reports.reduce((sum, report) => sum + report.passed, 0)
   const total = reports.reduce((sum, report) => sum + report.total, 0)
   print(`${whole}/${reports.length} files, ${passed}/${total} directives`)
-  // A name or a folder that fits nothing is a mistake, not a success.
+  // A name or a folder that matches nothing is a mistake, not a success.
   return whole === reports.length && total > 0 ? 0 : 1
 }

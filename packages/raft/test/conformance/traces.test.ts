@@ -1,6 +1,6 @@
 /**
- * The traces of etcd-io/raft, where the folder that DISTRI_RAFT_TRACES names or the default one is there,
- * and those of this project: all that comes out of the core, directive by directive.
+ * Checks all output against recorded traces: this project's, and those of etcd-io/raft if they are in
+ * DISTRI_RAFT_TRACES or the default folder.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync } from "node:fs"
@@ -16,7 +16,7 @@ const runAll = (folder: string): void => {
   const files = traceFiles(folder)
   it("has files", () => assert.isAbove(files.length, 0))
   for (const file of files) {
-    it(`gives what is expected in ${file.path}`, () => {
+    it(`produces the expected output in ${file.path}`, () => {
       const { difference, passed, total } = runTrace(file.text())
       const place = `${file.path}:${difference?.line}: ${difference?.command}`
       assert.isUndefined(difference, difference && `${place}\n${describeDifference(difference)}`)
@@ -26,7 +26,7 @@ const runAll = (folder: string): void => {
 }
 
 describe("traces of etcd-io/raft", () => {
-  // A folder that somebody named must be there; the default one need not.
+  // An explicitly named folder must exist. The default folder is optional.
   if (named !== undefined || existsSync(reference)) runAll(reference)
   else
     it.skip("(skipped without the folder that DISTRI_DATA or DISTRI_RAFT_TRACES names)", () => {})

@@ -1,4 +1,4 @@
-/** Who campaigns, who votes, and what a candidate makes of the answers, beyond the sections of the paper. */
+/** Tests campaigning, voting and vote counting, beyond the cases in the paper. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
 import type { Role } from "../../src/Output.ts"
@@ -40,7 +40,7 @@ describe("elections in a cluster", () => {
     assert.deepInclude(node.view, { role: "leader", term: 1 })
   })
 
-  it("a candidate gives way to who won its term, and has that log in the end", () => {
+  it("a candidate follows the winner of its term, and converges to its log", () => {
     const cluster = new Cluster(members, plain)
     cluster.isolate("a")
     cluster.campaign("a")
@@ -52,7 +52,7 @@ describe("elections in a cluster", () => {
     for (const node of cluster.nodes.values()) assert.deepEqual(node.commands, ["x"])
   })
 
-  it("a leader that is asked to campaign goes on as it is", () => {
+  it("a leader ignores a request to campaign", () => {
     const node = leading("a", disk(["a"]))
     node.campaign()
     assert.deepInclude(node.view, { role: "leader", term: 1 })
@@ -61,7 +61,7 @@ describe("elections in a cluster", () => {
   it.each([
     ["candidate", plain],
     ["pre-candidate", { preVote: true, checkQuorum: false }]
-  ])("the own vote of a %s counts no more when it has heard of a leader", (_, options: Options) => {
+  ])("a %s ignores its own vote once it knows a leader", (_, options: Options) => {
     const node = new Node("a", disk(members), options)
     node.persistsAtOnce = false
     node.campaign()
@@ -84,7 +84,7 @@ describe("a voter", () => {
     ["leader", () => leading("a", disk(members), plain)]
   ]
   it.each(states)(
-    "that is a %s votes in a later term, and answers a pre-vote as it is",
+    "that is a %s votes in a later term, and answers a pre-vote without changing state",
     (role, make) => {
       const asks = make()
       assert.strictEqual(asks.role, role)
@@ -104,7 +104,7 @@ describe("a voter", () => {
     assert.deepEqual(node.answer(), voteResp("a", "b", 1, false))
   })
 
-  it.each(["leader", "candidate"])("that is a %s votes for nobody else in its term", (role) => {
+  it.each(["leader", "candidate"])("that is a %s votes for no other node in its term", (role) => {
     const node =
       role === "leader"
         ? leading("a", disk(members), plain)
@@ -125,7 +125,7 @@ describe("a voter", () => {
 })
 
 describe("a learner", () => {
-  it("never campaigns: not by time, wish or transfer", () => {
+  it("never campaigns: not on timeout, request or transfer", () => {
     const node = following("l", "a", 1, disk(withLearner), plain)
     node.tick(50)
     node.campaign()
@@ -170,7 +170,7 @@ describe("a learner", () => {
   })
 })
 
-/** It campaigns with the next tick. */
+/** The node campaigns with the next tick. */
 const almost = (make: () => Node) => {
   const node = make()
   node.tick(node.config.electionTicks - 1)
@@ -179,13 +179,13 @@ const almost = (make: () => Node) => {
 }
 const follower = () => following("a", "b", 1, disk(members, { terms: [1] }), plain)
 
-describe("the clock of a follower", () => {
+describe("a follower's election timer", () => {
   it.each([
     ["a heartbeat", heartbeat("b", "a", 1)],
     ["entries", app("b", "a", 1, [1, 1], [1])],
     ["a vote that it gives", vote("c", "a", 2, [9, 1])],
     ["a later term", vote("c", "a", 2, [0, 0])]
-  ] as const)("begins anew with %s", (_, message) => {
+  ] as const)("is reset by %s", (_, message) => {
     const node = almost(follower)
     node.receive(message)
     node.tick(node.config.electionTicks - 1)
@@ -194,7 +194,7 @@ describe("the clock of a follower", () => {
     assert.strictEqual(node.role, "candidate")
   })
 
-  it("begins anew with a vote in its own term", () => {
+  it("is reset by a vote in the current term", () => {
     const node = almost(() => new Node("a", disk(members, { term: 1 }), plain))
     node.receive(vote("b", "a", 1, [0, 0]))
     node.tick(node.config.electionTicks - 1)
@@ -205,14 +205,14 @@ describe("the clock of a follower", () => {
     ["a message of an earlier term", heartbeat("c", "a", 0)],
     ["a vote that it refuses", vote("c", "a", 1, [0, 0])],
     ["a pre-vote", vote("c", "a", 2, [9, 9], "PreVote")]
-  ] as const)("goes on with %s", (_, message) => {
+  ] as const)("is not reset by %s", (_, message) => {
     const node = almost(follower)
     node.receive(message)
     node.tick()
     assert.strictEqual(node.role, "candidate")
   })
 
-  it("begins anew with a pre-vote that it asks for: it does not ask with each tick", () => {
+  it("is reset by starting a pre-vote, so the pre-vote is not repeated every tick", () => {
     const node = almost(() => following("a", "b", 1, disk(members)))
     node.tick()
     assert.deepInclude(node.view, { role: "preCandidate", leader: undefined })
@@ -223,7 +223,7 @@ describe("the clock of a follower", () => {
     assert.strictEqual(node.sent("PreVote").length, 2)
   })
 
-  it("runs on where it must not campaign, so that it hears candidates", () => {
+  it("keeps running on a node that may not campaign, so that the node can vote", () => {
     const node = following("l", "a", 1, disk(withLearner))
     node.tick(3 * node.config.electionTicks - 1)
     node.receive(vote("b", "l", 2, [0, 0]))
@@ -231,7 +231,7 @@ describe("the clock of a follower", () => {
   })
 })
 
-describe("who may campaign", () => {
+describe("eligibility to campaign", () => {
   it.each([
     ["the only voter", ["a"], true],
     ["one of three", ["a", "b", "c"], true],
@@ -243,7 +243,7 @@ describe("who may campaign", () => {
     assert.strictEqual(node.role !== "follower", may)
   })
 
-  it("not a node that is told to by a late transfer after its removal", () => {
+  it("a removed node ignores a late transfer", () => {
     const node = new Node("a", disk(["b", "c", "d"]))
     const now: Message = { _tag: "TimeoutNow", from: "b", to: "a", term: 1 }
     node.receive(now)
@@ -252,7 +252,7 @@ describe("who may campaign", () => {
     assert.strictEqual(node.role, "follower")
   })
 
-  it("not a node whose state machine is being replaced by a snapshot", () => {
+  it("a node that is installing a snapshot does not campaign", () => {
     const node = following("a", "b", 1, disk(members), plain)
     node.persistsAtOnce = false
     node.receive(snap("b", "a", 1, [11, 1], disk(members)))
@@ -265,7 +265,7 @@ describe("who may campaign", () => {
   })
 })
 
-/** It asks for votes, and nobody has answered. */
+/** A candidate that has received no responses. */
 function asked(node: Node): Node {
   node.campaign()
   node.sent()

@@ -1,4 +1,4 @@
-/** What both ends of a vote tell each other about the commit index. */
+/** Tests that vote messages propagate the commit index. */
 import { assert, describe, it } from "@effect/vitest"
 import { encodeChange } from "../../src/membership/ConfChangeCodec.ts"
 import type { Entry } from "../../src/Entry.ts"
@@ -26,13 +26,13 @@ const nodeOf = (
   const restored = disk(voters, { term: 1, commit, terms: [1] })
   const entries = [...restored.entries, removal, ...entriesAfter(2, terms)]
   const made = new Node(id, { ...restored, entries })
-  // What is committed on the disk is handed out when something happens.
+  // The first event makes the node return the committed entries from its disk.
   made.tick()
   return made
 }
 
 describe("a vote carries the commit index", () => {
-  it("[RA18] a leader who left with more entries tells the last voter that it may go on alone", () => {
+  it("[RA18] a removed leader with a longer log lets the last voter commit the removal", () => {
     const left = node("a", 2, 1)
     assert.deepEqual(left.view.configuration.voters, ["b"])
     const last = node("b", 1)
@@ -53,7 +53,7 @@ describe("a vote carries the commit index", () => {
     last.appliesAtOnce = false
     last.campaign()
     assert.strictEqual(last.role, "preCandidate")
-    // One refusal of three decides nothing, but what comes with it does.
+    // One rejection out of three does not decide the election, but its commit index ends it.
     const refusal = voteResp("a", "b", 1, false, "PreVoteResp")
     last.receive({ ...refusal, commit: 2, commitTerm: 1 })
     assert.strictEqual(last.role, "follower")
@@ -63,7 +63,7 @@ describe("a vote carries the commit index", () => {
     assert.strictEqual(last.role, "follower")
   })
 
-  it("[RA4] a commit of another history is not believed", () => {
+  it("[RA4] a commit index whose term does not match the log is ignored", () => {
     const last = node("b", 1)
     last.receive({ ...vote("a", "b", 2, [9, 2]), commit: 2, commitTerm: 2 })
     assert.strictEqual(last.view.log.commit, 1)
@@ -73,7 +73,7 @@ describe("a vote carries the commit index", () => {
     assert.strictEqual(last.view.log.commit, 2)
   })
 
-  it("who grants a vote says nothing of commits", () => {
+  it("a grant carries no commit index", () => {
     const left = node("a", 2)
     left.receive(vote("b", "a", 2, [9, 1]))
     assert.deepInclude(left.sent("VoteResp")[0]!, { granted: true, commit: 0, commitTerm: 0 })

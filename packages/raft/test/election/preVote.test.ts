@@ -1,6 +1,6 @@
 /**
  * Pre-vote and check-quorum (Ongaro §9.6, §6.2): a node that comes back does not depose a healthy leader, a
- * leader that is cut off does not go on, and together they leave nobody stuck.
+ * leader that is cut off steps down, and the two features together never block an election.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
@@ -29,7 +29,7 @@ const led = (options: Options) => {
 const states = (cluster: Cluster) =>
   [...cluster.nodes.values()].map(({ role, view }) => `${role} ${view.term}`)
 
-/** So many ticks without a leader that votes are given again, but not so many that it campaigns. */
+/** Enough ticks without a leader for a node to grant votes again, but too few for it to campaign. */
 const wait = (cluster: Cluster, id: string) => {
   const node = cluster.node(id)
   node.tick(node.config.electionTicks)
@@ -64,14 +64,14 @@ describe("pre-vote", () => {
     assert.deepInclude(node.view, { role, term })
   })
 
-  it("a refusal that tells of a later term makes a follower of it", () => {
+  it("a rejection with a later term turns a pre-candidate into a follower", () => {
     const node = new Node("a", disk(members, { term: 1 }))
     node.campaign()
     node.receive(voteResp("b", "a", 5, false, "PreVoteResp"))
     assert.deepInclude(node.view, { role: "follower", term: 5 })
   })
 
-  it("[RA8] it binds nobody: the same voter grants it to all who ask", () => {
+  it("[RA8] is not binding: a voter grants it to several candidates", () => {
     const node = new Node("a", disk(members, { term: 1, vote: "c" }))
     for (const id of ["b", "c", "x"]) {
       node.receive(vote(id, "a", 2, [0, 0], "PreVote"))
@@ -80,7 +80,7 @@ describe("pre-vote", () => {
     assert.deepInclude(node.view, { term: 1, vote: "c" })
   })
 
-  it("its own answer counts only for what it asks now", () => {
+  it("a node's own response counts only for the current phase", () => {
     const node = new Node("a", disk(members))
     node.persistsAtOnce = false
     node.campaign()
@@ -94,7 +94,7 @@ describe("pre-vote", () => {
     assert.strictEqual(node.role, "leader")
   })
 
-  it("a node that comes back with less of the log disturbs nobody", () => {
+  it("a node that returns with a shorter log does not disrupt the cluster", () => {
     const cluster = led(preVote)
     cluster.isolate("c")
     cluster.propose("a", "x")
@@ -105,7 +105,7 @@ describe("pre-vote", () => {
     assert.deepEqual(states(cluster), ["leader 1", "follower 1", "follower 1"])
   })
 
-  it("without it such a node deposes the leader, and does not win", () => {
+  it("without pre-vote, a node with a shorter log deposes the leader and does not win", () => {
     const cluster = led(plain)
     cluster.isolate("c")
     cluster.propose("a", "x")
@@ -141,7 +141,7 @@ describe("pre-vote", () => {
   })
 })
 
-/** c ran without pre-vote and is in term 3 as a candidate, with less of the log; then it is restarted with it. */
+/** c ran without pre-vote and is a candidate in term 3 with a shorter log. It restarts with pre-vote. */
 const migrated = () => {
   const cluster = new Cluster({ a: disk(members), b: disk(members), c: disk(members) }, preVote)
   cluster.campaign("a")
@@ -155,7 +155,7 @@ const migrated = () => {
 }
 
 describe("a node that is ahead in its term", () => {
-  it("asks in vain, and the leader that writes to it learns the term and frees it", () => {
+  it("loses its pre-votes, and rejoins once the leader learns its term", () => {
     const cluster = migrated()
     cluster.campaign("c")
     assert.deepEqual(states(cluster).slice(0, 2), ["leader 1", "follower 1"])
@@ -163,7 +163,7 @@ describe("a node that is ahead in its term", () => {
     assert.deepInclude(cluster.node("a").view, { role: "follower", term: 3 })
   })
 
-  it("is no obstacle to an election without the leader", () => {
+  it("does not block an election after the leader is lost", () => {
     const cluster = migrated()
     cluster.isolate("a")
     for (let round = 0; round < 2; round++) {
@@ -174,7 +174,7 @@ describe("a node that is ahead in its term", () => {
     assert.strictEqual(cluster.node("c").view.leader, "b")
   })
 
-  it("with check-quorum the leader learns of it in the same way", () => {
+  it("also passes its term to the leader with check-quorum", () => {
     const cluster = led(checkQuorum)
     cluster.isolate("a")
     cluster.campaign("c")
@@ -189,7 +189,7 @@ describe("a node that is ahead in its term", () => {
     assert.deepEqual(states(cluster), ["follower 4", "follower 4", "leader 4"])
   })
 
-  it("with both, a late heartbeat to a pre-candidate deposes nobody", () => {
+  it("with pre-vote and check-quorum, a late heartbeat to a pre-candidate does not depose the leader", () => {
     const cluster = led(both)
     const c = cluster.node("c")
     c.campaign()
@@ -201,7 +201,7 @@ describe("a node that is ahead in its term", () => {
 })
 
 describe("check-quorum", () => {
-  it("a leader that hears a quorum stays, one that hears nobody for an election timeout steps down", () => {
+  it("a leader steps down only if no quorum responds for an election timeout", () => {
     const node = established("a", disk(members))
     node.tick(node.config.electionTicks)
     assert.strictEqual(node.role, "leader", "the answers to its first entry count")
@@ -216,7 +216,7 @@ describe("check-quorum", () => {
     assert.deepInclude(node.view, { role: "follower", term: 1, leader: undefined })
   })
 
-  it("a leader is heard by itself, also when its disk is slow", () => {
+  it("a leader counts itself as active, even with a slow disk", () => {
     const node = leading("a", disk(members))
     node.restart()
     node.campaign()
@@ -242,7 +242,7 @@ describe("check-quorum", () => {
     assert.strictEqual(node.role, "follower")
   })
 
-  it.each(["Vote", "PreVote"] as const)("a %s is not heard while a leader is alive", (tag) => {
+  it.each(["Vote", "PreVote"] as const)("a %s is ignored while a leader is alive", (tag) => {
     const node = new Node("b", disk(members))
     node.random = () => 0.5
     node.receive(heartbeat("a", "b", 1))
@@ -255,13 +255,13 @@ describe("check-quorum", () => {
     assert.deepEqual(node.answer(), voteResp("b", "c", 2, true, `${tag}Resp`))
   })
 
-  it("a vote that the leader itself wishes is heard at once", () => {
+  it("a vote request for a transfer is answered immediately", () => {
     const node = following("b", "a", 1, disk(members))
     node.receive(vote("c", "b", 2, [9, 1], "Vote", true))
     assert.deepEqual(node.answer(), voteResp("b", "c", 2, true))
   })
 
-  it("a leader hears no candidate either", () => {
+  it("a leader also ignores vote requests", () => {
     const node = established("a", disk(members))
     node.receive(vote("c", "a", 2, [9, 1]))
     assert.strictEqual(node.role, "leader")
@@ -272,7 +272,7 @@ describe("check-quorum", () => {
     assert.deepEqual(led(both).leaders, ["a"])
   })
 
-  it("another leader is elected as soon as voters stop to hear the old one", () => {
+  it("another leader is elected as soon as voters lose contact with the old one", () => {
     const cluster = led(checkQuorum)
     cluster.campaign("c")
     assert.strictEqual(cluster.node("c").role, "candidate")
@@ -301,7 +301,7 @@ describe("a leader that is forgotten", () => {
     assert.deepEqual(node.answer(), voteResp("b", "c", 2, true))
   })
 
-  it("is known again with its next message, and is itself no forgetter", () => {
+  it("is known again after its next message, and ignores LeaderForgotten itself", () => {
     const node = following("b", "a", 1, disk(members))
     node.step({ _tag: "LeaderForgotten" })
     node.receive(heartbeat("a", "b", 1))

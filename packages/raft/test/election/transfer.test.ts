@@ -31,7 +31,7 @@ describe("a transfer", () => {
     ["the leader is asked", "a", "b"],
     ["the target is asked", "b", "b"],
     ["somebody else is asked", "c", "b"]
-  ])("to a node that has everything succeeds at once when %s", (_, asked, to) => {
+  ])("to an up-to-date node succeeds at once when %s", (_, asked, to) => {
     const cluster = led()
     transfer(cluster, asked, to)
     assert.deepEqual(cluster.leaders, [to])
@@ -44,7 +44,7 @@ describe("a transfer", () => {
     assert.deepEqual(cluster.leaders, ["a"])
   })
 
-  it("asks for no pre-vote, and is heard though the old leader is alive", () => {
+  it("skips the pre-vote, and gets votes although the old leader is alive", () => {
     const node = following("b", "a", 1, disk(members))
     node.receive({ _tag: "TimeoutNow", from: "a", to: "b", term: 1 })
     assert.deepEqual(node.sent(), [
@@ -65,7 +65,7 @@ describe("a transfer", () => {
     assert.deepEqual(cluster.node("c").commands, ["x", "y"])
   })
 
-  it("brings it up to date with a snapshot, where the entries are compacted", () => {
+  it("sends the target a snapshot if the entries are compacted", () => {
     const cluster = led()
     cluster.isolate("c")
     cluster.propose("a", "x", "y")
@@ -82,7 +82,7 @@ describe("a transfer", () => {
     assert.deepEqual(cluster.leaders, ["c"])
   })
 
-  it("waits until the target has everything, and only then tells it to campaign", () => {
+  it("sends TimeoutNow only when the target is up to date", () => {
     const node = established("a", disk(members))
     node.propose("x", "y")
     node.sent()
@@ -100,7 +100,7 @@ describe("a transfer", () => {
     ["the leader itself", "a"],
     ["nobody of the cloud", "x"],
     ["a learner", "l"]
-  ])("to %s is nothing", (_, to) => {
+  ])("to %s is ignored", (_, to) => {
     const configuration = { ...disk(members).snapshot.configuration, learners: ["l"] }
     const node = established("a", disk(configuration))
     node.transfer(to)
@@ -111,7 +111,7 @@ describe("a transfer", () => {
     assert.deepEqual(node.refused, [])
   })
 
-  it("without a leader is nothing", () => {
+  it("without a leader is ignored", () => {
     const cluster = new Cluster(members)
     transfer(cluster, "a", "b")
     assert.deepEqual(cluster.leaders, [])
@@ -148,20 +148,20 @@ describe("a transfer that is pending", () => {
     assert.isUndefined(node.view.transferee)
   })
 
-  it("is given up when it shall go back to the leader itself", () => {
+  it("is aborted by a transfer to the leader itself", () => {
     const cluster = pending()
     transfer(cluster, "a", "a")
     assert.isUndefined(cluster.node("a").view.transferee)
     assert.deepEqual(cluster.leaders, ["a"])
   })
 
-  it("goes to somebody else instead", () => {
+  it("is replaced by a transfer to another node", () => {
     const cluster = pending()
     transfer(cluster, "a", "b")
     assert.deepEqual(cluster.leaders, ["b"])
   })
 
-  it("does not last longer when it is asked for again", () => {
+  it("is not extended by a repeated request", () => {
     const cluster = pending()
     const a = cluster.node("a")
     cluster.tick(a.config.electionTicks - 1, ["a"])

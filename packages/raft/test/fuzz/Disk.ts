@@ -12,7 +12,7 @@ interface Pending {
   readonly afterPersist: ReadonlyArray<Message>
 }
 
-/** What a node's disk surely holds, and the batches on their way to it. They become durable in order. */
+/** Models a disk for the fuzzer: the durable state, and pending batches that become durable in order. */
 export class Disk {
   hardState: HardState
   snapshot: SnapshotMeta
@@ -53,14 +53,14 @@ export class Disk {
     return pending
   }
 
-  /** A crash: of what was on its way, only the first `kept` batches arrived, and nobody was told. */
+  /** Simulates a crash: only the first `kept` pending batches survive, without being confirmed. */
   crash(kept: number): Restored {
     while (kept-- > 0 && !this.isIdle) this.sync()
     this.pending = []
     return { hardState: this.hardState, snapshot: this.snapshot, entries: this.entries }
   }
 
-  /** The state machine stands at `snapshot`, and entries before `keepFrom` are dropped. */
+  /** Stores `snapshot`, and drops the entries before `keepFrom`. */
   compact(snapshot: SnapshotMeta, keepFrom: number): void {
     if (snapshot.index < this.snapshot.index) return
     this.snapshot = snapshot

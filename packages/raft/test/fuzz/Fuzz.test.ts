@@ -9,7 +9,7 @@ const seeds =
     : [Number(process.env["SEED"])]
 const steps = 800
 
-/** The run, which failed before, once more: with what came last. */
+/** Replays a failed run, and returns its last events. */
 const explain = (seed: number): string => {
   const schedule = new Schedule(seed, { trace: true })
   try {
@@ -27,7 +27,7 @@ const problemOf = (seed: number, breaks: Breaks): string | undefined => {
   }
 }
 
-describe("Any loss, repetition, delay and order of real messages, over crashes", () => {
+describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered messages", () => {
   it("[RA1] [RA2] [RA3] [RA4] [RA5] [RA7] [RA8] [RA9] breaks no rule", { timeout: 1e9 }, () => {
     const total = { leaders: 0, commits: 0, restores: 0, reads: 0, changes: 0, truncations: 0 }
     for (const seed of seeds) {
@@ -42,7 +42,7 @@ describe("Any loss, repetition, delay and order of real messages, over crashes",
         total[name] += schedule.oracle.counts[name]
       }
     }
-    // A search in which nothing happens finds nothing.
+    // Checks that the runs made progress. Otherwise passing would prove nothing.
     if (seeds.length > 100) {
       assert.isAbove(total.leaders, seeds.length)
       assert.isAbove(total.commits, 5 * seeds.length)
@@ -53,7 +53,7 @@ describe("Any loss, repetition, delay and order of real messages, over crashes",
     }
   })
 
-  it("[RA17] happens again, to the byte, from the same seed", () => {
+  it("[RA17] produces identical bytes from the same seed", () => {
     for (let seed = 0; seed < 20; seed++) {
       const [left, right] = [0, 1].map(() => {
         const schedule = new Schedule(seed, {})

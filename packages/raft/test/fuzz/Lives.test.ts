@@ -12,7 +12,7 @@ const voters = ["a/1", "b/1", "c/1"]
 const nodeOf = (id: string) =>
   new Node({ ...defaults, id, preVote: false, checkQuorum: false }, founding(withVoters(voters)))
 
-/** What leaves the node at once. What promises something stays on its way to the disk. */
+/** Returns the messages that are sent immediately. Those in `afterPersist` wait for the disk. */
 const taken = (node: Node): ReadonlyArray<Message> => {
   const output = take(node.raft)
   if (output.persist !== undefined) node.disk.write(output.persist)
@@ -24,7 +24,7 @@ const receive = (node: Node, message: Message): ReadonlyArray<Message> => {
   return taken(node)
 }
 
-/** All that is on its way to the disk arrives, and the node is told. */
+/** Persists all pending batches and reports that to the node. */
 const synced = (node: Node): ReadonlyArray<Message> => {
   const sent: Array<Message> = []
   while (!node.disk.isIdle) {
@@ -50,8 +50,8 @@ const between = (
   return arriving.flatMap((message) => receive(to, message))
 }
 
-describe("Two lives of one node", () => {
-  it("[RA4] a vote for a log that a crash made shorter elects nobody", () => {
+describe("A node that restarts", () => {
+  it("[RA4] a vote for a log that a crash has shortened does not elect the node", () => {
     const [a, b, c] = voters.map(nodeOf) as [Node, Node, Node]
     const request = [...campaign(a), ...synced(a)]
     between(a, b, request)

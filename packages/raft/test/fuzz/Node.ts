@@ -7,7 +7,7 @@ import type { RaftView } from "../../src/RaftView.ts"
 import type { Restored } from "../../src/Restored.ts"
 import { Disk } from "./Disk.ts"
 
-/** One node with its disk and its state machine, of which only the position matters. */
+/** A node of the fuzzer, with its disk. Its state machine is just an applied index. */
 export class Node {
   readonly id: IncarnationId
   readonly config: RaftConfig
@@ -15,10 +15,10 @@ export class Node {
   raft: Raft
   /** Counts restarts. */
   life = 1
-  /** The last batch that is durable, and the last that the node was told of. */
+  /** The last batch that is durable, and the last reported to the node. */
   synced = 0
   confirmed = 0
-  /** Handed out and not reported as applied. */
+  /** Committed entries that have not been reported as applied. */
   commits: Array<Entry> = []
 
   constructor(config: RaftConfig, restored: Restored) {
@@ -42,7 +42,7 @@ export class Node {
     this.commits = []
   }
 
-  /** What the disk answers, if it has something to say. */
+  /** The disk's confirmation, if a durable batch has not been reported yet. */
   persisted(): Event | undefined {
     if (this.confirmed === this.synced) return undefined
     this.confirmed = this.synced

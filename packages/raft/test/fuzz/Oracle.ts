@@ -1,6 +1,6 @@
 /**
- * Watches all nodes at once, after every event and every output, and throws when a promise of Raft that
- * spans nodes, lives or time is broken.
+ * Checks Raft's global invariants (across nodes, restarts and time) after every event and output, and
+ * throws on a violation.
  */
 import type { Entry } from "../../src/Entry.ts"
 import type { Message } from "../../src/Message.ts"
@@ -14,7 +14,7 @@ interface Committed {
   readonly by: number
 }
 
-/** What was seen of one life of a node. */
+/** The observations of one node since its last restart. */
 interface Seen {
   life: number
   term: number
@@ -41,7 +41,7 @@ const isSame = (left: Entry, right: Entry): boolean =>
   left.data.every((byte, at) => byte === right.data[at])
 
 export class Oracle {
-  /** What has happened: a search in which nothing happens would find nothing. */
+  /** Counters that show whether the run made progress. */
   readonly counts = { leaders: 0, commits: 0, restores: 0, reads: 0, changes: 0, truncations: 0 }
   /** The entry at index i is at i - 1. No log holds the first one: a cloud begins with a snapshot of it. */
   readonly committed: Array<Committed> = [{ entry: founding, by: 1 }]
@@ -178,7 +178,7 @@ export class Oracle {
         check(entry === undefined || this.isCommitted(entry), "RA4: two entries are committed")
         continue
       }
-      if (entry === undefined) throw new Error("RA14: a snapshot holds what nobody committed")
+      if (entry === undefined) throw new Error("RA14: a snapshot holds an uncommitted entry")
       check(index < log.commit || entry.term === term, "RA6: an earlier term is committed by count")
       this.committed.push({ entry, by: term })
       this.counts.commits++
@@ -211,7 +211,7 @@ export class Oracle {
     check(isSame(known.entry, entry), "RA3: two entries have the same index and term")
     check(
       prevTerm === undefined || prevTerm === known.prevTerm,
-      "RA3: two logs part before an entry"
+      "RA3: two logs diverge before an entry"
     )
   }
 }

@@ -1,4 +1,4 @@
-/** Numbers that look random and follow from a seed (mulberry32). */
+/** A seeded pseudo-random generator (mulberry32). */
 export class Random {
   private state: number
 
@@ -14,7 +14,7 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
   }
 
-  /** Whole, from 0 to `end` - 1. */
+  /** An integer from 0 to `end` - 1. */
   below(end: number): number {
     return Math.floor(this.next() * end)
   }
@@ -27,7 +27,7 @@ export class Random {
     return values[this.below(values.length)]!
   }
 
-  /** One of the keys, each as often as its weight says. */
+  /** Picks a key with a probability proportional to its weight. */
   weighted<Key extends string>(weights: Readonly<Record<Key, number>>): Key {
     const keys = Object.keys(weights) as Array<Key>
     let left = this.next() * keys.reduce((sum, key) => sum + weights[key], 0)

@@ -3,8 +3,8 @@
  * come again at any time: after the term ended, after its sender or receiver crashed. Disks answer late,
  * clocks run at different speeds, nodes crash and come back with what their disks hold.
  *
- * A run follows from its seed alone, and each seed draws its own mixture of what happens: a network that
- * does everything at once finds other faults than one that only repeats.
+ * The seed determines the run, including its mix of faults. A run with every fault finds different bugs
+ * than a run that only duplicates messages.
  */
 import { encodeState } from "../../src/encodeState.ts"
 import type { Event } from "../../src/Event.ts"
@@ -22,17 +22,17 @@ import { type Action, drawConfig, drawWeights } from "./Swarm.ts"
 
 export class Schedule {
   readonly oracle: Oracle
-  /** What happened, when asked for. */
+  /** The event log, if enabled. */
   readonly trace: Array<string> | undefined
   private readonly random: Random
   private readonly nodes: ReadonlyArray<Node>
   private readonly weights: Readonly<Record<Action, number>>
   private readonly takesAtOnce: number
   private readonly pool: Array<Uint8Array> = []
-  /** Messages before this place came in the order in which they were sent. */
+  /** Messages before this position have been delivered in order. */
   private next = 0
   private cutOff: string | undefined = undefined
-  /** Whose disk takes its time, even when all else is well. */
+  /** A slow disk stays slow even in fault-free periods. */
   private stalled: string | undefined = undefined
   private count = 0
 
@@ -53,7 +53,7 @@ export class Schedule {
     while (steps-- > 0) this.act(this.random.weighted(this.weights))
   }
 
-  /** Everything that was sent and that the nodes know now. */
+  /** All messages sent, and the current state of all nodes. */
   get outcome(): ReadonlyArray<Uint8Array> {
     return [...this.pool, ...this.states.map(encodeState)]
   }
@@ -101,14 +101,14 @@ export class Schedule {
     }
   }
 
-  /** Its clock is fast, or the others' are slow: long enough to become a candidate. */
+  /** Ticks one node until it can become a candidate, as if its clock were fast. */
   private rush(node: Node): void {
     for (let ticks = 2 * node.config.electionTicks; ticks > 0; ticks--) {
       this.step(node, { _tag: "Ticked" })
     }
   }
 
-  /** One for whom there is something to do, where that can be said. */
+  /** Picks a node, preferably one with pending work. */
   private nodeFor(action: Action): Node {
     const able = this.nodes.filter((node) => {
       if (action === "sync") return !node.disk.isIdle
@@ -120,7 +120,7 @@ export class Schedule {
     return this.random.pick(able.length > 0 ? able : this.nodes)
   }
 
-  /** For a while everything works, for those who are not cut off. */
+  /** Runs without faults for a while, except that partitions remain. */
   private calm(messages: number): void {
     while (messages-- > 0 && this.next < this.pool.length) {
       this.receive(this.next++, true)
@@ -177,7 +177,7 @@ export class Schedule {
     }
   }
 
-  /** No two are equal. */
+  /** Every value is unique. */
   private data(): Uint8Array {
     const number = ++this.count
     return Uint8Array.of(number & 255, number >> 8, ...new Uint8Array(this.random.below(20)))

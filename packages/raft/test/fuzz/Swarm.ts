@@ -1,4 +1,4 @@
-/** What each run draws for itself: how often what happens, and how its nodes are set up (Groce, "Swarm testing"). */
+/** Draws each run's action frequencies and node options (Groce, "Swarm testing"). */
 import type { Breaks } from "../../src/internal/breaks.ts"
 import { defaults, type RaftConfig } from "../../src/RaftConfig.ts"
 import type { Random } from "./Random.ts"

@@ -6,7 +6,7 @@ import { entries, logOf, snapshot } from "./entries.ts"
 
 const fresh = snapshot(0, 0)
 
-/** Index 5 holds an entry of leader A, then of C, then A's again; each is a batch under way. */
+/** Index 5 holds an entry of leader A, then of C, then A's again; each is a batch in flight. */
 const returningTerms = (breaks: Breaks): Log => {
   const log = new Log({ snapshot: snapshot(4, 1), entries: [], commit: 0 }, breaks)
   log.maybeAppend(4, 1, entries(5, 2))
@@ -19,7 +19,7 @@ const returningTerms = (breaks: Breaks): Log => {
 }
 
 describe("Durability", () => {
-  it("[RA9] an answer for entries that were replaced since proves nothing, though the terms return", () => {
+  it("[RA9] confirming a write of replaced entries does not make them durable, even if the terms match again", () => {
     const log = returningTerms({})
     const seen = [1, 2, 3].map((batch) => {
       log.persisted(batch)
@@ -28,7 +28,7 @@ describe("Durability", () => {
     assert.deepStrictEqual(seen, [4, 4, 5])
   })
 
-  it("[RA9] the broken build believes the stale answer", () => {
+  it("[RA9] the broken build accepts the stale confirmation", () => {
     const log = returningTerms({ staleStorageAnswer: true })
     log.persisted(1)
     assert.strictEqual(log.durable, 5)
@@ -51,11 +51,11 @@ describe("Durability", () => {
     assert.strictEqual(log.durable, 5)
   })
 
-  it("hands out the lowest truncation of what the disk was given, and the entries once", () => {
+  it("a batch has the lowest truncation index, and each entry once", () => {
     for (const { appends, truncateFrom, from, terms } of [
       { appends: [], truncateFrom: undefined, from: 6, terms: [] },
       { appends: [[5, 1, 2]], truncateFrom: undefined, from: 6, terms: [2] },
-      // Cut again before it was handed out: the disk never heard of it.
+      // Truncated again before the entries were in a batch, so the disk never had them.
       {
         appends: [
           [5, 1, 2, 2],
@@ -102,7 +102,7 @@ describe("Durability", () => {
     }
   })
 
-  it("one answer confirms all batches up to it, also those with nothing of the log in them", () => {
+  it("one confirmation covers all earlier batches, including empty ones", () => {
     const log = logOf(fresh, 1)
     log.append(entries(2, 1))
     log.handOut(1)
@@ -115,7 +115,7 @@ describe("Durability", () => {
     assert.strictEqual(log.durable, 3)
   })
 
-  it("a received snapshot takes with it what was to be cut off, and what was not handed out", () => {
+  it("a received snapshot discards the pending truncation and unwritten entries", () => {
     const log = logOf(fresh, 1, 1, 1)
     log.commitTo(1)
     log.maybeAppend(1, 1, entries(2, 2, 2, 2))
@@ -135,7 +135,7 @@ describe("Durability", () => {
     assert.strictEqual(log.handOut(3).truncateFrom, 11)
   })
 
-  it("[RA11] a batch that is not under way cannot become durable", () => {
+  it("[RA11] a batch that is not in flight cannot become durable", () => {
     const log = logOf(fresh, 1)
     assert.throws(() => log.persisted(1), InvariantViolation, "RA11")
     log.handOut(1)

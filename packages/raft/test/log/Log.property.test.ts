@@ -54,7 +54,7 @@ const marks = ({ firstIndex, commit, handedOut, applied }: Log) => [
   applied
 ]
 
-describe("Log, beside plain lists and a disk that carries out each batch", () => {
+describe("Log, compared with a model of plain lists and a disk", () => {
   it("[RA3] its entries, bounds and answers are those of the list", () => {
     fc.assert(
       fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
@@ -67,7 +67,7 @@ describe("Log, beside plain lists and a disk that carries out each batch", () =>
     )
   }, 60_000)
 
-  it("[RA7] its marks never go back, and stand in order", () => {
+  it("[RA7] its indexes never decrease, and keep their order", () => {
     fc.assert(
       fc.property(schedules, (schedule) => {
         let life: Log | undefined
@@ -94,7 +94,7 @@ describe("Log, beside plain lists and a disk that carries out each batch", () =>
     )
   }, 60_000)
 
-  it("[RA9] all that was written counts as durable, less what was cut off since", () => {
+  it("[RA9] written entries count as durable unless they were truncated since", () => {
     fc.assert(
       fc.property(schedules, (schedule) => {
         const model = play(schedule, isExact)
@@ -107,7 +107,7 @@ describe("Log, beside plain lists and a disk that carries out each batch", () =>
     )
   }, 60_000)
 
-  it("[RA9] taking a stale storage answer for durable is found by these schedules", () => {
+  it("[RA9] these schedules detect the bug staleStorageAnswer", () => {
     const breaks = { staleStorageAnswer: true }
     const found = fc.check(
       fc.property(schedules, (schedule) => void play(schedule, survives, breaks)),
@@ -117,14 +117,17 @@ describe("Log, beside plain lists and a disk that carries out each batch", () =>
   }, 60_000)
 })
 
-/** The disk may show each image from the confirmed one on: a batch that is under way may be written or not. */
+/**
+ * After a crash the disk may hold any image from the confirmed one on: a batch in flight may have been
+ * written.
+ */
 const survives = ({ log, images, confirmed, plain }: LogModel) => {
   for (const { held } of images.slice(confirmed)) {
     assert.isTrue(log.durable <= common(held, plain))
   }
 }
 
-/** The rule as it is told: what was written up to the confirmed batch, less every later truncation. */
+/** The definition of durable: written up to the confirmed batch, minus every later truncation. */
 const isExact = ({ log, images, confirmed, cuts }: LogModel) => {
   const later = cuts.filter(({ batches }) => batches >= confirmed).map(({ at }) => at - 1)
   assert.strictEqual(log.durable, Math.min(images[confirmed]!.held.length, ...later))

@@ -6,9 +6,9 @@ import { entries, logOf, snapshot, termsOf } from "./entries.ts"
 const fresh = snapshot(0, 0)
 
 describe("Log, entries of a leader", () => {
-  it("[RA3] it takes what follows a place it holds, and cuts only where an entry conflicts", () => {
+  it("[RA3] appends after a matching entry, and truncates only at a conflict", () => {
     for (const { prev, sent, answer, terms } of [
-      // Another term at that place, or nothing there.
+      // Another term at that index, or nothing there.
       { prev: [3, 2], sent: [4], answer: undefined, terms: [1, 2, 3] },
       { prev: [4, 3], sent: [4], answer: undefined, terms: [1, 2, 3] },
       // Nothing new.
@@ -35,7 +35,7 @@ describe("Log, entries of a leader", () => {
     }
   })
 
-  it("[RA7] an old message with fewer entries takes nothing away", () => {
+  it("[RA7] an old message with fewer entries deletes nothing", () => {
     const log = logOf(fresh, 1, 1)
     log.maybeAppend(2, 1, entries(3, 1, 1, 1))
     assert.strictEqual(log.maybeAppend(2, 1, entries(3, 1)), 3)
@@ -53,7 +53,7 @@ describe("Log, entries of a leader", () => {
     })
   })
 
-  it("[RA4] it stops where a committed entry would be replaced", () => {
+  it("[RA4] throws if a committed entry would be replaced", () => {
     const log = logOf(fresh, 1, 2, 3)
     log.commitTo(2)
     assert.throws(() => log.maybeAppend(1, 1, entries(2, 4)), InvariantViolation, "RA4")
@@ -114,7 +114,7 @@ describe("Log, commits", () => {
   })
 
   it("[RA16] it knows of a membership change that is committed and not applied", () => {
-    // Every fourth entry is one.
+    // Every fourth entry is a membership change.
     const log = logOf(fresh, 1, 1, 1, 1, 1)
     assert.isFalse(log.hasUnappliedConfChange())
     log.commitTo(5)

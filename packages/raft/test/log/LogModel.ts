@@ -6,11 +6,11 @@ import { entry, snapshot } from "./entries.ts"
 import { common, type Image, type Plain } from "./Plain.ts"
 
 /**
- * Plays the life of a follower, sometimes a leader, with a `Log`, beside plain lists and a disk that
- * really carries out each batch. The leaders it hears have logs that fork from one another behind what
- * is committed, and speak in any order: entries of earlier terms come back to where others had been.
+ * Runs a `Log` against a model of plain lists and a disk that executes each batch. The node is usually a
+ * follower. Its leaders have logs that fork after the commit index, and send in any order, so entries of an
+ * earlier term can return to an index.
  *
- * Each command takes numbers and makes of them what fits the moment.
+ * Each command maps random numbers to arguments that are valid in the current state.
  */
 export class LogModel {
   log: Log
@@ -21,10 +21,10 @@ export class LogModel {
   applied = 0
   snapshot = snapshot(0, 0)
   pending: SnapshotMeta | undefined = undefined
-  /** The disk after each batch of this life; the first one is what it held at the start. */
+  /** The disk at the last start, and after each batch since. */
   images: ReadonlyArray<Image> = [{ held: [], commit: 0, received: undefined }]
   confirmed = 0
-  /** Where the log was cut, and how many batches had been handed out by then. */
+  /** Where the log was truncated, and how many batches had been handed out by then. */
   cuts: Array<{ readonly at: number; readonly batches: number }> = []
   private term = 0
   private committed: Plain = []
@@ -160,7 +160,7 @@ export class LogModel {
       const kept = image.held.slice(first - 1)
       this.log = new Log({ snapshot: from, entries: kept, commit: image.commit }, this.breaks)
       this.plain = image.held
-      // The first of the entries only tells its term.
+      // The first of the entries only supplies its term.
       this.first = first <= from.index ? first + 1 : first
       this.commit = Math.max(image.commit, from.index)
       this.handedOut = from.index

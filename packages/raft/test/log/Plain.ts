@@ -1,7 +1,7 @@
 import type { Entry } from "../../src/Entry.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
 
-/** A log as a list from index 1 on: nothing is ever compacted, a snapshot stands for the entries in it. */
+/** The model of a log: a list from index 1 on, which keeps even the entries that a snapshot covers. */
 export type Plain = ReadonlyArray<Entry>
 
 /** What the disk holds when a batch is durable. */
@@ -11,7 +11,7 @@ export interface Image {
   readonly received: SnapshotMeta | undefined
 }
 
-/** How far two logs are the same. Same index and term is the same entry, and the same before it (RA3). */
+/** The length of the common prefix. Equal index and term imply equal logs up to that entry (RA3). */
 export const common = (left: Plain, right: Plain): number => {
   let at = 0
   while (at < left.length && left[at]!.term === right[at]?.term) at++

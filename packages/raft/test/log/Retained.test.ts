@@ -6,11 +6,11 @@ import { entries, entry, logOf, snapshot } from "./entries.ts"
 const fresh = snapshot(0, 0)
 
 describe("Retained", () => {
-  it("says where two logs may still agree, and skips whole terms", () => {
+  it("finds where two logs can still match, skipping whole terms", () => {
     const whole = logOf(fresh, 2, 2, 5, 5, 5)
     const compacted = logOf(snapshot(10, 3), 3, 3, 4, 4, 4)
     const table = [
-      // Nothing is known behind the end, or before the place right before the first entry.
+      // Terms are unknown after `lastIndex` and before `firstIndex - 1`.
       [whole, 100, 2, 100, 0],
       [compacted, 30, 3, 30, 0],
       [compacted, 9, 2, 9, 0],
@@ -56,7 +56,7 @@ describe("Retained", () => {
     }
   })
 
-  it("knows the terms of what is retained, and of the place before it", () => {
+  it("knows the terms of retained entries, and of the index before them", () => {
     const log = logOf(snapshot(100, 1), 1, 2, 3)
     assert.deepStrictEqual(
       [98, 99, 100, 101, 103, 104, 205].map((index) => log.term(index)),
@@ -67,7 +67,7 @@ describe("Retained", () => {
     assert.isUndefined(log.entry(104))
   })
 
-  it("gives out as many entries as fit, and at least one", () => {
+  it("returns as many entries as fit, and at least one", () => {
     const before = snapshot(100, 1)
     const log = logOf(before)
     const all = [1, 2, 3, 4].map((term) => entry(100 + term, term, 10))
@@ -90,13 +90,13 @@ describe("Retained", () => {
     }
   })
 
-  it("[RA7] it gives out nothing that is compacted, and nothing behind the end", () => {
+  it("[RA7] returns no compacted entries, and none after the end", () => {
     const log = logOf(snapshot(100, 1), 1)
     assert.throws(() => log.slice(100, Infinity), InvariantViolation, "RA7")
     assert.throws(() => log.slice(103, Infinity), InvariantViolation, "RA7")
   })
 
-  it("[RA3] entries stand one behind the other", () => {
+  it("[RA3] requires consecutive indexes", () => {
     const log = logOf(fresh, 1)
     assert.throws(() => log.append(entries(3, 1)), InvariantViolation, "RA3")
     assert.throws(() => log.append(entries(1, 1)), InvariantViolation, "RA3")

@@ -6,7 +6,7 @@ import { entries, logOf, snapshot } from "./entries.ts"
 const fresh = snapshot(0, 0)
 
 describe("Log, snapshots", () => {
-  it("drops what its own snapshot makes needless, and keeps the rest", () => {
+  it("compacts the entries before keepFrom, and keeps the rest", () => {
     const log = logOf(fresh, ...Array.from({ length: 1000 }, (_, at) => at + 1))
     log.append(entries(1001, 1001))
     log.commitTo(1000)
@@ -17,7 +17,7 @@ describe("Log, snapshots", () => {
     assert.isUndefined(log.term(499))
     for (const index of [500, 501, 1001]) assert.strictEqual(log.term(index), index)
     assert.deepStrictEqual(log.unpersisted()?.entries, entries(1001, 1001))
-    // An earlier place drops nothing; the same snapshot may free more later.
+    // An earlier index drops nothing; the same snapshot may free more later.
     log.compact(snapshot(800, 800), 301)
     assert.strictEqual(log.firstIndex, 501)
     log.compact(snapshot(800, 800), 801)
@@ -25,7 +25,7 @@ describe("Log, snapshots", () => {
     assert.strictEqual(log.slice(801, Infinity).length, 201)
   })
 
-  it("[RA14] its own snapshot holds what is applied, and is of this log", () => {
+  it("[RA14] a local snapshot must be applied and match the log", () => {
     const log = logOf(fresh, 1, 1, 2)
     log.commitTo(3)
     log.takeCommits(false)
@@ -37,7 +37,7 @@ describe("Log, snapshots", () => {
     assert.deepStrictEqual([log.firstIndex, log.lastTerm], [3, 2])
   })
 
-  it("a received one replaces the log, and nothing is handed out until it is durable", () => {
+  it("a received snapshot replaces the log, and nothing is handed out until it is durable", () => {
     const log = logOf(fresh, 1, 1, 1)
     log.commitTo(2)
     log.takeCommits(false)
@@ -62,21 +62,21 @@ describe("Log, snapshots", () => {
     assert.deepStrictEqual([log.handedOut, log.applied, log.durable], [8, 8, 10])
     assert.isFalse(log.hasPendingSnapshot)
     assert.deepStrictEqual(log.takeCommits(false), entries(9, 2, 2))
-    // The application may report late what it had been given before.
+    // The state machine may report earlier entries as applied after the snapshot has arrived.
     log.appliedTo(1)
     assert.strictEqual(log.applied, 8)
     log.appliedTo(10)
     assert.throws(() => log.appliedTo(9), InvariantViolation, "RA7")
   })
 
-  it("a second one that comes before the first is durable keeps the log waiting", () => {
+  it("a second snapshot that arrives before the first is durable delays commits further", () => {
     const log = logOf(fresh)
     log.restore(snapshot(5, 1))
     log.handOut(1)
     log.restore(snapshot(9, 1))
     assert.strictEqual(log.persisted(1)?.index, 5)
     assert.deepStrictEqual([log.applied, log.hasPendingSnapshot], [5, true])
-    // A snapshot that the application took of the first is not news.
+    // A local snapshot at the first one's index is stale.
     log.compact(snapshot(5, 1), 6)
     assert.strictEqual(log.snapshot.index, 9)
     log.handOut(2)
@@ -84,7 +84,7 @@ describe("Log, snapshots", () => {
     assert.isFalse(log.hasPendingSnapshot)
   })
 
-  it("[RA7] one at or below the commit index replaces nothing", () => {
+  it("[RA7] a snapshot at or below the commit index replaces nothing", () => {
     const log = logOf(fresh, 1, 1)
     log.commitTo(2)
     assert.throws(() => log.restore(snapshot(2, 1)), InvariantViolation, "RA7")
@@ -92,7 +92,7 @@ describe("Log, snapshots", () => {
 })
 
 describe("Log, after a restart", () => {
-  it("begins with the snapshot, and hands out again what is committed behind it", () => {
+  it("begins with the snapshot, and hands out again what is committed after it", () => {
     const log = new Log({ snapshot: snapshot(5, 2), entries: entries(6, 2, 3), commit: 6 }, {})
     assert.deepStrictEqual(
       [log.firstIndex, log.lastIndex, log.commit, log.applied, log.durable],
@@ -102,12 +102,12 @@ describe("Log, after a restart", () => {
     assert.deepStrictEqual(log.takeCommits(false), entries(6, 2))
   })
 
-  it("the snapshot is committed, whatever the disk says", () => {
+  it("the snapshot is committed, even if the stored commit index is lower", () => {
     const log = new Log({ snapshot: snapshot(5, 2), entries: [], commit: 3 }, {})
     assert.deepStrictEqual([log.commit, log.lastTerm, log.lastTime], [5, 2, 25])
   })
 
-  it("keeps entries that reach back behind the snapshot, for followers that are late", () => {
+  it("keeps entries from before the snapshot, for lagging followers", () => {
     const log = new Log(
       { snapshot: snapshot(5, 2), entries: entries(3, 1, 1, 2, 3), commit: 5 },
       {}
@@ -117,7 +117,7 @@ describe("Log, after a restart", () => {
     assert.deepStrictEqual([log.applied, log.hasCommits(false)], [5, false])
   })
 
-  it("[RA3] the snapshot and the entries are of one log", () => {
+  it("[RA3] the snapshot must match the entries", () => {
     assert.throws(restored(5, 2, 7, 2), InvariantViolation, "RA3")
     assert.throws(restored(5, 2, 4, 2, 3), InvariantViolation, "RA3")
     assert.throws(restored(5, 2, 3, 2, 2), InvariantViolation, "RA3")

@@ -1,3 +1,4 @@
+/** Builds entries and logs for the log tests. */
 import type { Entry } from "../../src/Entry.ts"
 import { Log } from "../../src/log/Log.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
@@ -30,7 +31,7 @@ export const snapshot = (index: number, term: number): SnapshotMeta => ({
   digest: ""
 })
 
-/** A log that begins behind `before`, and whose disk holds entries of these terms. */
+/** A log that begins after `before`, and whose disk holds entries of these terms. */
 export const logOf = (before: SnapshotMeta, ...terms: ReadonlyArray<number>): Log =>
   new Log({ snapshot: before, entries: entries(before.index + 1, ...terms), commit: 0 }, {})
 

@@ -15,7 +15,7 @@ const anyChange: fc.Arbitrary<ConfChange> = fc.record({
 })
 
 describe("ConfChangeCodec", () => {
-  it("gives back every change", () => {
+  it("round-trips every change", () => {
     fc.assert(
       fc.property(anyChange, (change) => {
         assert.deepStrictEqual(decodeChange(encodeChange(change)), change)
@@ -24,7 +24,7 @@ describe("ConfChangeCodec", () => {
     )
   })
 
-  it("writes what is stored in logs and must stay readable", () => {
+  it("keeps the stored byte format", () => {
     const change: ConfChange = {
       transition: "JointImplicit",
       changes: [
@@ -35,7 +35,7 @@ describe("ConfChangeCodec", () => {
     assert.deepStrictEqual([...encodeChange(change)], [1, 1, 2, 0, 3, 97, 47, 49, 2, 2, 0xc3, 0xa9])
   })
 
-  it("refuses a change that is cut, prolonged or of another version", () => {
+  it("rejects truncated input, trailing bytes and other versions", () => {
     const bytes = encodeChange({
       transition: "Auto",
       changes: [{ kind: "AddLearner", node: "n/1" }]
@@ -50,7 +50,7 @@ describe("ConfChangeCodec", () => {
     assert.isUndefined(decodeChange(Uint8Array.of(1, 0, 255, 255, 255, 255, 1)))
   })
 
-  it("takes any bytes for a change only if the change is written with these bytes", () => {
+  it("accepts only the canonical encoding", () => {
     const almost = fc
       .tuple(anyChange, fc.nat(), fc.nat({ max: 255 }))
       .map(([change, at, value]) => {

@@ -26,12 +26,12 @@ describe("a configuration", () => {
     })
   })
 
-  it("has as members all who vote in either half and all who listen", () => {
+  it("counts the voters of both halves and the learners as members", () => {
     assert.deepStrictEqual(members(joint), ["a/1", "b/1", "c/1", "d/1"])
     assert.deepStrictEqual(members(emptyConfiguration), [])
   })
 
-  it("lets an outgoing voter vote until it is left", () => {
+  it("lets an outgoing voter vote until the joint configuration ends", () => {
     assert.deepStrictEqual(
       ["a/1", "b/1", "c/1", "d/1", "e/1"].map((id) => isVoter(joint, id)),
       [true, true, true, false, false]

@@ -53,7 +53,7 @@ describe("single-step changes", () => {
     assert.isTrue(node.progress("d").isLearner)
   })
 
-  it("who joins is probed at once, behind the last entry", () => {
+  it("a new member is probed immediately, at the end of the log", () => {
     const node = established("a", disk(founders))
     node.proposeChange(change("AddVoter", "d"))
     node.sent()
@@ -72,7 +72,7 @@ describe("single-step changes", () => {
     assert.deepEqual(node.commands, ["x"])
   })
 
-  it("who joins counts as active, so the next check of the quorum does not depose the leader", () => {
+  it("a new member counts as active, so the next check of the quorum does not depose the leader", () => {
     const node = established("a", disk(["a"]))
     node.tick(node.config.electionTicks - 1)
     node.proposeChange(change("AddVoter", "b"))
@@ -82,7 +82,7 @@ describe("single-step changes", () => {
     assert.strictEqual(node.role, "follower")
   })
 
-  it("[RA10] who applies a change without knowing the voters stops, and is no cloud of its own", () => {
+  it("[RA10] a node that applies a change to an empty configuration stops instead of forming its own cluster", () => {
     const cluster = new Cluster(
       { a: disk(["a"]), d: disk(emptyConfiguration) },
       { ...plain, stepDownOnRemoval: true }
@@ -91,7 +91,7 @@ describe("single-step changes", () => {
     assert.throws(() => cluster.proposeChange("a", change("AddVoter", "d")), /RA10/)
   })
 
-  it("who joins with nothing gets a snapshot, where the log does not begin with its first entry", () => {
+  it("a new member with an empty log gets a snapshot if the leader's log is compacted", () => {
     const founder = disk(["a"], { snapshot: { index: 1, term: 1 } })
     const cluster = new Cluster({ a: founder, d: disk(emptyConfiguration) })
     cluster.campaign("a")
@@ -107,7 +107,7 @@ describe("a leader that is removed", () => {
   it.each([
     ["removed", change("Remove", "a")],
     ["made a learner", change("AddLearner", "a")]
-  ])("steps down when it is applied that it is %s", (_, proposal) => {
+  ])("steps down on applying the change by which it is %s", (_, proposal) => {
     const cluster = cloud()
     cluster.proposeChange("a", proposal)
     const a = cluster.node("a")
@@ -122,7 +122,7 @@ describe("a leader that is removed", () => {
     assert.deepEqual(cluster.node("b").commands, ["x"])
   })
 
-  it("goes on where it shall not step down, takes no proposals, and does not count itself", () => {
+  it("without stepDownOnRemoval stays leader, rejects proposals and does not count itself", () => {
     const node = established("a", disk(founders), { stepDownOnRemoval: false })
     node.propose("x")
     node.proposeChange(change("Remove", "a"))
@@ -158,7 +158,7 @@ describe("a transfer of the leadership", () => {
     assert.deepEqual(node.refused, [])
   })
 
-  it("goes on when somebody else is removed", () => {
+  it("continues when another node is removed", () => {
     const node = established("a", disk([...founders, "d"]))
     node.proposeChange(change("Remove", "c"))
     node.transfer("b")
@@ -186,7 +186,7 @@ describe("joint changes", () => {
       votersOutgoing: founders,
       autoLeave: true
     })
-    // The change that leaves it stands in the log now.
+    // The change that leaves the joint configuration is now in the log.
     assert.deepEqual(a.view.log.entry(3)?.kind, "confChange")
     a.appliesAtOnce = true
     cluster.tick(2)
@@ -194,7 +194,7 @@ describe("joint changes", () => {
     assert.deepEqual(cluster.node("d").view.configuration, withVoters(["a", "b", "d"]))
   })
 
-  it("it is left once, whatever is applied meanwhile", () => {
+  it("the leader proposes to leave only once", () => {
     const node = established("a", disk(["a"]))
     node.appliesAtOnce = false
     node.proposeChange(several("JointImplicit", { kind: "AddLearner", node: "b" }))
@@ -221,7 +221,7 @@ describe("joint changes", () => {
     assert.deepEqual(a.view.configuration, withVoters([...founders, "d"]))
   })
 
-  it("[RA10] inside of one an entry needs a majority of both halves", () => {
+  it("[RA10] while joint, an entry needs a majority of both halves", () => {
     const node = established("a", disk(founders))
     node.proposeChange(
       several(
@@ -245,7 +245,7 @@ describe("joint changes", () => {
     assert.strictEqual(node.view.log.commit, 3)
   })
 
-  it("[RA10] inside of one an election needs a majority of both halves", () => {
+  it("[RA10] while joint, an election needs a majority of both halves", () => {
     const joint = { ...withVoters(["a", "d", "e"]), votersOutgoing: founders }
     const setup = Object.fromEntries(["a", "b", "c", "d", "e"].map((id) => [id, disk(joint)]))
     const cluster = new Cluster(setup, plain)
@@ -258,7 +258,7 @@ describe("joint changes", () => {
     assert.strictEqual(cluster.node("a").role, "leader")
   })
 
-  it("an outgoing voter that shall only listen is a learner when it is left", () => {
+  it("a demoted voter becomes a learner when the joint configuration ends", () => {
     const cluster = cloud()
     cluster.proposeChange(
       "a",
@@ -271,7 +271,7 @@ describe("joint changes", () => {
     })
   })
 
-  it("it is left when a transfer that stood in the way is given up", () => {
+  it("the leader leaves the joint configuration when a blocking transfer is aborted", () => {
     const node = established("a", disk(founders), { checkQuorum: false })
     node.appliesAtOnce = false
     node.proposeChange(several("JointImplicit", { kind: "AddLearner", node: "d" }))
@@ -283,7 +283,7 @@ describe("joint changes", () => {
     assert.strictEqual(node.view.log.entry(3)?.kind, "confChange")
   })
 
-  it("a new leader leaves the one that it finds", () => {
+  it("a new leader leaves an inherited joint configuration", () => {
     const cluster = cloud(plain)
     const a = cluster.node("a")
     a.appliesAtOnce = false
@@ -295,7 +295,7 @@ describe("joint changes", () => {
     assert.deepEqual(cluster.node("b").view.configuration, withVoters(["a", "b", "d"]))
   })
 
-  it("a transfer puts off that it is left", () => {
+  it("a transfer delays leaving the joint configuration", () => {
     const node = established("a", disk(["a"]))
     node.appliesAtOnce = false
     node.proposeChange(several("JointImplicit", { kind: "AddVoter", node: "b" }))

@@ -1,9 +1,8 @@
 /**
- * What the application of changes rests on. Changes take effect when they are applied, so at any time some
- * nodes decide with an older set of voters than others. It is safe as long as a node is never two changes
- * behind what it holds: (a) a leader proposes a change only behind an applied one, (b) a node does not
- * campaign with a committed change that it has not applied, (c) the commit index that comes with entries is
- * written with them.
+ * Tests the rules that make it safe for membership changes to take effect when applied. Some nodes use an
+ * older set of voters than others, which is safe as long as no node is two changes behind its own log: (a)
+ * a leader proposes a change only after applying the previous one, (b) a node does not campaign with a
+ * committed but unapplied change, (c) a commit index is written with the entries that it arrived with.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { change, Cluster, disk, type Options, plain } from "../Cluster.ts"
@@ -17,7 +16,7 @@ const cloud = (options: Options = {}) =>
   })
 
 /**
- * a leads. +d stands at 2 and +e at 3, both are committed and applied at a. b has both, and learnt with +e that
+ * a leads. +d is at 2 and +e at 3, both are committed and applied at a. b has both, and learnt with +e that
  * +d is committed. c is cut off and has neither. In the end a, d, e are on one side and b, c on the other.
  * `addE` proposes +e and delivers it.
  */
@@ -39,12 +38,12 @@ const twoChanges = (options: Options, addE: (cluster: Cluster) => void) => {
   return cluster
 }
 
-/** b does not hear that the entry at `index` is committed. */
+/** b does not learn that the entry at `index` is committed. */
 const keepFromB = (cluster: Cluster, index: number) => {
   cluster.loses = (message) => message.to === "b" && "commit" in message && message.commit >= index
 }
 
-/** b's state machine stands still. */
+/** b's state machine applies nothing. */
 const slowly = (cluster: Cluster) => {
   cluster.node("b").appliesAtOnce = false
   cluster.proposeChange("a", change("AddVoter", "e"))
@@ -93,7 +92,7 @@ describe("(a) one change at a time", () => {
     a.proposeChange(change("AddLearner", "d"))
     assert.deepEqual(a.refused, [])
     assert.deepEqual(a.terms, [1, 1])
-    // What is proposed now commits together with an entry of the own term, or not at all.
+    // What is proposed now commits together with an entry of the current term, or not at all.
     assert.strictEqual(a.view.log.commit, 0)
     cluster.heal()
     cluster.tick(1, ["a"])
@@ -124,7 +123,7 @@ describe("(a) one change at a time", () => {
 })
 
 describe("(b) no campaign with a committed change that is not applied", () => {
-  it("[RA16] neither a timeout, nor a wish, nor a transfer makes such a node campaign", () => {
+  it("[RA16] neither a timeout, nor a request, nor a transfer makes such a node campaign", () => {
     const cluster = twoChanges({}, slowly)
     const b = cluster.node("b")
     assert.strictEqual(b.view.log.commit, 2)
@@ -146,7 +145,7 @@ describe("(b) no campaign with a committed change that is not applied", () => {
     assert.deepEqual(b.view.configuration.voters, ["a", "b", "c", "d"])
   })
 
-  it("[RA16] a build that campaigns all the same has two histories", () => {
+  it("[RA16] a build that campaigns anyway commits two histories", () => {
     const cluster = twoChanges({ breaks: { campaignUnapplied: true } }, slowly)
     assert.throws(() => cluster.campaign("b"), /RA5: two histories at 4/)
   })
@@ -161,7 +160,7 @@ describe("(c) entries and the commit index that came with them are one write", (
     assert.strictEqual(b.role, "follower")
   })
 
-  it("[RA16] a build that writes them apart forgets in a crash that the change is committed", () => {
+  it("[RA16] a build that writes them separately forgets in a crash that the change is committed", () => {
     const cluster = crashed({ breaks: { dropCommitFromBatch: true } })
     const b = cluster.node("b")
     assert.strictEqual(b.disk.entries.length, 3)

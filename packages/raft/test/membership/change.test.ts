@@ -73,7 +73,7 @@ describe("a single step", () => {
     assert.strictEqual(brief(simple(from("1 2"), steps("v1 r9 v2"))), "1 2")
   })
 
-  it("has no place in a joint configuration", () => {
+  it("is rejected in a joint configuration", () => {
     const joint = entered(from("1"), { transition: "JointExplicit", changes: steps("v2") })
     assert.strictEqual(brief(simple(joint, steps("l15"))), "Joint")
     assert.strictEqual(brief(applyChange(joint, auto("l15"))), "Joint")
@@ -111,7 +111,7 @@ describe("a joint configuration", () => {
     assert.strictEqual(brief(enterJoint(joint, false, steps("v12"))), "AlreadyJoint")
   })
 
-  it("cannot be left by who is not in it", () => {
+  it("cannot be left unless the configuration is joint", () => {
     assert.strictEqual(brief(leaveJoint(from("1"))), "NotJoint")
   })
 })
@@ -128,7 +128,7 @@ describe("a change", () => {
     ["v1", "Unchanged"],
     ["r9", "Unchanged"],
     ["v4 r4", "Unchanged"]
-  ])("of its own accord takes the shortest way: %s from (1 2 3) gives %s", (text, expected) => {
+  ])("with Auto is joint only if necessary: %s from (1 2 3) gives %s", (text, expected) => {
     assert.strictEqual(brief(applyChange(from("1 2 3"), auto(text))), expected)
   })
 
@@ -142,7 +142,7 @@ describe("a change", () => {
     )
   })
 
-  it("without steps leaves, whatever its transition", () => {
+  it("without steps leaves the joint configuration, for any transition", () => {
     const joint = entered(from("1"), auto("v2 v3"))
     for (const transition of ["Auto", "JointImplicit", "JointExplicit"] as const) {
       assert.strictEqual(brief(applyChange(joint, { transition, changes: [] })), "1 2 3")
@@ -150,18 +150,18 @@ describe("a change", () => {
     }
   })
 
-  it("that names nobody is refused", () => {
+  it("with an empty id is rejected", () => {
     const changes: ConfChange["changes"] = [{ kind: "Remove", node: "" }]
     assert.strictEqual(applyChange(from("1"), { transition: "Auto", changes }), "NoName")
   })
 })
 
 describe("any sequence of changes", () => {
-  it("[RA10] keeps the lists sorted, apart, and with a voter", () => {
+  it("[RA10] keeps the lists sorted, disjoint, and with a voter", () => {
     walk((_before, _change, after) => assert.deepStrictEqual(flaws(after), []))
   })
 
-  it("gives what each node was last made", () => {
+  it("gives each node the role of its last step", () => {
     const made = new Map<IncarnationId, string>()
     walk((before, change, after) => {
       if (before === emptyConfiguration) made.clear()
@@ -176,7 +176,7 @@ describe("any sequence of changes", () => {
     })
   })
 
-  it("[RA10] lets every quorum before a change meet every quorum after it", () => {
+  it("[RA10] makes every quorum before a change overlap every quorum after it", () => {
     walk((before, _change, after) => {
       if (before.voters.length === 0) return
       for (const quorum of quorums(before)) {
@@ -186,7 +186,7 @@ describe("any sequence of changes", () => {
     })
   })
 
-  it("[RA10] changes at most one voter in a single step, and takes one where it can", () => {
+  it("[RA10] changes at most one voter in a single step, and uses a single step if possible", () => {
     let singles = 0
     walk((before, change, after) => {
       if (change.transition !== "Auto" || change.changes.length === 0) return
@@ -197,7 +197,7 @@ describe("any sequence of changes", () => {
     assert.isAbove(singles, 0)
   })
 
-  it("leads through a joint configuration where its steps lead one by one", () => {
+  it("has the same result through a joint configuration as step by step", () => {
     const some = fc.array(
       step.filter(({ node }) => node !== "a/1"),
       { maxLength: 8 }
@@ -214,7 +214,7 @@ describe("any sequence of changes", () => {
     )
   })
 
-  it("is answered with a problem where it cannot go on, and leaves the old configuration as it was", () => {
+  it("returns a problem for an invalid change, and does not mutate the configuration", () => {
     const problems = new Set<string>()
     fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
@@ -247,7 +247,7 @@ const change: fc.Arbitrary<ConfChange> = fc.record({
   changes: fc.array(step, { maxLength: 3 })
 })
 
-/** Calls `look` for every change of a random sequence that is taken; it begins with nobody. */
+/** Calls `look` for every accepted change of a random sequence, starting from an empty configuration. */
 const walk = (
   look: (before: Configuration, change: ConfChange, after: Configuration) => void
 ): void => {
@@ -274,7 +274,7 @@ const outgoingOf = (before: Configuration, after: Configuration) =>
 const overlap = (one: ReadonlyArray<string>, other: ReadonlyArray<string>) =>
   one.some((id) => other.includes(id))
 
-/** What is wrong with a configuration, by its definition. */
+/** Checks the invariants of `Configuration`. */
 const flaws = (configuration: Configuration): ReadonlyArray<string> => {
   const { autoLeave, learners, learnersNext, voters, votersOutgoing } = configuration
   const found: Array<string> = []

@@ -12,7 +12,7 @@ const candidate = (ids: ReadonlyArray<string> = members): Node => {
   return node
 }
 
-/** A long period, far from random, that visits the interval evenly. */
+/** A deterministic sequence with a long period, spread evenly over [0, 1). */
 const stepping = () => {
   let draw = 0
   return () => (draw = (draw + 0.381_966) % 1)
@@ -23,7 +23,7 @@ describe("§5.2", () => {
     assert.strictEqual(new Node("a", disk(members)).role, "follower")
   })
 
-  it("a leader sends heartbeats to all others, again and again", () => {
+  it("a leader sends heartbeats to all others, periodically", () => {
     const node = leading("a", disk(members), { heartbeatTicks: 2 })
     node.tick()
     assert.deepEqual(node.sent(), [])
@@ -40,14 +40,14 @@ describe("§5.2", () => {
     }
   })
 
-  it("a follower that hears nothing votes for itself and asks all others", () => {
+  it("a follower that times out votes for itself and requests all other votes", () => {
     const node = following("a", "b", 1, disk(members), plain)
     node.tick(node.config.electionTicks)
     assert.deepInclude(node.view, { role: "candidate", term: 2, vote: "a", leader: undefined })
     assert.deepEqual(node.sent(), [vote("a", "b", 2, [0, 0]), vote("a", "c", 2, [0, 0])])
   })
 
-  it("a candidate that wins no majority begins anew, in the next term", () => {
+  it("a candidate that wins no majority campaigns again in the next term", () => {
     const node = candidate()
     node.sent()
     node.tick(node.config.electionTicks)
@@ -69,7 +69,7 @@ describe("§5.2", () => {
     [5, "y", "candidate"],
     [5, "nn", "candidate"],
     [5, "", "candidate"]
-  ])("of %i voters the others say '%s': the candidate is %s", (size, votes, role) => {
+  ])("with %i voters and the responses '%s', the candidate is %s", (size, votes, role) => {
     const node = candidate(named(size))
     for (const [position, answer] of [...votes].entries()) {
       node.receive(voteResp(named(5)[position + 1]!, "a", 1, answer === "y"))
@@ -94,7 +94,7 @@ describe("§5.2", () => {
     ["c", "c", true],
     ["b", "c", false],
     ["c", "b", false]
-  ])("[RA8] who voted for %s in a term answers %s with %s", (voted, asks, granted) => {
+  ])("[RA8] a node that voted for %s in a term answers %s with %s", (voted, asks, granted) => {
     const node = new Node("a", disk(members, { term: 1, vote: voted }), plain)
     node.receive(vote(asks, "a", 1, [0, 0]))
     assert.deepEqual(node.answer(), voteResp("a", asks, 1, granted))
@@ -127,7 +127,7 @@ describe("§5.2", () => {
     }
   )
 
-  it("of five followers it is mostly one that times out first", () => {
+  it("among five followers, usually exactly one times out first", () => {
     const random = stepping()
     const nodes = named(5).map((id) => {
       const node = new Node(id, disk(named(5)), plain)

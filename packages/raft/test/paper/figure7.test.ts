@@ -1,6 +1,6 @@
 /**
  * Figure 7 of the paper: a leader of term 8 comes to power over six followers, none of which has its log. Some
- * miss entries, some have entries that nobody else has, some have both.
+ * miss entries, some have entries that no other node has, some have both.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Cluster, disk, plain } from "../Cluster.ts"
@@ -17,7 +17,7 @@ const followers: Readonly<Record<string, ReadonlyArray<number>>> = {
   f: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]
 }
 
-/** All stand in term 7, as the paper says of the leader's election; e and f know of it too. */
+/** All nodes, including e and f, start in term 7. */
 const figure = () => {
   const logs = { leader: leaderTerms, ...followers }
   return new Cluster(

@@ -1,6 +1,6 @@
 /**
  * Figure 8 of the paper: why a leader does not commit an entry of an earlier term by counting. Step (c) ends
- * with such an entry on a majority; in (d) it is replaced, in (e) it is committed by an entry behind it.
+ * with such an entry on a majority; in (d) it is replaced, in (e) it is committed by a later entry.
  *
  * Our (c) differs in one place: S1 does not reach S2 again, which has the entry since (a), but S4.
  */

@@ -7,7 +7,7 @@ const members = ["a", "b", "c"]
 const named = (count: number) => ["a", "b", "c", "d", "e"].slice(0, count)
 
 describe("§5.3, the leader", () => {
-  it("appends a command, writes it, and sends it with the place before it to all others", () => {
+  it("appends a command, persists it, and sends it to all followers with the previous index and term", () => {
     const node = established("a", disk(members))
     node.persistsAtOnce = false
     node.propose("x")
@@ -26,7 +26,7 @@ describe("§5.3, the leader", () => {
     assert.deepInclude(node.proposed[0], { first: 2, last: 2, term: 1 })
   })
 
-  it("sends a batch of proposals in one message, and tells where they stand", () => {
+  it("sends a batch of proposals in one message, and returns their indexes", () => {
     const node = established("a", disk(members))
     node.propose("x", "y", "z")
     const messages = node.sent("App")
@@ -35,7 +35,7 @@ describe("§5.3, the leader", () => {
     assert.deepInclude(node.proposed[0], { token: 1, first: 2, last: 4, term: 1 })
   })
 
-  it("hands out what is committed, and tells the others how far that is", () => {
+  it("returns committed entries, and sends the commit index to the followers", () => {
     const node = established("a", disk(members))
     node.propose("x")
     for (const message of node.sent("App")) node.receive(acceptance(message))
@@ -113,7 +113,7 @@ describe("§5.3, the follower", () => {
     { prev: [2, 2], index: 2, hint: undefined, why: "a place that is not committed" },
     { prev: [2, 1], index: 2, hint: { index: 1, term: 1 }, why: "a place with another term" },
     { prev: [3, 3], index: 3, hint: { index: 2, term: 2 }, why: "a place that is not there" }
-  ] as const)("[RA3] answers entries behind $why", ({ prev, index, hint }) => {
+  ] as const)("[RA3] answers entries after $why", ({ prev, index, hint }) => {
     const node = following("a", "b", 2, disk(members, { terms: [1, 2], commit: 1 }))
     node.receive(app("b", "a", 2, prev))
     const answer = node.answer()
@@ -125,7 +125,7 @@ describe("§5.3, the follower", () => {
     { prev: [1, 1], terms: [3, 4], log: [1, 3, 4], written: [3, 4], cut: 2 },
     { prev: [0, 0], terms: [1], log: [1, 2], written: [], cut: undefined },
     { prev: [0, 0], terms: [3], log: [3], written: [3], cut: 1 }
-  ] as const)("[RA3] with log 1 2 takes entries $terms behind $prev: $log", (row) => {
+  ] as const)("[RA3] with log 1 2 takes entries $terms after $prev: $log", (row) => {
     const node = following("a", "b", 4, disk(members, { terms: [1, 2] }))
     node.persistsAtOnce = false
     node.receive(app("b", "a", 4, row.prev, row.terms))

@@ -1,11 +1,11 @@
-/** §5.4 of the paper: who may be elected, and what may be committed. */
+/** §5.4 of the paper: which nodes may be elected, and which entries may be committed. */
 import { assert, describe, it } from "@effect/vitest"
 import { Cluster, disk, Node, plain } from "../Cluster.ts"
 import { accepted, app, following, leading, vote, voteResp } from "../messages.ts"
 
 const members = ["a", "b", "c"]
 
-/** What becomes of c, which misses a committed entry and campaigns while only b can hear it. */
+/** Runs an election in which c lacks a committed entry and can reach only b. */
 const roleWithout2 = (breaks: { readonly voteForStaleLog?: boolean }) => {
   const cluster = new Cluster(members, { ...plain, breaks })
   cluster.campaign("a")
@@ -21,7 +21,7 @@ describe("§5.4.1, elections", () => {
   it.each([
     [[1], 2],
     [[1, 2], 3]
-  ])("a candidate with log %j tells in term %i where it ends", (terms, term) => {
+  ])("a candidate with log %j sends its last index and term in term %i", (terms, term) => {
     const node = following("a", "b", term - 1, disk(members), plain)
     node.receive(app("b", "a", term - 1, [0, 0], terms))
     node.sent()
@@ -47,7 +47,8 @@ describe("§5.4.1, elections", () => {
       node.receive(vote("b", "a", 3, row.end, tag))
       assert.deepEqual(
         node.answer(),
-        // A grant is for the term asked for. A real question has moved the voter to it, a pre-vote has not.
+        // A grant carries the requested term. A vote request moves the voter to that term; a pre-vote does
+        // not.
         voteResp(
           "a",
           "b",
@@ -94,7 +95,7 @@ describe("§5.4.2, entries of earlier terms", () => {
     for (const node of cluster.nodes.values()) assert.deepEqual(node.terms, [1, 1, 1, 2])
   })
 
-  it("[RA4] entries of a later term that nobody else has give way to older ones that win", () => {
+  it("[RA4] unreplicated entries of a later term are replaced by the winner's older entries", () => {
     const five = ["a", "b", "c", "d", "e"]
     const cluster = new Cluster(
       {
@@ -113,7 +114,7 @@ describe("§5.4.2, entries of earlier terms", () => {
     for (const node of cluster.nodes.values()) assert.deepEqual(node.terms, [1, 3])
   })
 
-  it("[RA1] each of three nodes leads in turn, and always one", () => {
+  it("[RA1] each of three nodes leads in turn, one at a time", () => {
     for (const preVote of [false, true]) {
       const cluster = new Cluster(members, { preVote, checkQuorum: false })
       for (const id of members) {

@@ -1,10 +1,10 @@
 /**
  * The known bug of single-server changes of membership (Ongaro on the raft-dev list, 2015): two leaders make
- * one change each, and in the end a majority of one voter set does not meet a majority of another.
+ * one change each, and in the end a majority of one voter set does not overlap a majority of another.
  *
  * Here changes take effect when they are applied, so the history differs from the one on the list: the second
- * leader finds the first one's change in its log and puts its own behind it, both are committed at once, and
- * somebody who has both and knows of neither still counts with the voters before both.
+ * leader finds the first one's change in its log and puts its own after it, both are committed at once, and
+ * a node that has both, but knows neither to be committed, still uses the original voters.
  *
  *     index   1       2      3       4      5
  *     b       noop1   +d     noop2   +e     what b, d, e commit
@@ -15,7 +15,7 @@ import { change, Cluster, disk, type Options, plain } from "../Cluster.ts"
 
 const founders = ["a", "b", "c"]
 
-/** a and b know +d, nobody knows that it is committed, and b leads term 2. */
+/** a and b have +d, no node knows that it is committed, and b leads term 2. */
 const secondLeader = (options: Options = {}) => {
   const setup = Object.fromEntries(["a", "b", "c", "d", "e"].map((id) => [id, disk(founders)]))
   const cluster = new Cluster(setup, { ...plain, ...options })
@@ -31,7 +31,7 @@ const secondLeader = (options: Options = {}) => {
   return cluster
 }
 
-/** c never hears that +e, at 4, is committed; then b, d, e are on one side and a, c on the other. */
+/** c never learns that +e, at 4, is committed; then b, d, e are on one side and a, c on the other. */
 const part = (cluster: Cluster) => {
   cluster.loses = (message) => message.to === "c" && "commit" in message && message.commit >= 4
   cluster.tick(1, ["b"])
@@ -76,7 +76,7 @@ describe("single-server changes by two leaders", () => {
     for (const node of cluster.nodes.values()) assert.deepEqual(node.commands, ["x"])
   })
 
-  it("[RA10] without the guard two quorums do not meet, and two histories are committed", () => {
+  it("[RA10] without the guard two quorums do not overlap, and two histories are committed", () => {
     const cluster = secondLeader({ breaks: { changeWhilePending: true } })
     const b = cluster.node("b")
     cluster.heal()
@@ -95,7 +95,7 @@ describe("single-server changes by two leaders", () => {
     assert.throws(() => cluster.campaign("c"), /RA5: two histories at 5/)
   })
 
-  it("[RA10] what was found in the log and is applied now hinders no change", () => {
+  it("[RA10] an inherited change does not block the next one once it is applied", () => {
     const cluster = secondLeader()
     cluster.heal()
     cluster.tick(2, ["b"])

@@ -25,7 +25,7 @@ const roles = [
 ] as const
 
 describe("§5.1", () => {
-  it.each(roles)("a %s that sees a later term takes it over and follows", (role, make) => {
+  it.each(roles)("a %s that sees a later term adopts it and follows", (role, make) => {
     const node = make()
     assert.strictEqual(node.role, role)
     assert.strictEqual(node.view.term, 1)
@@ -36,17 +36,20 @@ describe("§5.1", () => {
     assert.isUndefined(node.view.vote)
   })
 
-  it.each(roles)("a %s that is asked for a vote in a later term follows nobody", (_, make) => {
-    const node = make()
-    const { lastIndex } = node.view.log
-    node.receive(vote("b", "a", 3, [9, 2]))
-    assert.strictEqual(node.role, "follower")
-    assert.strictEqual(node.view.term, 3)
-    assert.isUndefined(node.view.leader)
-    assert.strictEqual(node.view.log.lastIndex, lastIndex)
-    node.receive(app("b", "a", 3, [0, 0]))
-    assert.strictEqual(node.view.leader, "b")
-  })
+  it.each(roles)(
+    "a %s that is asked for a vote in a later term becomes a follower without a leader",
+    (_, make) => {
+      const node = make()
+      const { lastIndex } = node.view.log
+      node.receive(vote("b", "a", 3, [9, 2]))
+      assert.strictEqual(node.role, "follower")
+      assert.strictEqual(node.view.term, 3)
+      assert.isUndefined(node.view.leader)
+      assert.strictEqual(node.view.log.lastIndex, lastIndex)
+      node.receive(app("b", "a", 3, [0, 0]))
+      assert.strictEqual(node.view.leader, "b")
+    }
+  )
 
   it("[RA7] a request of an earlier term changes nothing", () => {
     const node = following("a", "b", 2, disk(members, { terms: [1] }), plain)

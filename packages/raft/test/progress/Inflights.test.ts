@@ -71,7 +71,7 @@ describe("a window", () => {
     }
   })
 
-  it("[RA15] is a list of the messages that are not answered, never longer than it may be", () => {
+  it("[RA15] matches a list of the unacknowledged messages, within its limits", () => {
     const act = fc.oneof(
       { weight: 20, arbitrary: fc.record({ add: fc.nat({ max: 30 }), step: fc.nat({ max: 3 }) }) },
       { weight: 6, arbitrary: fc.record({ free: fc.integer({ min: -1, max: 6 }) }) },
@@ -95,7 +95,7 @@ describe("a window", () => {
               window.reset()
               list = []
             } else if ("free" in one) {
-              // Around the oldest: before it, at it, and a few behind it.
+              // Around the oldest: before it, at it, and a few after it.
               const index = (list[0]?.index ?? last) + one.free
               window.freeUpTo(index)
               list = list.filter((message) => message.index > index)

@@ -30,7 +30,7 @@ describe("a progress", () => {
     assert.strictEqual(made({ state, isFlowPaused }).isPaused, paused)
   })
 
-  it("knows nothing in a new term, but who is a learner", () => {
+  it("resets everything but isLearner in a new term", () => {
     const progress = made({ state: "replicate", match: 5, next: 9, sentCommit: 4, isLearner: true })
     progress.sentEntries(1, 100)
     progress.reset(20)
@@ -64,12 +64,12 @@ describe("a progress", () => {
 
 describe("a refusal", () => {
   it.each([
-    // An answer to an App that was overtaken.
+    // A stale response.
     ["replicate", 5, 10, 5, 5, false, 10],
     ["replicate", 5, 10, 4, 4, false, 10],
     ["probe", 0, 10, 5, 5, false, 10],
     ["snapshot", 0, 10, 5, 5, false, 10],
-    // Where much was sent at once, only the match is sure.
+    // With pipelined messages, only `match` is certain.
     ["replicate", 5, 10, 9, 7, true, 6],
     ["probe", 0, 10, 9, 9, true, 9],
     ["probe", 0, 10, 9, 2, true, 3],
@@ -117,13 +117,13 @@ describe("sending", () => {
     assert.throws(() => progress.sentEntries(1, 1), InvariantViolation, "RA15")
   })
 
-  it("[RA15] has no place while a snapshot is on its way", () => {
+  it("[RA15] is forbidden while a snapshot is in flight", () => {
     const progress = made({ next: 5 })
     progress.becomeSnapshot(10)
     assert.throws(() => progress.sentEntries(0, 0), InvariantViolation, "RA15")
   })
 
-  it("tells a commit index once, and again where the message may be lost", () => {
+  it("sends a commit index once, and again if the message may be lost", () => {
     const progress = made({ state: "replicate", match: 4, next: 8 })
     assert.isTrue(progress.canBumpCommit(5))
     progress.sentCommit = 5
@@ -140,7 +140,7 @@ describe("sending", () => {
 })
 
 describe("the states", () => {
-  it("a probe begins behind what matches", () => {
+  it("a probe begins after the match index", () => {
     const progress = made({ state: "replicate", match: 1, next: 5 })
     progress.sentEntries(1, 100)
     progress.becomeProbe()
@@ -150,7 +150,7 @@ describe("the states", () => {
     )
   })
 
-  it("a probe after a snapshot begins behind it, unless it failed", () => {
+  it("a probe begins after the snapshot's index, unless the transfer failed", () => {
     const sent = made({ match: 1, next: 5 })
     sent.becomeSnapshot(10)
     assert.deepStrictEqual([sent.next, sent.sentCommit, sent.pendingSnapshot], [11, 10, 10])
@@ -170,7 +170,7 @@ describe("the states", () => {
     assert.deepStrictEqual([overtaken.match, overtaken.next], [15, 16])
   })
 
-  it("replication begins behind what matches", () => {
+  it("replication begins after the match index", () => {
     const progress = made({ match: 1, next: 5, isFlowPaused: true })
     progress.becomeReplicate()
     assert.deepStrictEqual(
@@ -180,7 +180,7 @@ describe("the states", () => {
   })
 })
 
-describe("whatever happens", () => {
+describe("for any sequence of events", () => {
   const index = fc.nat({ max: 30 })
   const act = fc.oneof(
     { weight: 6, arbitrary: fc.record({ sent: fc.nat({ max: 3 }), bytes: fc.nat({ max: 60 }) }) },
@@ -230,7 +230,7 @@ describe("whatever happens", () => {
     ])
   }, 600_000)
 
-  it("a follower catches up, through losses and repetitions, once they end", () => {
+  it("a follower catches up once messages are no longer lost or duplicated", () => {
     const fate = fc.constantFrom("arrives", "arrives", "lost", "repeated")
     fc.assert(
       fc.property(
@@ -298,7 +298,7 @@ const received = (leader: Progress, follower: Follower, prev: number, count: num
   }
   const hint = Math.min(prev, follower.length)
   return () => {
-    // The last place that the follower has may still differ: then the next probe is one further back.
+    // The last entry that the follower has may still differ: then the next probe is one further back.
     const place = hint === prev ? hint - 1 : hint
     if (leader.maybeDecrease(prev, place) && leader.state === "replicate") leader.becomeProbe()
   }

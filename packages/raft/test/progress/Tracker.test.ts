@@ -28,7 +28,7 @@ const reach = (tracker: Tracker, reached: Readonly<Record<string, number>>) => {
 }
 
 describe("the members of a tracker", () => {
-  it("are probed at the last entry when they come, and counted as active", () => {
+  it("are probed at the last entry when they join, and counted as active", () => {
     const tracker = tracked(emptyConfiguration)
     assert.deepStrictEqual(brief(tracker), [])
     tracker.reconfigure(withLearner, 0)
@@ -38,7 +38,7 @@ describe("the members of a tracker", () => {
     assert.isTrue(tracker.progress.every((progress) => progress.recentActive))
   })
 
-  it("keep what is known of them through promotion and demotion", () => {
+  it("keep their progress through promotion and demotion", () => {
     const tracker = tracked(abc)
     reach(tracker, { "b/1": 5 })
     const before = tracker.get("b/1")
@@ -49,7 +49,7 @@ describe("the members of a tracker", () => {
     assert.strictEqual(tracker.get("b/1"), before)
   })
 
-  it("are no learners while they vote in the outgoing half", () => {
+  it("are not learners while they vote in the outgoing half", () => {
     const tracker = tracked(withVoters(["a/1"]))
     tracker.reconfigure(
       applyChange(tracker.configuration, {
@@ -67,7 +67,7 @@ describe("the members of a tracker", () => {
     assert.deepStrictEqual(brief(tracker), ["a/1 0<1*", "b/1 0<3"])
   })
 
-  it("begin anew when they were away for a change, and not when they only were within one", () => {
+  it("keep their progress if removed and added in one change, but not in two", () => {
     const tracker = tracked(abc)
     reach(tracker, { "b/1": 5, "c/1": 6 })
     tracker.reconfigure(withVoters(["a/1", "b/1"]), 8)
@@ -85,7 +85,7 @@ describe("the members of a tracker", () => {
     assert.strictEqual(brief(tracker)[1], "b/1 5<6")
   })
 
-  it("are unknown in a new term, but ourselves", () => {
+  it("have their progress reset in a new term, except the local node", () => {
     const tracker = tracked(withLearner)
     reach(tracker, { "a/1": 7, "b/1": 5 })
     tracker.recordVote("b/1", true)
@@ -136,7 +136,7 @@ describe("the committed index of a tracker", () => {
 })
 
 describe("the votes", () => {
-  it("[RA8] count once each: the first", () => {
+  it("[RA8] count once per voter: the first one wins", () => {
     const tracker = tracked(abc)
     tracker.recordVote("a/1", true)
     tracker.recordVote("b/1", false)
@@ -148,13 +148,13 @@ describe("the votes", () => {
     assert.deepStrictEqual(tracker.tally(), { granted: 0, rejected: 0, result: "pending" })
   })
 
-  it("of learners and strangers do not count", () => {
+  it("of learners and non-members do not count", () => {
     const tracker = tracked(withLearner)
     for (const id of ["a/1", "d/1", "x/1"]) tracker.recordVote(id, true)
     assert.deepStrictEqual(tracker.tally(), { granted: 1, rejected: 0, result: "pending" })
   })
 
-  it("are asked in both halves", () => {
+  it("are counted in both halves", () => {
     const tracker = tracked(joint)
     for (const id of ["a/1", "b/1", "c/1", "e/1"]) tracker.recordVote(id, true)
     assert.deepStrictEqual(tracker.tally(), { granted: 3, rejected: 0, result: "pending" })
@@ -164,7 +164,7 @@ describe("the votes", () => {
 })
 
 describe("a quorum", () => {
-  it("is active when a majority of each half answered, whoever listens", () => {
+  it("is active when a majority of each half answered, regardless of learners", () => {
     const tracker = tracked({ ...joint, votersOutgoing: ["c/1"] })
     tracker.reset(5, "a/1")
     const answered = (id: string) => Object.assign(tracker.get(id)!, { recentActive: true })

@@ -12,7 +12,7 @@ const swapped = (one: Joint.Electorate): Joint.Electorate => ({
 })
 
 describe("the committed index of two lists", () => {
-  it("is the best that all of some joint quorum have reached", () => {
+  it("is the highest index that a joint quorum has reached", () => {
     fc.assert(
       fc.property(electorate, matches, (both, reached) => {
         const best = Math.max(
@@ -62,7 +62,7 @@ describe("the votes of two lists", () => {
     [true, false, "lost"],
     [undefined, false, "lost"],
     [false, undefined, "lost"]
-  ] as const)("of one voter each that say %j and %j: %s", (first, second, result) => {
+  ] as const)("of one voter each that vote %j and %j: %s", (first, second, result) => {
     const both = { voters: ["a/1"], votersOutgoing: ["b/1"] }
     assert.strictEqual(
       Joint.voteResult(both, (id) => (id === "a/1" ? first : second)),

@@ -19,7 +19,7 @@ describe("the committed index of one list", () => {
     assert.strictEqual(Majority.committedIndex(list, at), committed)
   })
 
-  it("is the best that all of some majority have reached", () => {
+  it("is the highest index that a majority has reached", () => {
     fc.assert(
       fc.property(voters, matches, (list, reached) => {
         const best = Math.max(
@@ -61,7 +61,7 @@ describe("the votes of one list", () => {
     [["a/1", "b/1", "c/1"], [true, false, true], "won"],
     [["a/1", "b/1", "c/1", "d/1"], [true, true, undefined, false], "pending"],
     [["a/1", "b/1", "c/1", "d/1"], [true, true, false, false], "lost"]
-  ] as const)("voters %j that say %j: %s", (list, said, result) => {
+  ] as const)("voters %j that vote %j: %s", (list, said, result) => {
     const vote = (id: string) => said[list.findIndex((one) => one === id)]
     assert.strictEqual(Majority.voteResult(list, vote), result)
   })

@@ -1,4 +1,4 @@
-/** The definition of a quorum, by sets and slowly: what the code is compared with. */
+/** A slow, obvious definition of quorums by sets, against which the tests compare the code. */
 import * as fc from "fast-check"
 import type { IncarnationId } from "../../src/IncarnationId.ts"
 import type { Electorate } from "../../src/quorum/Joint.ts"
@@ -7,13 +7,13 @@ type Ids = ReadonlyArray<IncarnationId>
 
 export const nodes = ["a/1", "b/1", "c/1", "d/1", "e/1", "f/1", "g/1"] as const
 
-/** More than half of each list, where a list without voters asks nothing. */
+/** More than half of each list. An empty list is always satisfied. */
 export const isQuorum = ({ voters, votersOutgoing }: Electorate, set: Ids): boolean =>
   [voters, votersOutgoing].every(
     (list) => list.length === 0 || 2 * list.filter((id) => set.includes(id)).length > list.length
   )
 
-/** All sets that can be made of `ids`. */
+/** All subsets of `ids`. */
 export const subsets = (ids: Ids): ReadonlyArray<Ids> =>
   ids.reduce<ReadonlyArray<Ids>>((sets, id) => [...sets, ...sets.map((set) => [...set, id])], [[]])
 

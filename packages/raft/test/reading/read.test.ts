@@ -83,7 +83,7 @@ describe("a read", () => {
     assert.strictEqual(node.reads.length, 1)
   })
 
-  it("shares one round with all that came before the round began", () => {
+  it("shares one round with all reads that arrived before the round began", () => {
     const node = established("a", disk(members))
     node.propose("x")
     node.receive(accepted("b", "a", 1, 2))
@@ -104,7 +104,7 @@ describe("a read", () => {
     )
   })
 
-  it("is confirmed by a heartbeat of the clock too, when its own round got lost", () => {
+  it("is confirmed by a periodic heartbeat if its own round was lost", () => {
     const node = established("a", disk(members))
     node.read()
     node.sent()
@@ -115,7 +115,7 @@ describe("a read", () => {
   })
 })
 
-/** What b gives out for a read, when it leads and a alone knows that an entry is committed. */
+/** The read index that b returns as leader, when only a knows that an entry is committed. */
 const indexesAtB = (options: Options) => {
   const cluster = new Cluster(members, options)
   cluster.campaign("a")
@@ -160,13 +160,13 @@ describe("a read at a new leader", () => {
     assert.deepEqual(cluster.node("b").reads, [{ token: 1, index: 3 }])
   })
 
-  it("[RA13] a build that does not wait gives out an index below what was acknowledged", () => {
+  it("[RA13] a build that does not wait returns an index below what was acknowledged", () => {
     assert.deepEqual(indexesAtB(plain), [])
     assert.deepEqual(indexesAtB({ ...plain, breaks: { readBeforeOwnCommit: true } }), [1])
   })
 })
 
-describe("a read that nobody can answer", () => {
+describe("a read that cannot be served", () => {
   it.each([
     ["a follower without a leader", () => following("a", "b", 1, disk(members))],
     ["a candidate", () => following("a", "b", 1, disk(members), plain)]
@@ -215,7 +215,7 @@ describe("a read that nobody can answer", () => {
     assert.strictEqual(cluster.node("a").refused.length, 1)
   })
 
-  it("[RA13] a build without the round answers there, below what was acknowledged", () => {
+  it("[RA13] a build without the heartbeat round returns a stale index at a replaced leader", () => {
     const cluster = new Cluster(members, { ...plain, breaks: { readWithoutRound: true } })
     cluster.campaign("a")
     cluster.isolate("a")

@@ -1,4 +1,4 @@
-/** What comes from outside and does not fit: dropped, refused, or the end of the node, one row a test. */
+/** Tests invalid input: each case is dropped, is rejected, or stops the node. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
 import type { RefusalReason } from "../../src/Output.ts"
@@ -18,7 +18,7 @@ import {
 const members = ["a", "b", "c"]
 const empty = disk(members)
 
-/** What a node may never do with a message that is nothing to it. */
+/** Asserts that the node ignores a message. */
 const untouched = (node: Node, act: () => void) => {
   const before = JSON.stringify([node.terms, node.view.term, node.view.log.commit, node.role])
   act()
@@ -29,7 +29,7 @@ const untouched = (node: Node, act: () => void) => {
 }
 
 describe("messages that are dropped", () => {
-  it("to another memory of the same node: counted", () => {
+  it("to another incarnation of the same node: counted", () => {
     const node = new Node("a/2", disk(["a/2", "b/1"]))
     untouched(node, () => node.receive(app("b/1", "a/1", 5, [0, 0], [5], 1)))
     assert.strictEqual(node.view.dropped, 1)
@@ -51,7 +51,7 @@ describe("messages that are dropped", () => {
   })
 })
 
-describe("requests of nodes outside of the local configuration are heard", () => {
+describe("requests of nodes outside of the local configuration are processed", () => {
   const requests: ReadonlyArray<readonly [Message, Message["_tag"]]> = [
     [app("x", "a", 1, [0, 0], [1]), "AppResp"],
     [heartbeat("x", "a", 1), "HeartbeatResp"],
@@ -100,7 +100,7 @@ describe("messages of an earlier term", () => {
     const [first, ...others] = node.sent()
     assert.strictEqual(first?._tag, row.answer)
     assert.deepEqual(others, [])
-    // It tells the sender, who is behind, the present term.
+    // The response gives the stale sender the current term.
     if (first !== undefined) assert.strictEqual(first.term, 5)
     if (first?._tag === "PreVoteResp") assert.isFalse(first.granted)
     if (first?._tag === "AppResp") assert.strictEqual(first.index, 0)
@@ -118,13 +118,13 @@ describe("messages of an earlier term", () => {
 describe("entries that do not fit", () => {
   const log = disk(members, { terms: [1, 1, 2], commit: 2 })
 
-  it("[RA3] behind a gap: refused, with the last place that can match", () => {
+  it("[RA3] after a gap: rejected, with the last index that can match", () => {
     const node = following("a", "b", 3, log)
     untouched(node, () => node.receive(app("b", "a", 3, [5, 3], [3], 5)))
     assert.deepInclude(node.answer(), { index: 5, hint: { index: 3, term: 2 } })
   })
 
-  it("[RA7] behind an old place: accepted up to the known commit, and nothing is cut", () => {
+  it("[RA7] after an old index: accepted up to the commit index, without truncation", () => {
     const node = following("a", "b", 3, log)
     untouched(node, () => node.receive(app("b", "a", 3, [0, 0], [1], 1)))
     assert.deepInclude(node.answer(), { index: 2, hint: undefined })
@@ -221,14 +221,14 @@ describe("bugs of the shell stop the node", () => {
     assert.throws(() => node.propose("x".repeat(11)), /RA15/)
   })
 
-  it("[RA11] a batch that was never handed out, or is durable already", () => {
+  it("[RA11] confirming a batch that does not exist, or is already durable", () => {
     const node = established("a", empty)
     assert.throws(() => node.step({ _tag: "Persisted", batch: 99 }), /RA11/)
     const again = established("a", empty)
     assert.throws(() => again.step({ _tag: "Persisted", batch: 1 }), /RA11/)
   })
 
-  it("[RA7] what is applied goes back, or was never handed out", () => {
+  it("[RA7] an applied index that decreases, or exceeds the returned commits", () => {
     const node = established("a", empty)
     node.propose("x")
     node.receive(accepted("b", "a", 1, 2))

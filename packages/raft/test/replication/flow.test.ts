@@ -18,7 +18,7 @@ const members = ["a", "b", "c"]
 
 const lastIndexOf = (message: Of<"App">): number => message.prevIndex + message.entries.length
 
-/** How far the log goes when an old message comes after a newer one. */
+/** The end of the log after an old message follows a newer one. */
 const entriesAfterBoth = (options: Options) => {
   const node = following("b", "a", 1, disk(pair), options)
   node.receive(app("a", "b", 1, [0, 0], [1, 1, 1]))
@@ -26,7 +26,7 @@ const entriesAfterBoth = (options: Options) => {
   return node.view.log.lastIndex
 }
 
-/** a leads term 2 with log 1 1 2, and probes b behind 2. */
+/** a leads term 2 with log 1 1 2, and probes b after index 2. */
 const leader = () => leading("a", disk(members, { terms: [1, 1] }), plain)
 
 describe("a probe", () => {
@@ -84,7 +84,7 @@ describe("a stream", () => {
       "refuses, since a message got lost",
       (node: Node) => node.receive(refused("b", "a", 1, 3, { index: 1, term: 1 }))
     ]
-  ])("becomes a probe behind what matched when the follower %s", (_, act) => {
+  ])("falls back to probing after the match index when the follower %s", (_, act) => {
     const node = established("a", disk(pair))
     for (let time = 0; time < 4; time++) node.propose("x")
     assert.deepInclude(node.progress("b"), { match: 1, next: 6 })
@@ -92,7 +92,7 @@ describe("a stream", () => {
     assert.deepInclude(node.progress("b"), { state: "probe", match: 1, next: 2 })
   })
 
-  it("goes on when an unreachable node is none, follows already, or this one does not lead", () => {
+  it("ignores PeerUnreachable where the report does not apply", () => {
     const node = established("a", disk(pair))
     node.step({ _tag: "PeerUnreachable", peer: "x" })
     const follower = following("b", "a", 1, disk(pair))
@@ -118,12 +118,12 @@ describe("a stream", () => {
     for (const message of again) follower.receive(message)
     assert.strictEqual(follower.view.log.lastIndex, 3)
     for (const answer of follower.sent()) leader.receive(answer)
-    // A refusal that comes once more is old: it moves nothing below what matched.
+    // A duplicate rejection is stale, and does not move `next` below the match index.
     leader.receive(refusal)
     assert.deepInclude(leader.progress("b"), { state: "replicate", match: 3, next: 4 })
   })
 
-  it("[RA7] a late message takes nothing away that a newer one brought", () => {
+  it("[RA7] a late message does not delete the entries of a newer one", () => {
     assert.strictEqual(entriesAfterBoth({}), 3)
     assert.strictEqual(entriesAfterBoth({ breaks: { truncateOnEveryAppend: true } }), 1)
   })
@@ -148,7 +148,7 @@ describe("the answers of a follower", () => {
     assert.strictEqual(node.view.log.commit, commit)
   })
 
-  it("a heartbeat that is answered brings entries to one who misses some, and only to it", () => {
+  it("a heartbeat response triggers entries only for a follower that is behind", () => {
     const node = leader()
     node.receive(heartbeatResp("b", "a", 2))
     const [message] = node.sent("App")
@@ -191,7 +191,7 @@ describe("the answers of a follower", () => {
 })
 
 describe("a heartbeat", () => {
-  it("[RA7] tells no commit index above what the follower is known to have", () => {
+  it("[RA7] carries no commit index above what the follower is known to have", () => {
     const node = established("a", disk(members))
     node.propose("x")
     node.receive(accepted("b", "a", 1, 2))
@@ -216,7 +216,7 @@ describe("a heartbeat", () => {
     assert.deepEqual(node.answer(), heartbeatResp("b", "a", 2))
   })
 
-  it("[RA7] that commits what is not there stops the node: it lost its log", () => {
+  it("[RA7] that commits beyond the last entry stops the node, which must have lost its log", () => {
     const node = following("b", "a", 2, disk(pair, { terms: [1], term: 2 }))
     assert.throws(() => node.receive(heartbeat("a", "b", 2, 2)), /RA7/)
   })
@@ -230,7 +230,7 @@ describe("a heartbeat", () => {
 
 describe("the window", () => {
   const inflightMax = 4
-  /** All messages of the window are under way, and two more entries wait. */
+  /** All messages of the window are in flight, and two more entries wait. */
   const full = () => {
     const node = established("a", disk(pair), { inflightMax })
     for (let time = 0; time < inflightMax; time++) {
@@ -243,11 +243,11 @@ describe("the window", () => {
     return node
   }
 
-  it("[RA15] holds so many messages, and then nothing is sent", () => {
+  it("[RA15] stops sending at inflightMax messages", () => {
     assert.strictEqual(full().progress("b").inflights.count, inflightMax)
   })
 
-  it("[RA15] moves on with each answer, and old answers free nothing", () => {
+  it("[RA15] advances with each response, but not with stale ones", () => {
     const node = full()
     for (let index = 2; index < 2 + inflightMax; index++) {
       node.receive(accepted("b", "a", 1, index))
@@ -277,7 +277,7 @@ describe("the window", () => {
     }
   })
 
-  it("[RA15] is a window of messages and of bytes", () => {
+  it("[RA15] limits both messages and bytes", () => {
     const node = leading("a", disk(pair), {
       inflightMax: 3,
       messageMaxBytes: 2048,
@@ -296,11 +296,11 @@ describe("the window", () => {
   })
 })
 
-describe("the limit of what is not committed", () => {
+describe("the limit on uncommitted bytes", () => {
   const limited = { uncommittedMaxBytes: 10 * 32, inflightMax: 1000 }
   const eight = "12345678"
 
-  it("[RA15] refuses above it, and forgets what is applied", () => {
+  it("[RA15] rejects proposals above it, and releases applied bytes", () => {
     const node = established("a", disk(members), limited)
     assert.strictEqual(node.view.uncommittedBytes, 0)
     for (let time = 0; time < 10; time++) node.propose(eight)

@@ -1,4 +1,4 @@
-/** What a leader makes of a proposal: where it stands, and its time. */
+/** Tests the index, term and time that a leader assigns to a proposal. */
 import { assert, describe, it } from "@effect/vitest"
 import { bytesOf, change, Cluster, disk, type Node, plain } from "../Cluster.ts"
 import { app, established, heartbeat, leading } from "../messages.ts"
@@ -17,7 +17,7 @@ describe("the time of an entry", () => {
     assert.deepEqual(times(node), [0, 100, 100, 100, 100, 101, 101, 101])
   })
 
-  it("is that of the entry before, for the first one of a leader", () => {
+  it("is copied from the previous entry for a leader's no-op", () => {
     const cluster = new Cluster(["a", "b", "c"], plain)
     cluster.campaign("a")
     proposeAt(cluster.node("a"), 100)
@@ -29,7 +29,7 @@ describe("the time of an entry", () => {
     assert.deepEqual(times(cluster.node("b")).slice(-2), [100, 100])
   })
 
-  it("goes on from the snapshot when the log is empty", () => {
+  it("continues from the snapshot when the log is empty", () => {
     const restored = disk(["a"], { snapshot: { index: 5, term: 1 } })
     const snapshot = { ...restored.snapshot, time: 100 }
     const node = leading("a", { ...restored, snapshot })
@@ -40,7 +40,7 @@ describe("the time of an entry", () => {
 })
 
 describe("a proposal", () => {
-  it("tells where each stands and in which term, in the order of the proposals", () => {
+  it("reports its indexes and term, in proposal order", () => {
     const node = established("a", disk(["a", "b"]))
     node.propose("x")
     node.propose("y", "z")
@@ -52,7 +52,7 @@ describe("a proposal", () => {
     ])
   })
 
-  it("that was accepted can still be lost: its place is then of another term", () => {
+  it("that was accepted can still be lost: its index then has another term", () => {
     const node = established("a", disk(["a", "b", "c"]))
     node.propose("x")
     node.receive(app("b", "a", 2, [1, 1], [2], 2))

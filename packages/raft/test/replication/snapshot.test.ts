@@ -1,4 +1,4 @@
-/** Snapshots (§7 of the paper): when a leader offers one, and what a follower makes of it. */
+/** Snapshots (§7 of the paper): when a leader offers one, and how a follower installs it. */
 import { assert, describe, it } from "@effect/vitest"
 import { emptyConfiguration, withVoters } from "../../src/membership/Configuration.ts"
 import { Cluster, disk, Node, plain } from "../Cluster.ts"
@@ -17,7 +17,7 @@ const pair = ["a", "b"]
 const members = ["a", "b", "c"]
 const at11 = { snapshot: { index: 11, term: 11 } }
 
-/** a leads term 12, its log begins behind 11, and b has nothing. */
+/** a leads term 12, its log begins after 11, and b has nothing. */
 const offering = (): Node => {
   const node = leading("a", disk(pair, at11))
   node.receive(refused("b", "a", 12, 11, { index: 0, term: 0 }))
@@ -71,7 +71,7 @@ describe("a leader", () => {
   it.each([
     ["SnapshotFailed", 1],
     ["SnapshotSent", 12]
-  ] as const)("on %s probes from %i, when the follower is heard of again", (tag, next) => {
+  ] as const)("on %s probes from %i, when the follower responds again", (tag, next) => {
     const node = offering()
     node.sent()
     node.step({ _tag: tag, peer: "b", index: 11 })
@@ -90,7 +90,7 @@ describe("a leader", () => {
   it.each([
     ["an older snapshot", "b", 10],
     ["another peer", "x", 11]
-  ])("takes no report about %s", (_, peer, index) => {
+  ])("ignores a report about %s", (_, peer, index) => {
     const node = offering()
     node.step({ _tag: "SnapshotFailed", peer, index })
     node.step({ _tag: "SnapshotSent", peer, index })
@@ -98,7 +98,7 @@ describe("a leader", () => {
   })
 
   it.each([11, 12])(
-    "goes on when the follower has %i, whatever becomes of the transfer",
+    "resumes replication when the follower has %i, regardless of the transfer",
     (index) => {
       const node = offering()
       node.sent()
@@ -114,7 +114,7 @@ describe("a leader", () => {
     }
   )
 
-  it("stays with its offer when an older place is accepted that the log does not reach", () => {
+  it("keeps waiting for the snapshot if the follower accepts a compacted index", () => {
     const node = offering()
     node.sent()
     node.receive(accepted("b", "a", 12, 5))
@@ -122,7 +122,7 @@ describe("a leader", () => {
     assert.deepEqual(node.sent("Snap"), [])
   })
 
-  it("[RA14] offers the new one when it has compacted again", () => {
+  it("[RA14] offers the new snapshot when it has compacted again", () => {
     const cluster = new Cluster(members, plain)
     cluster.campaign("a")
     cluster.isolate("c")
@@ -145,7 +145,7 @@ describe("a leader", () => {
 })
 
 describe("a follower", () => {
-  it("takes a snapshot in place of its log, with its configuration", () => {
+  it("replaces its log and configuration with a snapshot", () => {
     const node = following("b", "a", 11, disk(pair, { terms: [1, 2, 2], commit: 1 }))
     const offer = snap("a", "b", 11, [11, 11], disk(members))
     node.receive(offer)
@@ -165,7 +165,7 @@ describe("a follower", () => {
     assert.deepEqual(node.view.configuration, withVoters(members))
   })
 
-  it("takes the same one only once", () => {
+  it("installs the same snapshot only once", () => {
     const node = following("b", "a", 11, disk(pair))
     const offer = snap("a", "b", 11, [11, 11], disk(pair))
     node.receive(offer)
@@ -176,14 +176,14 @@ describe("a follower", () => {
     assert.deepEqual(node.answer(), accepted("b", "a", 11, 11))
   })
 
-  it("[RA7] that has compacted beyond it answers with its commit index", () => {
+  it("[RA7] that has compacted beyond the snapshot answers with its commit index", () => {
     const node = following("b", "a", 11, disk(pair, at11))
     node.receive(snap("a", "b", 11, [7, 4], disk(members)))
     assert.deepEqual(node.answer(), accepted("b", "a", 11, 11))
     assert.deepInclude(node.view.log, { firstIndex: 12, lastIndex: 11, commit: 11 })
   })
 
-  it("that holds the last entry of it keeps its log, and commits up to there", () => {
+  it("that holds the last entry of the snapshot keeps its log, and commits up to there", () => {
     const node = following("b", "a", 2, disk(pair, { terms: [1, 1, 2], commit: 1 }))
     node.receive(snap("a", "b", 2, [2, 1], disk(pair)))
     assert.deepInclude(node.view.log, { firstIndex: 1, lastIndex: 3, commit: 2 })
@@ -195,7 +195,7 @@ describe("a follower", () => {
     ["a voter", withVoters(pair), true],
     ["an outgoing voter", { ...withVoters(["a", "c"]), votersOutgoing: pair }, true],
     ["no member yet", withVoters(["a"]), false]
-  ])("that is %s in it, may campaign: %s", (_, configuration, may) => {
+  ])("that is %s in the snapshot, may campaign: %s", (_, configuration, may) => {
     for (const before of [disk(pair), disk(emptyConfiguration)]) {
       const node = following("b", "a", 11, before, plain)
       node.receive(snap("a", "b", 11, [11, 11], disk(configuration)))
@@ -205,7 +205,7 @@ describe("a follower", () => {
     }
   })
 
-  it("that is a candidate gives way to who offers it", () => {
+  it("that is a candidate follows the sender of a snapshot", () => {
     const node = new Node("b", disk(pair), plain)
     node.campaign()
     node.receive(snap("a", "b", 1, [11, 1], disk(pair)))
@@ -213,7 +213,7 @@ describe("a follower", () => {
     assert.strictEqual(node.view.log.commit, 11)
   })
 
-  it("[RA9] that crashes while it writes one has its old log", () => {
+  it("[RA9] that crashes while it writes a snapshot has its old log", () => {
     const node = following("b", "a", 11, disk(pair, { terms: [1, 2, 2], commit: 1 }))
     node.persistsAtOnce = false
     node.receive(snap("a", "b", 11, [11, 11], disk(pair)))
@@ -225,7 +225,7 @@ describe("a follower", () => {
 })
 
 describe("a slow node", () => {
-  it("[RA14] catches up by a snapshot and the entries behind it", () => {
+  it("[RA14] catches up by a snapshot and the entries after it", () => {
     const cluster = new Cluster(members)
     cluster.campaign("a")
     cluster.isolate("c")
@@ -252,7 +252,7 @@ describe("a slow node", () => {
     assert.deepEqual(cluster.node("c").commands, ["x", "y"])
   })
 
-  it("a learner too", () => {
+  it("also catches up as a learner", () => {
     const configuration = { ...withVoters(["a"]), learners: ["l"] }
     const cluster = new Cluster({ a: disk(configuration, at11), l: disk(configuration) })
     cluster.campaign("a")

@@ -1,4 +1,4 @@
-/** What waits for the own disk: answers that promise something, and the own part in a quorum. */
+/** Tests that votes and acknowledgements, including a node's own, wait for the local disk. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
 import { disk, Node, type Options, plain } from "../Cluster.ts"
@@ -18,7 +18,7 @@ import {
 const members = ["a", "b", "c"]
 const log = disk(members, { terms: [1, 1], term: 2 })
 
-/** A node whose disk writes when it is told to. */
+/** A node whose writes complete only when the test persists them. */
 const slowly = (node: Node): Node => {
   node.persistsAtOnce = false
   return node
@@ -49,14 +49,14 @@ describe("answers", () => {
     assert.strictEqual(node.answer().to, message.from)
   })
 
-  it("to heartbeats do not: a slow disk deposes no leader", () => {
+  it("to heartbeats do not wait, so a slow disk does not depose the leader", () => {
     const node = follower()
     node.receive(app("b", "a", 2, [2, 1], [2]))
     node.receive(heartbeat("b", "a", 2, 0, 7))
     assert.deepEqual(node.answer(), heartbeatResp("a", "b", 2, 7))
   })
 
-  it("[RA11] a request for a vote claims a term and a log, and waits; one for a pre-vote does not", () => {
+  it("[RA11] a vote request waits for the disk; a pre-vote request does not", () => {
     const node = slowly(new Node("a", disk(members)))
     node.campaign()
     assert.strictEqual(node.sent("PreVote").length, 2)
@@ -96,7 +96,7 @@ describe("a leader's own disk", () => {
     assert.strictEqual(node.writes.length, 1)
   })
 
-  it("[RA9] counts for an entry when it has it", () => {
+  it("[RA9] counts towards the quorum once the entry is durable", () => {
     const node = slowly(established("a", disk(members)))
     node.propose("x")
     node.receive(accepted("b", "a", 1, 2))
@@ -105,7 +105,7 @@ describe("a leader's own disk", () => {
     assert.strictEqual(node.view.log.commit, 2)
   })
 
-  it("[RA9] may be the slowest: others commit, and it applies when it has the entry", () => {
+  it("[RA9] may be the slowest: followers form the quorum, and the leader applies after its own write", () => {
     const node = slowly(established("a", disk(members)))
     node.propose("x")
     node.receive(accepted("b", "a", 1, 2))
@@ -117,7 +117,7 @@ describe("a leader's own disk", () => {
     assert.deepEqual(node.commands, ["x"])
   })
 
-  it("[RA9] does not count for it when it is no voter any more", () => {
+  it("[RA9] does not count once the leader is not a voter", () => {
     const node = established("a", disk(members), { stepDownOnRemoval: false })
     node.proposeChange({ transition: "Auto", changes: [{ kind: "Remove", node: "a" }] })
     node.propose("x")
@@ -129,7 +129,7 @@ describe("a leader's own disk", () => {
     assert.strictEqual(node.view.log.commit, 3)
   })
 
-  it("its answer to itself counts no more in a later term", () => {
+  it("does not count if the write completes in a later term", () => {
     const node = slowly(established("a", disk(members)))
     node.propose("x")
     node.receive(heartbeat("b", "a", 2))
@@ -168,8 +168,8 @@ const returning = (options: Options = {}) => {
   return node
 }
 
-describe("terms that return", () => {
-  it("[RA9] an entry is not durable because an equal one was", () => {
+describe("an entry that is replaced and then restored", () => {
+  it("[RA9] is not durable just because its first write was", () => {
     const node = returning()
     node.persist(1)
     assert.strictEqual(node.view.log.commit, 2)
@@ -182,7 +182,7 @@ describe("terms that return", () => {
     assert.strictEqual(node.applied.length, 2)
   })
 
-  it("[RA9] a build that takes it for durable applies what a crash then takes away", () => {
+  it("[RA9] a build that treats it as durable applies an entry that a crash then loses", () => {
     const node = returning({ breaks: { staleStorageAnswer: true } })
     node.persist(2)
     assert.strictEqual(node.applied.length, 2)
@@ -192,7 +192,7 @@ describe("terms that return", () => {
     )
   })
 
-  it("[RA9] what is cut off and was not handed out yet counts too", () => {
+  it("[RA9] a truncation counts even before it is in a batch", () => {
     const node = slowly(following("a", "b", 2, disk(members, { terms: [1] }), plain))
     node.receive(app("b", "a", 2, [1, 1], [2, 2]))
     assert.strictEqual(node.view.log.durable, 1)

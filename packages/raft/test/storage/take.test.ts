@@ -1,4 +1,4 @@
-/** What `take` hands out: one write for many events, and each commit, answer and status once. */
+/** Tests the output of `take`: one write for many events, and each commit, answer and status once. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
 import { hasOutput, make, type Raft, step, take, view } from "../../src/Raft.ts"
@@ -15,7 +15,7 @@ const receive = (raft: Raft, ...messages: ReadonlyArray<Message>): void => {
 }
 
 describe("one write for many events", () => {
-  it("holds what is left of them: what a later one cut off is never written", () => {
+  it("omits entries that a later event truncated", () => {
     const raft = make({ ...defaults, id: "a", ...plain }, disk(members, { terms: [1] }))
     receive(
       raft,
@@ -44,7 +44,7 @@ describe("one write for many events", () => {
     assert.isFalse(hasOutput(raft))
   })
 
-  it("names the lowest place that the disk must forget", () => {
+  it("has the lowest truncation index", () => {
     const raft = make({ ...defaults, id: "a", ...plain }, disk(members, { terms: [1, 1, 1, 1] }))
     receive(raft, app("b", "a", 2, [3, 1], [2]), app("c", "a", 3, [1, 1], [3]))
     const { persist } = take(raft)
@@ -110,7 +110,7 @@ describe("commits", () => {
     assert.strictEqual(node.view.log.applied, 2)
   })
 
-  it("are none while a snapshot is on its way to the disk", () => {
+  it("are withheld while a snapshot is being written", () => {
     const node = following("a", "b", 1, disk(members))
     node.persistsAtOnce = false
     node.receive(snap("b", "a", 1, [9, 1], disk(members)))
@@ -129,7 +129,7 @@ describe("commits", () => {
 })
 
 describe("a restart", () => {
-  it("hands out again what is committed behind the snapshot, and nothing else", () => {
+  it("hands out again what is committed after the snapshot, and nothing else", () => {
     const raft = make(
       { ...defaults, id: "a" },
       disk(members, { snapshot: { index: 5, term: 1 }, terms: [1, 2, 2], vote: "b", commit: 7 })
@@ -171,7 +171,7 @@ describe("a restart", () => {
 })
 
 describe("a status", () => {
-  it("comes when role, leader or term changed, and not else", () => {
+  it("is returned only when role, leader or term changed", () => {
     const node = new Node("a", disk(members), plain)
     node.tick(5)
     assert.deepEqual(node.statuses, [])

@@ -54,7 +54,7 @@ const refused = (bytes: Uint8Array, problem: string) => {
 }
 
 describe("MessageCodec", () => {
-  it.each(Object.keys(messages) as Array<Message["_tag"]>)("gives back every %s", (tag) => {
+  it.each(Object.keys(messages) as Array<Message["_tag"]>)("round-trips every %s", (tag) => {
     fc.assert(
       fc.property(messages[tag], (message) => {
         assert.deepStrictEqual(decodeMessage(encodeMessage(message)), message)
@@ -63,7 +63,7 @@ describe("MessageCodec", () => {
     )
   })
 
-  it("takes any bytes for a message only if the message is written with these bytes", () => {
+  it("accepts only the canonical encoding", () => {
     const almost = damaged(anyMessage.map(encodeMessage))
     const likely = fc
       .tuple(fc.nat({ max: 13 }), fc.uint8Array({ maxLength: 40, max: 5 }))
@@ -81,7 +81,7 @@ describe("MessageCodec", () => {
     assert.isAbove(accepted, 100)
   })
 
-  it("refuses every message that is cut or prolonged", () => {
+  it("rejects truncated input and trailing bytes", () => {
     fc.assert(
       fc.property(anyMessage, (message) => {
         const bytes = encodeMessage(message)
@@ -104,7 +104,7 @@ describe("MessageCodec", () => {
     )
   })
 
-  it("refuses another version, an unknown kind, a flag that is neither", () => {
+  it("refuses another version, an unknown kind, and a flag other than 0 or 1", () => {
     const accepted = { from: "", to: "", term: 1, index: 1, hint: undefined }
     const bytes = encodeMessage({ _tag: "AppResp", ...accepted })
     const changed = (at: number, value: number) => {
@@ -117,7 +117,7 @@ describe("MessageCodec", () => {
     refused(changed(bytes.length - 1, 2), "unknown choice")
   })
 
-  it("refuses entries beyond the last index, of a term above all, and too long ones", () => {
+  it("rejects entries whose index or term overflows, or whose data is too long", () => {
     const max = Number.MAX_SAFE_INTEGER
     const one = { ...app([entry(max, new Uint8Array())]), prevIndex: max - 1 }
     assert.deepStrictEqual(decodeMessage(encodeMessage(one)), one)
@@ -146,7 +146,7 @@ describe("MessageCodec", () => {
   it("refuses lists of ids that are not in order or hold one twice", () => {
     refused(encodeMessage(snap(["b", "a"])), "ids are not in order")
     refused(encodeMessage(snap(["a", "a"])), "ids are not in order")
-    // By code unit: the pair of halves sorts before the character U+FFFF.
+    // By code unit: the surrogate pair sorts before the character U+FFFF.
     assert.deepStrictEqual(
       decodeMessage(encodeMessage(snap(["😀", "\uffff"]))),
       snap(["😀", "\uffff"])
@@ -179,9 +179,9 @@ describe("MessageCodec", () => {
     }
   )
 
-  it("keeps small messages side by side, and gives a large one memory of its own", () => {
+  it("shares a buffer between small messages, and gives a large one its own", () => {
     const first = bufferOf(100)
-    // One of the two may begin the next piece of memory.
+    // One of the two may begin the next buffer.
     assert.isTrue(bufferOf(100) === first || bufferOf(100) === bufferOf(100))
     assert.isBelow(bufferOf(10_000).byteLength, 10_100)
   })

@@ -11,7 +11,7 @@ const codec = <A>(
   decode: (bytes: Uint8Array) => A | Malformed
 ) => {
   describe(name, () => {
-    it("gives back every value", () => {
+    it("round-trips every value", () => {
       fc.assert(
         fc.property(values, (value) => {
           assert.deepStrictEqual(decode(encode(value)), value)
@@ -20,7 +20,7 @@ const codec = <A>(
       )
     })
 
-    it("takes any bytes for a value only if the value is written with these bytes", () => {
+    it("accepts only the canonical encoding", () => {
       const low = fc.uint8Array({ maxLength: 30, max: 3 }).map((rest) => Uint8Array.of(1, ...rest))
       fc.assert(
         fc.property(fc.oneof(damaged(values.map(encode)), low), (bytes) => {
@@ -31,7 +31,7 @@ const codec = <A>(
       )
     })
 
-    it("refuses what is cut, prolonged, or of another version", () => {
+    it("rejects truncated input, trailing bytes and other versions", () => {
       fc.assert(
         fc.property(values, (value) => {
           const bytes = encode(value)

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Slab } from "../../src/wire/Slab.ts"
 
-it("hands out zeros, and no byte twice", () => {
+it("returns zero-filled arrays that never overlap", () => {
   const slab = new Slab()
   const arrays = Array.from({ length: 100 }, (_, at) => {
     const bytes = slab.take(at * 101)

@@ -23,7 +23,7 @@ const textOf = (...bytes: Array<number>) => {
 }
 
 describe("Writer and Reader", () => {
-  it("give back every sequence of values, however small the guess of the size", () => {
+  it("round-trip every sequence of values, with any initial buffer size", () => {
     const value = fc.oneof(anyNumber, anyText, fc.uint8Array({ maxLength: 20 }), fc.boolean())
     fc.assert(
       fc.property(fc.array(value), fc.nat({ max: 100 }), (values, size) => {
@@ -91,7 +91,7 @@ describe("Writer and Reader", () => {
     )
   })
 
-  it("refuse text in any other form than its own", () => {
+  it("reject non-canonical string encodings", () => {
     assert.strictEqual(textOf(0xed, 0xa0, 0x80), "\ud800")
     for (const bytes of [
       [0x80],

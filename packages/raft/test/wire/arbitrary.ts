@@ -1,3 +1,4 @@
+/** Generates messages, entries and corrupted bytes for the property tests of the codecs. */
 import * as fc from "fast-check"
 import type { Entry } from "../../src/Entry.ts"
 import { compareIds } from "../../src/IncarnationId.ts"
@@ -169,7 +170,7 @@ export const anyStored: fc.Arbitrary<Stored> = fc.record({
   snapshot: fc.option(anySnapshot, { nil: undefined })
 })
 
-/** Valid bytes with one to four places changed, and at times cut or prolonged. */
+/** Valid bytes with one to four mutations, sometimes truncated or extended. */
 export const damaged = (valid: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
   fc
     .tuple(

@@ -7,14 +7,14 @@ import type { SnapshotMeta } from "../../../src/SnapshotMeta.ts"
 import { describeEntry } from "./describe.ts"
 
 /**
- * What a node has written, made from its batches alone. A batch that leaves a gap, or writes over entries
- * that it did not truncate, is an error of the core.
+ * Models a node's disk by applying its batches. Throws if a batch leaves a gap, or overwrites entries
+ * without truncating them.
  */
 export class Disk {
   hardState: HardState
   snapshot: SnapshotMeta
   #entries: Array<Entry>
-  /** The place before the first entry. */
+  /** The index before the first entry. */
   #base: LogIndex
 
   constructor({ entries, hardState, snapshot }: Restored) {
@@ -36,18 +36,18 @@ export class Disk {
       this.#entries = []
     } else if (truncateFrom !== undefined) {
       if (truncateFrom > this.lastIndex)
-        throw new Error(`truncates at ${truncateFrom}, where nothing is`)
+        throw new Error(`truncates at ${truncateFrom}, outside the log`)
       this.#entries = this.#entries.filter(({ index }) => index < truncateFrom)
     }
     for (const entry of entries) {
       if (entry.index !== this.lastIndex + 1) {
-        throw new Error(`writes entry ${entry.index} behind entry ${this.lastIndex}`)
+        throw new Error(`writes entry ${entry.index} after entry ${this.lastIndex}`)
       }
       this.#entries.push(entry)
     }
   }
 
-  /** Forgets the entries up to `index`, which `snapshot` stands for. */
+  /** Compacts the entries up to `index`, which `snapshot` covers. */
   compact(index: LogIndex, snapshot: SnapshotMeta): void {
     this.snapshot = snapshot
     this.#entries = this.#entries.filter((entry) => entry.index > index)

@@ -1,6 +1,6 @@
 /**
- * Nodes, the network between them, and the loop that lets them work until nothing is left to do. Nothing
- * happens by itself: each message, write and application waits for a command.
+ * Holds the nodes and the network of a trace. Each delivery, write and apply happens only when a command of
+ * the trace asks for it.
  */
 import { BadTrace } from "../Directive.ts"
 import type { Mail } from "./Mail.ts"
@@ -19,7 +19,7 @@ export class Environment {
     return node
   }
 
-  /** The node comes back with what its disk holds. What it had not written, and told itself, is gone. */
+  /** Restarts a node from its disk. Pending writes and its messages to itself are lost. */
   restart(node: TracedNode): void {
     this.nodes = this.nodes.map((other) => (other === node ? node.restarted() : other))
     this.mail = this.mail.filter(({ isLocal, to }) => !isLocal || to !== node.id)
@@ -42,7 +42,7 @@ export class Environment {
     if (apply !== undefined) node.applyWork.push(apply)
     this.mail.push(...mail)
     if (isAsync) return
-    // The order of the reference: written, applied, and then the node hears of its own answers.
+    // Same order as etcd-io/raft: write, apply, then deliver the node's responses to itself.
     if (ready.persist !== undefined) node.disk.write(ready.persist)
     node.applied(ready.commits)
     if (ready.persist !== undefined) node.confirm(ready.persist.batch)
@@ -65,7 +65,7 @@ export class Environment {
     this.mail.push(...work.responses)
   }
 
-  /** Hands over, or loses, what is under way to one node by now. Returns how many. */
+  /** Delivers or drops the messages in flight to one node. Returns their number. */
   deliver(to: string, type: string | undefined, isLost: boolean): number {
     const isMeant = (mail: Mail): boolean =>
       mail.to === to && !(isLost && mail.isLocal) && (type === undefined || mail.type === type)
@@ -80,7 +80,7 @@ export class Environment {
     return meant.length
   }
 
-  /** Ready, messages, appends, applications: each for all the nodes, and again until all are at rest. */
+  /** Processes Ready, messages, appends and applies for all nodes, and repeats until no work is left. */
   stabilize(nodes: ReadonlyArray<TracedNode>): void {
     for (let isBusy = true; isBusy;) {
       isBusy = false

@@ -1,6 +1,7 @@
 /**
- * What is under way: messages between nodes, and what a node's own threads for storage and for applying
- * report back to it. The reference has messages for these reports; here they end in events.
+ * Defines the messages in flight in a trace: between nodes, and from a node's storage and apply threads
+ * back to the node. The reference (etcd-io/raft) models the threads' reports as messages; here they become
+ * events.
  */
 import type { Entry } from "../../../src/Entry.ts"
 import { members } from "../../../src/membership/Configuration.ts"
@@ -23,7 +24,7 @@ export interface Mail {
   readonly text: string
   /** From a node to itself: never lost. */
   readonly isLocal: boolean
-  /** Returns what the reference says of mail that it refuses. */
+  /** Returns the reference's error text if the reference would reject the message. */
   readonly deliver: (node: TracedNode) => string | undefined
 }
 
@@ -31,7 +32,7 @@ const answers = new Set(["AppResp", "HeartbeatResp", "VoteResp", "PreVoteResp", 
 
 const stranger = "raft: cannot step as peer not found"
 
-/** The reference refuses answers of strangers aloud. The core gets them all the same, and drops them. */
+/** The reference reports an error for a response from a non-member. This package drops it silently. */
 const refusalOf = (message: Message, node: TracedNode): string | undefined =>
   answers.has(message._tag) && !members(node.view.configuration).includes(message.from)
     ? stranger
@@ -62,7 +63,7 @@ export const answerToSelf = (message: Message, batch: number): Mail => ({
   }
 })
 
-/** The storage says that a batch is durable; `index` and `logTerm` name the log's last entry at the time. */
+/** The storage reports that a batch is durable; `index` and `logTerm` name the log's last entry at the time. */
 export const stored = (
   id: string,
   batch: number,
@@ -84,7 +85,7 @@ export const stored = (
   }
 }
 
-/** The state machine says that entries are applied. */
+/** The state machine reports that entries are applied. */
 export const applied = (id: string, entries: ReadonlyArray<Entry>): Mail => ({
   to: id,
   type: "MsgStorageApplyResp",

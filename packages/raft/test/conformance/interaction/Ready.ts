@@ -1,4 +1,4 @@
-/** What one `take` gave out, in the form that the reference calls a Ready. */
+/** Formats the output of one `take` as a `Ready` of the reference, etcd-io/raft. */
 import type { Entry } from "../../../src/Entry.ts"
 import type { HardState } from "../../../src/HardState.ts"
 import type { Message } from "../../../src/Message.ts"
@@ -17,7 +17,7 @@ import { type Mail, answerToSelf, applied, mailOf, stored } from "./Mail.ts"
 import type { TracedNode, Work } from "./TracedNode.ts"
 
 export interface Ready {
-  /** Only what is new since the last one. */
+  /** Only the changes since the last Ready. */
   readonly status: Output["status"]
   readonly hardState: HardState | undefined
   readonly mustSync: boolean
@@ -30,9 +30,9 @@ export interface Ready {
   readonly forwards: ReadonlyArray<Mail>
 }
 
-/** What the node tells itself once `batch` is durable; it never leaves the core. */
+/** The node's responses to itself that wait for `batch`. They are not part of `Output`. */
 export const answersOf = (state: State, batch: number): ReadonlyArray<Message> =>
-  state.underWay.find((under) => under.batch === batch)?.answersToSelf ?? []
+  state.inFlight.find((pending) => pending.batch === batch)?.answersToSelf ?? []
 
 export const hasContent = (ready: Ready): boolean =>
   ready.status !== undefined ||
@@ -66,7 +66,7 @@ export const describeReady = (
   ].join("\n")
 }
 
-/** Threads send the promises themselves, when they have kept them. */
+/** With asynchronous storage, the storage thread sends the `afterPersist` messages after its write. */
 export const mailOfReady = (ready: Ready, isAsync: boolean): ReadonlyArray<Mail> => [
   ...ready.messages.map(mailOf),
   ...ready.forwards,
@@ -80,7 +80,7 @@ export const appendWorkOf = (node: TracedNode, ready: Ready): Work | undefined =
   const { batch, entries, snapshot } = persist
   const { log, term } = node.view
   const answers = ready.answersToSelf.map((message) => answerToSelf(message, batch))
-  // Without unstable entries the reference asks for no answer, and names no place.
+  // Without unstable entries the reference asks for no answer, and names no index.
   const place = node.hasUnstable
     ? { index: log.lastIndex, logTerm: log.lastTerm }
     : { index: 0, logTerm: 0 }
@@ -111,7 +111,7 @@ export const applyWorkOf = (node: TracedNode, { commits }: Ready): Work | undefi
   }
 }
 
-/** With what the thread will send, indented below. */
+/** Includes the responses that the thread will send, indented. */
 const describeWork = ({ responses, text }: Work): string =>
   responses.length === 0
     ? text

@@ -1,3 +1,4 @@
+/** Adapts a node to the traces of etcd-io/raft, called "the reference" below. */
 import { entryBytes, type Entry } from "../../../src/Entry.ts"
 import type { Event } from "../../../src/Event.ts"
 import type { HardState } from "../../../src/HardState.ts"
@@ -41,7 +42,7 @@ export class TracedNode {
   forwards: Array<Mail> = []
   #raft: Raft.Raft
   #confirmed = 0
-  #said: { readonly status: NonNullable<Output["status"]>; readonly hardState: HardState }
+  #reported: { readonly status: NonNullable<Output["status"]>; readonly hardState: HardState }
   /** Committed entries that wait for a later Ready. */
   #held: Array<Entry> = []
   /** From here on the reference keeps entries in memory, until the storage has reported them. */
@@ -54,7 +55,10 @@ export class TracedNode {
     this.disk = new Disk(restored)
     this.#raft = Raft.make(config, restored)
     const { leader, log, role, term, vote } = this.view
-    this.#said = { status: { role, leader, term }, hardState: { term, vote, commit: log.commit } }
+    this.#reported = {
+      status: { role, leader, term },
+      hardState: { term, vote, commit: log.commit }
+    }
     this.#unstableFrom = log.lastIndex + 1
   }
 
@@ -66,7 +70,7 @@ export class TracedNode {
     return Raft.view(this.#raft)
   }
 
-  /** No trace rests on a draw: those that wait for an election set the timeout. */
+  /** No trace depends on randomness: a trace that waits for an election sets the timeout. */
   step(event: Event): void {
     Raft.step(this.#raft, event, { random: () => 0.5 })
   }
@@ -75,14 +79,14 @@ export class TracedNode {
     ;(this.view as State).randomizedElectionTicks = ticks
   }
 
-  /** What there is to do since the last time, if the reference would speak of it. */
+  /** Returns the work since the last call, if the reference would report a Ready for it. */
   take(): Ready | undefined {
     const output = Raft.take(this.#raft)
     const { messages, persist } = asTheReferenceSends(output)
-    const said = this.#said
+    const said = this.#reported
     const status = output.status ?? said.status
     const hardState = persist?.hardState ?? said.hardState
-    this.#said = { status, hardState }
+    this.#reported = { status, hardState }
     const isLed = status.role === said.status.role && status.leader === said.status.leader
     const isVoteNew =
       hardState.term !== said.hardState.term || hardState.vote !== said.hardState.vote
@@ -123,12 +127,12 @@ export class TracedNode {
     return this.#held.splice(0, count)
   }
 
-  /** Whether the storage of the reference owes an answer about entries. */
+  /** Whether the reference would be waiting for its storage to confirm entries. */
   get hasUnstable(): boolean {
     return this.view.log.lastIndex >= this.#unstableFrom
   }
 
-  /** An answer of the storage. One of an earlier term, or about replaced entries, is ignored there. */
+  /** Handles a storage response. The reference ignores one from an earlier term or for replaced entries. */
   noteStable(term: Term, index: LogIndex, logTerm: Term): void {
     const isOurs = term >= this.view.term && this.view.log.term(index) === logTerm
     if (isOurs && index >= this.#unstableFrom) this.#unstableFrom = index + 1
@@ -141,12 +145,12 @@ export class TracedNode {
     this.step({ _tag: "Persisted", batch })
   }
 
-  /** The like, where only this batch is known to be. */
+  /** Used when only this batch is known to be durable. */
   confirmInOrder(batch: number): void {
     if (batch === this.#confirmed + 1) this.confirm(batch)
   }
 
-  /** Each applied entry makes a snapshot that can be sent, but forgets nothing. */
+  /** Each applied entry makes a snapshot that can be sent, but compacts nothing. */
   applied(entries: ReadonlyArray<Entry>): void {
     const last = entries.at(-1)
     if (last === undefined) return
@@ -161,7 +165,7 @@ export class TracedNode {
     this.step({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
 
-  /** Forgets the entries up to `index`. */
+  /** Compacts the entries up to `index`. */
   compact(index: LogIndex): void {
     const { snapshot } = this.view.log
     this.step({ _tag: "SnapshotTaken", snapshot, keepFrom: index + 1 })

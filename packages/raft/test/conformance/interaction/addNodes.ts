@@ -1,4 +1,4 @@
-/** How nodes come into a trace, and how they are set up. */
+/** Implements the trace command `add-nodes`. */
 import { emptyConfiguration, sortedIds } from "../../../src/membership/Configuration.ts"
 import { defaults, type RaftConfig } from "../../../src/RaftConfig.ts"
 import { joining, type Restored } from "../../../src/Restored.ts"
@@ -34,7 +34,7 @@ const limit = (directive: Directive, key: string): number => {
   return value === undefined ? Infinity : wholeNumber(value)
 }
 
-/** The settings of the reference: all is off, and nothing is limited, unless the trace says so. */
+/** The defaults of etcd-io/raft: all features off and no limits, unless the trace sets them. */
 const configOf = (directive: Directive, id: string): RaftConfig => ({
   ...defaults,
   id,

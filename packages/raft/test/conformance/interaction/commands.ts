@@ -1,6 +1,6 @@
 /**
- * The commands of a trace between nodes. Besides those of the reference there are some for what its traces
- * do not reach: `read-index`, `report-snapshot`, `restart`, and several entries in one `propose`.
+ * Implements the commands of interaction traces. In addition to those of etcd-io/raft, there are
+ * `read-index`, `report-snapshot`, `restart`, and `propose` with several entries.
  */
 import type { ConfChange } from "../../../src/membership/ConfChange.ts"
 import { isVoter } from "../../../src/membership/Configuration.ts"
@@ -73,7 +73,7 @@ const deliver: Command = (environment, directive) => {
   if (count === 0) environment.transcript.write("no messages")
 }
 
-/** For each node that is named; several get titles. */
+/** Runs for each named node. With several nodes, each output gets a heading. */
 const forEach =
   (title: string, run: (environment: Environment, node: TracedNode) => void): Command =>
   (environment, directive) => {

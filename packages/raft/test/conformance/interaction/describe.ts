@@ -1,4 +1,4 @@
-/** Entries, messages and states in the words of etcd-io/raft, in which its traces are written. */
+/** Formats entries, messages and states as the reference, etcd-io/raft, prints them in its traces. */
 import type { Entry } from "../../../src/Entry.ts"
 import type { HardState } from "../../../src/HardState.ts"
 import type { IncarnationId } from "../../../src/IncarnationId.ts"
@@ -20,7 +20,7 @@ const hex = (id: IncarnationId): string => (/^\d+$/.test(id) ? Number(id).toStri
 const list = (ids: Ids): string => `[${byNumber(ids).join(" ")}]`
 const set = (ids: Ids): string => `(${byNumber(ids).map(hex).join(" ")})`
 
-/** Changes of the reference's first form, told from the second by the bytes they became. */
+/** Changes in the reference's v1 format. They are distinguished from v2 by their encoded bytes. */
 const firstForm = new WeakSet<Uint8Array>()
 export const markFirstForm = (entry: Entry): void => void firstForm.add(entry.data)
 
@@ -46,7 +46,7 @@ export const describeEntry = (entry: Entry): string => {
   return `${entry.term}/${entry.index} ${type} ${describeData(entry)}`.trimEnd()
 }
 
-/** As a part of a message: one in its line, several in lines of their own. */
+/** Formats a message's entries: a single entry inline, several on separate lines. */
 export const describeEntries = (entries: ReadonlyArray<Entry>): string =>
   entries.length === 0
     ? ""

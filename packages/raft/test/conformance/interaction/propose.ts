@@ -1,4 +1,4 @@
-/** Proposals as the reference answers them, where this core and its shell divide the work otherwise. */
+/** Emulates how the reference, etcd-io/raft, handles proposals where this package behaves differently. */
 import type { Entry } from "../../../src/Entry.ts"
 import type { ConfChange } from "../../../src/membership/ConfChange.ts"
 import { encodeChange } from "../../../src/membership/ConfChangeCodec.ts"
@@ -13,11 +13,11 @@ export type Proposal =
 const dropped = "raft proposal dropped"
 
 /**
- * Returns what the reference says when nothing comes of it.
+ * Returns the reference's error text if the proposal is dropped.
  *
- * - A follower hands it on: there the core does it, here it is the shell's duty.
- * - In place of a change that is refused, the reference stores an entry without data. This core stores
- *   nothing, so the entry is proposed in its stead.
+ * - A follower forwards the proposal. The reference does that itself; this package leaves it to the shell.
+ * - For a rejected change, the reference stores an empty entry. This package stores nothing, so an empty
+ *   entry is proposed here.
  */
 export const propose = (node: TracedNode, proposal: Proposal): string | undefined => {
   if (accepts(node, proposal)) return undefined
@@ -33,7 +33,7 @@ export const propose = (node: TracedNode, proposal: Proposal): string | undefine
 
 const empty: Proposal = { kind: "command", data: [new Uint8Array(0)] }
 
-/** What the core refuses leaves no entry in its log. */
+/** A rejected proposal adds no entry to the log. */
 const accepts = (node: TracedNode, proposal: Proposal): boolean => {
   const { log } = node.view
   const before = log.lastIndex
@@ -47,7 +47,7 @@ const accepts = (node: TracedNode, proposal: Proposal): boolean => {
   return true
 }
 
-/** As they are before they have a place in a log. */
+/** The entries before they have an index and a term. */
 const entriesOf = (proposal: Proposal): ReadonlyArray<Entry> => {
   const data = proposal.kind === "command" ? proposal.data : [encodeChange(proposal.change)]
   const entries = data.map((item): Entry => ({ ...nowhere, kind: proposal.kind, data: item }))
