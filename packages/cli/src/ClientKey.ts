@@ -1,4 +1,4 @@
-/** `distri client NAME`: the key of a client. */
+/** `distri client NAME`: prints a new client key, signed with the cloud key. */
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import { unusable } from "./Program.ts"
 
 const name = Argument.String("NAME").pipe(
-  Argument.withDescription("Who uses the key. Handlers read it, and it can be refused")
+  Argument.withDescription("The client's name, as handlers see it and as distri refuse takes it")
 )
 
 export const client = Command.make(
@@ -29,7 +29,7 @@ export const client = Command.make(
   ])
 )
 
-/** The key that DISTRI_KEY names, if it is the cloud key. */
+/** Reads the key in DISTRI_KEY. Fails unless it is the cloud key. */
 export const cloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)

@@ -1,4 +1,4 @@
-/** `distri compat`: whether the clients and nodes of two releases of a program can talk. */
+/** `distri compat`: checks whether the clients and nodes of two releases of a program are compatible. */
 import type { Service } from "@distri/core"
 import { compare, type Difference } from "@distri/core/service/Compatibility"
 import * as Shape from "@distri/core/service/Shape"
@@ -20,9 +20,9 @@ export const compat = Command.make(
   {
     before: moduleOf(
       "OLD",
-      "The module (.ts or .js) that exports the services in use, or their groups. It is run"
+      "The module (.ts or .js) that exports the services in use, or their groups. The command runs it"
     ),
-    after: moduleOf("NEW", "The same of the next release")
+    after: moduleOf("NEW", "The same module in the next release")
   },
   Effect.fnUntraced(function* (files) {
     const [before, after] = [yield* load(files.before), yield* load(files.after)]
@@ -42,7 +42,7 @@ export const compat = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Compares the services of two releases before a deploy. Exit status 0: all calls of old clients fit the new nodes"
+    "Compares the services of two releases before a deploy. Exit status 0: old clients are compatible with the new nodes"
   )
 )
 
@@ -56,7 +56,7 @@ const load = Effect.fnUntraced(function* (file: string) {
   return new Map(services.map((service) => [service._tag, Shape.of(service)]))
 })
 
-/** Also those in groups, namespaces, arrays and plain objects. */
+/** Finds the exported services, including those nested in groups, namespaces, arrays and plain objects. */
 const servicesIn = (exported: object): ReadonlyArray<Service.Any> => {
   const all = new Set<unknown>([exported])
   for (const value of all) for (const inner of contentOf(value)) all.add(inner)
@@ -75,7 +75,7 @@ const contentOf = (value: unknown): Iterable<unknown> => {
 const consequences = { all: "all calls fail ", some: "some calls fail", ignored: "is ignored     " }
 const missing: Difference = { path: "", caller: "this service", node: "nothing", severity: "all" }
 
-/** Prints the differences. Gives whether every call fits. */
+/** Prints the differences. Returns whether all calls are compatible. */
 const report = Effect.fnUntraced(function* (title: string, clients: Release, nodes: Release) {
   const found = [...clients].flatMap(([name, shape]) =>
     (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missing]).map((one) => ({

@@ -1,4 +1,4 @@
-/** The flags and the words that the commands for peers share. */
+/** Flags and output formatting shared by the peer commands. */
 import { NodePeer } from "@distri/node"
 import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
@@ -15,7 +15,7 @@ export const folder = Flag.String("folder").pipe(
   Flag.withDescription("The keys and files of this peer. Default: DISTRI_PEER, else ~/.distri/peer")
 )
 
-/** DISTRI_NODES, if it is set, takes the place of the addresses in the invite. */
+/** Returns the peer's folder and seeds. If DISTRI_NODES is set, it overrides the addresses in the invite. */
 export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
   const { DISTRI_NODES, DISTRI_PEER } = process.env
   return {
@@ -25,7 +25,7 @@ export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
   }
 }
 
-/** Of a command that runs the peer. */
+/** The flags of commands that run the peer. */
 export const running = {
   folder,
   relayed: Flag.Boolean("relayed").pipe(

@@ -1,4 +1,4 @@
-/** `distri invite`, `enrol` and `peers`: how a device joins a cloud, and which ones have. */
+/** `distri invite`, `enrol` and `peers`: add a device to a cloud as a peer, and list the peers. */
 import { Address, Client, directoryOf } from "@distri/core"
 import { DistriNode, Invite, NodePeer } from "@distri/node"
 import * as Arr from "effect/Array"
@@ -20,11 +20,11 @@ export const invite = Command.make(
   "invite",
   {
     name: Argument.String("NAME").pipe(
-      Argument.withDescription("What other peers and handlers will call it")
+      Argument.withDescription("The new peer's name, as other peers and handlers see it")
     ),
     validFor: durationFlag("for").pipe(
       Flag.withDefault(Duration.hours(24)),
-      Flag.withDescription("How long it can be used. Default 24h")
+      Flag.withDescription("How long the invite is valid. Default 24h")
     )
   },
   Effect.fnUntraced(function* ({ name, validFor }) {
@@ -57,13 +57,13 @@ export const enrol = Command.make(
     folder,
     again: Flag.Boolean("again").pipe(
       Flag.withDefault(false),
-      Flag.withDescription("The folder has this peer already, and its cloud has a new key")
+      Flag.withDescription("Enrol the peer in this folder again, after the cloud key was replaced")
     )
   },
   Effect.fnUntraced(function* ({ again, folder, words }) {
     if (words.length === 0 && process.stdin.isTTY)
       return yield* unusable("give the invite: distri enrol INVITE, or distri enrol < FILE")
-    // What PowerShell writes into a file is UTF-16.
+    // PowerShell writes files as UTF-16, so remove the NUL bytes.
     const line =
       words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
     const home = homeOf(folder)

@@ -1,5 +1,5 @@
 /**
- * Runs a command line program: a readable line for whatever goes wrong, and the exit status.
+ * Runs a command line program, prints its errors and sets the exit status.
  *
  * A failure is printed as one line that says what to do. Only a bug of the program itself is
  * printed with its stack.
@@ -20,7 +20,7 @@ import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 
-/** The user can do something about it: `issue` says what. */
+/** An error that the user can fix. `issue` explains how. */
 export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
   issue: Schema.String
 }) {
@@ -32,21 +32,21 @@ export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
 export const unusable = (issue: string) => Effect.fail(new Unusable({ issue }))
 
 /**
- * Runs `command` as the main program. `interruptedStatus`: the exit status after SIGTERM or Ctrl-C;
- * asked at the end, since only the command knows whether stopping was what it waited for.
+ * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C.
+ * It is called at exit, because only the command knows whether the interruption was its normal end.
  */
 export const run = <Name extends string, Input, E, R extends Available, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,
   interruptedStatus: () => number = () => 130
 ) => {
   const [first, ...rest] = process.argv.slice(2)
-  // `pnpm run x -- --flag` hands the dashes on.
+  // `pnpm run x -- --flag` passes the `--` through.
   const args = first === undefined || first === "--" ? rest : [first, ...rest]
   const main = Command.runWith(command, { version: release })(args).pipe(
     Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
     Effect.tapCause(explain)
   )
-  stopWhenNobodyReads()
+  stopOnBrokenPipe()
   NodeRuntime.runMain(main as Effect.Effect<void, unknown>, {
     disableErrorReporting: true,
     teardown: (exit, onExit) =>
@@ -56,32 +56,34 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
   })
 }
 
-/** `| head -1` closes our output: then there is nobody to work for. */
-const stopWhenNobodyReads = () => {
+/** Stops the program when its output is closed, as by `| head -1`. */
+const stopOnBrokenPipe = () => {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on("error", () => process.kill(process.pid, "SIGTERM"))
   }
 }
 
-/** What a command may require. */
+/** The services that a command may require. */
 type Available = Layer.Success<typeof NodeServices.layer>
 
 export const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
-/** To stderr. */
+/** Prints a line to stderr. */
 export const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
 
 const explain = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   if (Cause.hasInterruptsOnly(cause)) return Effect.void
   const error = Cause.squash(cause)
-  // The layer of a program has no other way to say that its key is none.
+  // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
     return warn(`a bug of this program:\n${Cause.pretty(cause)}`)
-  // What was wrong with the command line has been printed by the presenter.
-  const told = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
-  return told ? Effect.void : warn(errorLine(error))
+  // The presenter has already printed usage errors.
+  const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
+  return isPrinted ? Effect.void : warn(errorLine(error))
 }
 
-/** Another process may have written a part of the message, so it gets no control of the terminal. */
+/**
+ * Formats an error without control characters, because part of the message may come from another process.
+ */
 export const errorLine = (error: unknown): string =>
   `error: ${error instanceof Error ? error.message : error}`.split("\n").map(printable).join("\n  ")
 
@@ -89,7 +91,7 @@ const oneLine = (text: string) => text.replaceAll(/\s+/g, " ")
 
 const fewGlobalFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.Version] })
 
-/** A wrong flag is told in one line; the whole help would hide it. */
+/** Prints a usage error as one line. The full help text would bury it. */
 const presenter = CliOutput.layerPresenter({
   present: (event) =>
     event._tag === "InvalidInvocation"

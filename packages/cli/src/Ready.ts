@@ -1,4 +1,4 @@
-/** `distri ready`: whether a node serves, for what starts and watches it. */
+/** `distri ready`: a readiness probe for process supervisors and Kubernetes. */
 import { Address, Client, StatsService } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as Argument from "effect/cli/Argument"
@@ -35,7 +35,7 @@ export const ready = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Asks one node whether it serves. Exit status 0: it does; 1: it does not, or does not answer"
+    "Checks whether one node is ready. Exit status 0: ready; 1: not ready, or no response"
   ),
   Command.provide(DistriNode.layer)
 )

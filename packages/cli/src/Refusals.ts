@@ -1,4 +1,4 @@
-/** `distri refuse`, `allow` and `refused`: the names that a cloud keeps out. */
+/** `distri refuse`, `allow` and `refused`: manage the cloud's deny list of client and node names. */
 import { Allow, Client, ListRefused, RefusableName, Refuse } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as Argument from "effect/cli/Argument"
@@ -35,7 +35,7 @@ export const refuse = Command.make(
     yield* call(Refuse, { name })
     yield* print(`${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return
-    // The node that answers has told of all nodes before. No node tells of clients.
+    // The client received the node list before the reply. There is no such list for checking client names.
     const views = Option.getOrThrow(yield* Stream.runHead(nodes))
     const connected = Array.from(views.keys(), (node) => `node/${node}`)
     if (!connected.includes(name))
@@ -43,7 +43,7 @@ export const refuse = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Cuts the connections of a client or a node, and takes no new ones. A node also loses its part of the log. With the cloud key it could come back under another name: if that was stolen, replace it"
+    "Closes the connections of a client or a node, and rejects new ones. A node is also removed from the replicated log. If the cloud key was stolen, replace the key: its holder can reconnect under another name"
   ),
   Command.provide(Cloud)
 )
@@ -56,7 +56,7 @@ export const allow = Command.make(
     yield* call(Allow, { name })
     yield* print(`${name} is allowed`)
   })
-).pipe(Command.withDescription("Takes back a refusal"), Command.provide(Cloud))
+).pipe(Command.withDescription("Allows a refused name to connect again"), Command.provide(Cloud))
 
 export const refused = Command.make(
   "refused",

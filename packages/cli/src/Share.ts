@@ -32,7 +32,7 @@ export const share = Command.make(
     viewers: many(
       "with",
       "PEER",
-      "Grants views of the files to this name or id, in the place of earlier grants"
+      "Grants views of the files to this name or id, replacing earlier grants"
     ),
     views: viewsFlag("views").pipe(
       Flag.withDefault(1),
@@ -47,7 +47,7 @@ export const share = Command.make(
       "PEER",
       "Revokes this peer's grants of the files; without files, all of them"
     ),
-    withdrawn: many("withdraw", "NAME", "Takes a file out of the catalog"),
+    withdrawn: many("withdraw", "NAME", "Removes a file from the catalog"),
     ...running
   },
   Effect.fnUntraced(function* ({ files, revoked, validFor, viewers, views, withdrawn }) {
@@ -66,9 +66,9 @@ export const share = Command.make(
     }))
 
     for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
-      const isMeant =
+      const isSelected =
         revoking.some((one) => one.id === viewer) && (names.length === 0 || names.includes(name))
-      if (!isMeant || state !== "active") continue
+      if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })
       yield* print(`revoked the grant of ${name} to ${viewerName}`)
     }
@@ -154,7 +154,10 @@ const answer = Effect.fnUntraced(function* (
   )
 })
 
-/** Undefined: the request stays open. What was typed before the question was shown does not answer it. */
+/**
+ * Prompts for the number of views to grant. Returns undefined to leave the request open. Input typed before
+ * the prompt appeared is discarded.
+ */
 const askViews = Effect.gen(function* () {
   if (!process.stdin.isTTY) return undefined
   const reader = yield* Effect.acquireRelease(

@@ -1,4 +1,4 @@
-/** `distri view`: takes one view of another peer's file. */
+/** `distri view`: downloads another peer's file, which uses up one of the granted views. */
 import { type AccessOptions, Peer, type PeerInfo } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -16,7 +16,7 @@ export const view = Command.make(
     owner: Argument.String("OWNER").pipe(
       Argument.withDescription("A name or an id, as distri peers lists them")
     ),
-    name: Argument.String("NAME").pipe(Argument.withDescription("What the owner has published")),
+    name: Argument.String("NAME").pipe(Argument.withDescription("The name of the published file")),
     out: Flag.String("out").pipe(
       Flag.withMetavar("FILE"),
       Flag.optional,
@@ -24,12 +24,12 @@ export const view = Command.make(
     ),
     ask: viewsFlag("ask").pipe(
       Flag.optional,
-      Flag.withDescription("If no view is left, asks the owner for so many, and waits")
+      Flag.withDescription("If no view is left, asks the owner for N views, and waits")
     ),
     note: Flag.String("note").pipe(
       Flag.withMetavar("TEXT"),
       Flag.withDefault(""),
-      Flag.withDescription("What the owner reads with --ask")
+      Flag.withDescription("A message to the owner, sent with --ask")
     ),
     ...running
   },
@@ -58,7 +58,7 @@ export const view = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Takes one view of a file that another peer shares. A download that fails costs no view, and resumes"
+    "Downloads a file that another peer shares, and uses up one view. A failed download costs no view, and resumes on the next run"
   ),
   Command.withExamples([
     { command: "distri view ana cat.jpg --ask 10 --out cat.jpg" },
@@ -67,7 +67,9 @@ export const view = Command.make(
   Command.provide((flags) => layerOf(flags))
 )
 
-/** Tried before the view, so that a wrong path costs none. */
+/**
+ * Checks the destination and returns its writer. Runs first, so that a wrong path does not use up a view.
+ */
 type Output = Effect.Effect<
   (bytes: Uint8Array) => Effect.Effect<void, Error>,
   Error,
@@ -91,7 +93,8 @@ const toStdout: Output = Effect.suspend(() =>
     ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
     : Effect.succeed((bytes) =>
         Effect.callback<void, Error>((resume) => {
-          // The failure is reported here, and must not end the program in silence.
+          // Removes the listener that would stop the program silently. The write callback reports the
+          // error.
           process.stdout.removeAllListeners("error").on("error", () => {})
           process.stdout.write(bytes, (error) => resume(error ? Effect.fail(error) : Effect.void))
         })

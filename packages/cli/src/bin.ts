@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command `distri`. */
+/** The entry point of the `distri` command. */
 import * as Command from "effect/cli/Command"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -30,7 +30,7 @@ Program.run(
       view,
       peers
     ]),
-    // What a command prints may go into a file.
+    // Logs go to stderr, because stdout may be redirected to a file.
     Command.provide(Layer.succeed(Logger.LogToStderr, true))
   )
 )
