@@ -1,5 +1,5 @@
 /**
- * Says what is compared: a few contenders, under a few loads, by a few metrics.
+ * Defines a benchmark: the contenders (the systems compared), the loads and the metrics.
  *
  * The first contender is Distri. Every ratio is "how many times better is Distri", whether more or
  * less of the metric is better.
@@ -11,7 +11,7 @@ export interface Load {
   readonly ms: number
 }
 
-/** What a contender saw in one run. */
+/** The measurements of one run of a contender. */
 export interface Run {
   readonly operations: number
   readonly seconds: number
@@ -19,9 +19,9 @@ export interface Run {
   readonly p99Us: number
   /** Size of one result, where contenders differ in it. */
   readonly resultBytes?: number
-  /** The program that led the others when the run ended, by its name. */
+  /** The name of the program that was the leader at the end of the run. */
   readonly leader?: string | undefined
-  /** What else was seen, by name. */
+  /** Additional measurements, by name. */
   readonly seen?: Readonly<Record<string, number>>
 }
 
@@ -58,13 +58,16 @@ export interface Benchmark {
   readonly metrics: ReadonlyArray<Metric>
   /** Operations in flight at once; one case each. */
   readonly inFlight: ReadonlyArray<number>
-  /** What these numbers are, if not operations in flight. */
+  /**
+   * The label for the numbers in `inFlight`, if the benchmark uses them for another quantity, such as
+   * nodes.
+   */
   readonly load?: string
-  /** Length of one run. Default: what the caller says. */
+  /** Length of one run. Default: `--ms`. */
   readonly ms?: number
-  /** How often it is repeated. Default: what the caller says. */
+  /** The number of measured rounds. Default: `--rounds`. */
   readonly rounds?: number
-  /** Rounds before those, under each load. Default 1. */
+  /** Unmeasured rounds before the measured ones, for each load. Default 1. */
   readonly warmUps?: number
   /** Operations that each contender does before the first round, so that V8 has compiled its code. Default 0. */
   readonly warmUpOperations?: number
@@ -76,15 +79,17 @@ export interface Benchmark {
 export interface Contender {
   /** Serves until the process ends; resolves with its port. Absent: there is nothing to serve. */
   readonly serve?: () => Promise<number>
-  /** Connects, and resolves with what carries out one run. */
+  /** Connects, and resolves with a function that performs one run. */
   readonly connect: (port: number) => Promise<(load: Load) => Promise<Run>>
-  /** Which program it runs, as in "etcd 3.4.23". Absent: none but Node.js. */
+  /**
+   * The external program and its version, as in "etcd 3.4.23". Absent if the contender needs only Node.js.
+   */
   readonly version?: () => string | undefined
 }
 
 /**
- * The address of `file` beside the module `from`. A contender that takes part in several benchmarks
- * reads `options` from its own address, `import.meta.url`.
+ * Returns the URL of `file`, relative to the module `from`, with `options` as its query string. The
+ * contender reads the options from `import.meta.url`.
  */
 export const moduleOf = (
   from: string,

@@ -1,5 +1,6 @@
 /**
- * Drives a contender in a closed loop: each of `inFlight` workers asks again when it was answered.
+ * Drives a contender in a closed loop: each of `inFlight` workers starts an operation when its last one
+ * ends.
  *
  * Promises and effects have a loop each, so that no contender pays for a conversion.
  */
@@ -21,7 +22,7 @@ export const withPromises =
     return stopwatch.run()
   }
 
-/** For calls that end at once. Many are timed as one, since a look at the clock takes time too. */
+/** For synchronous calls. They are timed in batches, because reading the clock takes time too. */
 export const withCalls =
   (operation: () => unknown) =>
   async ({ ms }: Load): Promise<Run> => {

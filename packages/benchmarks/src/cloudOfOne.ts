@@ -23,7 +23,7 @@ export const serve = async <R extends Rpc.Any>(
   return Number(address.split(":")[1])
 }
 
-/** Clients of one process share what is the platform's: it measures the load of the process once. */
+/** The clients of a process share one platform layer, so that the process's load is sampled only once. */
 const memoMap = Layer.makeMemoMapUnsafe()
 
 export const connect = (port: number): Promise<Client["Service"]> => {

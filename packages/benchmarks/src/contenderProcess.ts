@@ -1,15 +1,15 @@
 /**
  * One process of a contender: `node contenderProcess.ts MODULE serve` or `... connect PORT`.
  *
- * Sends its port when it is ready, then answers the harness: a load with a run, `usage` with the
- * processor time and memory used so far. When the harness ends, or on a signal, it stops the programs
- * that it started and ends.
+ * Sends its port to the harness when it is ready. For a `Load` message it performs a run and sends the
+ * result. For `usage` it sends the processor time and memory used so far. When the harness exits or a
+ * signal arrives, it stops its child programs and exits.
  */
 import type { Contender, Load, Run, Usage } from "./Benchmark.ts"
 import * as Programs from "./programs.ts"
 
 /** Messages from the harness. */
-export type Question = "usage" | Load
+export type HarnessRequest = "usage" | Load
 /** Messages to the harness. The first one is the port; a client sends 0. */
 export type Reply =
   | { readonly port: number }
@@ -22,11 +22,11 @@ const end = () => (ending ??= Programs.close().finally(() => process.exit()))
 for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, end)
 
 /** Ignores a harness that has just ended: `disconnect` follows. */
-const tell = (reply: Reply) => {
+const send = (reply: Reply) => {
   if (process.connected) process.send!(reply, undefined, undefined, () => {})
 }
 const fail = (error: unknown) =>
-  tell({ error: error instanceof Error ? error.message : String(error) })
+  send({ error: error instanceof Error ? error.message : String(error) })
 
 const usage = (): Usage => {
   const { system, user } = process.cpuUsage()
@@ -46,11 +46,11 @@ try {
   const isServer = role === "serve"
   const served = isServer ? await Promise.race([serve!(), Programs.ended]) : 0
   const run = isServer ? undefined : await connect(Number(port))
-  process.on("message", (question: Question) => {
-    if (question === "usage") tell({ usage: usage() })
-    else run!(question).then((run) => tell({ run }), fail)
+  process.on("message", (request: HarnessRequest) => {
+    if (request === "usage") send({ usage: usage() })
+    else run!(request).then((run) => send({ run }), fail)
   })
-  tell({ port: served })
+  send({ port: served })
 } catch (error) {
   fail(error)
 }

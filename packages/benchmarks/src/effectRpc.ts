@@ -26,7 +26,7 @@ export const serve = async (
   return "port" in address ? address.port : 0
 }
 
-/** What `RpcClient.make` needs. */
+/** A runtime with the services that `RpcClient.make` needs. */
 export const runtimeOf = (port: number) =>
   ManagedRuntime.make(
     Layer.merge(

@@ -1,6 +1,6 @@
 /**
- * Finds free ports on loopback, below the range from which systems number outgoing connections: a
- * server that is killed and started again must find its port free. Two calls at once may find the same.
+ * Finds free loopback ports below the ephemeral range, so that an outgoing connection cannot take the port
+ * of a restarting server. Concurrent calls may return the same port.
  */
 import { createServer } from "node:net"
 

@@ -1,15 +1,15 @@
 /**
  * Runs the contenders of a benchmark in turns.
  *
- * Each contender has its own processes, which stay for the whole benchmark, so they are warm. Every
- * round runs each contender once: a busy machine slows all of them, so ratios hold where figures do
- * not.
+ * Each contender keeps its processes for the whole benchmark, so they stay warm. Every round runs each
+ * contender once. A busy machine then slows all contenders alike, so the ratios stay valid even when the
+ * absolute numbers vary.
  */
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import type { Benchmark, Contender, Load, Measured, Usage } from "./Benchmark.ts"
-import type { Question, Reply } from "./contenderProcess.ts"
+import type { HarnessRequest, Reply } from "./contenderProcess.ts"
 
 export interface Options {
   readonly rounds: number
@@ -25,7 +25,7 @@ export interface Options {
 export interface Result {
   readonly contender: string
   readonly inFlight: number
-  /** The program that it ran, if it did. */
+  /** The contender's external program and its version, if it has one. */
   readonly version?: string | undefined
   readonly rounds: ReadonlyArray<Measured>
   readonly error?: string
@@ -113,8 +113,8 @@ const runRounds = async (
 }
 
 /**
- * Another contender begins each round, and the others follow from both sides of it in turn. In an even
- * number of contenders, each then runs after every other one equally often (a Williams design).
+ * Orders the contenders of round r as r, r + 1, r - 1, r + 2, ... (a Williams design). With an even number
+ * of contenders, each one follows every other one equally often.
  */
 const orderOf = <A>(all: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
   all.map((_, at) => {
@@ -122,7 +122,7 @@ const orderOf = <A>(all: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
     return all[(round + step + all.length) % all.length]!
   })
 
-/** Stands for a contender that could not start: its line in the table shows why. */
+/** A placeholder for a contender that failed to start. Its line in the table shows the error. */
 const absent = (name: string, error: unknown): Runner => ({
   name,
   run: () => Promise.reject(error),
@@ -198,9 +198,9 @@ const startProcess = (args: ReadonlyArray<string>, profiles: string | undefined)
 
 type Kind = "port" | "usage" | "run"
 
-const ask = <K extends Kind>(child: ChildProcess, question: Question, kind: K) => {
+const ask = <K extends Kind>(child: ChildProcess, request: HarnessRequest, kind: K) => {
   const answer = reply(child, kind)
-  child.send(question)
+  child.send(request)
   return answer
 }
 

@@ -1,4 +1,4 @@
-/** Measures Distri against its peers and against the machine: `pnpm bench`. See `--help`. */
+/** `pnpm bench`: compares Distri with similar systems and with raw baselines. See `--help`. */
 import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
 import { database } from "./database/database.ts"
@@ -13,11 +13,11 @@ import * as Summary from "./summary.ts"
 import { peer } from "./peer/peer.ts"
 import { tlsBulk, tlsRequest } from "./tls/tls.ts"
 
-const help = `Measures Distri against its peers and against the machine.
+const help = `Compares Distri with similar systems and with raw baselines.
 
   pnpm bench [options]
 
-  --only NAME     benchmarks whose name begins so; default: all, about 40 minutes
+  --only NAME     benchmarks whose name starts with NAME; default: all, about 40 minutes
   --rounds N      measured rounds (3)
   --ms N          length of one run (1500)
   --warm-up N     seconds that one contender may take to warm up (20)
@@ -44,7 +44,7 @@ A contender that is not installed is skipped, and its line says how to install i
 if an option is wrong, else 0, whatever the figures are.
 `
 
-const complain = (problem: string): never => {
+const exitWithError = (problem: string): never => {
   process.stderr.write(`${problem}; --help lists all options\n`)
   process.exit(1)
 }
@@ -65,7 +65,7 @@ const parsed = () => {
       }
     }).values
   } catch (cause) {
-    return complain((cause as Error).message.split(". ")[0]!)
+    return exitWithError((cause as Error).message.split(". ")[0]!)
   }
 }
 
@@ -75,7 +75,7 @@ const numberOf = (name: "rounds" | "ms" | "warm-up" | "clients" | "window", leas
   const number = Number(values[name])
   return Number.isInteger(number) && number >= least
     ? number
-    : complain(`--${name} takes a whole number from ${least}, not ${values[name]}`)
+    : exitWithError(`--${name} takes a whole number from ${least}, not ${values[name]}`)
 }
 
 const options: Harness.Options = {
@@ -111,7 +111,7 @@ if (values.help) {
 const chosen = benchmarks.filter(({ name }) => name.startsWith(values.only))
 if (chosen.length === 0) {
   const names = benchmarks.map(({ name }) => name).join(", ")
-  complain(`no benchmark is called ${values.only}; there are ${names}`)
+  exitWithError(`no benchmark is called ${values.only}; there are ${names}`)
 }
 
 const rows: Array<Summary.Row> = []

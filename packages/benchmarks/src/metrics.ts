@@ -29,7 +29,7 @@ export const cpuByProcess: ReadonlyArray<Metric> = [
   { name: "broker", of: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 
-/** The parts of `cpu`, for contenders of up to three nodes. One that has no leader is a single server. */
+/** The parts of `cpu`, for contenders of up to three nodes. A single server counts as the leader. */
 export const cpuByNode: ReadonlyArray<Metric> = [
   client,
   ...["leader", "2nd node", "3rd node"].map((name, at) => ({
@@ -38,7 +38,7 @@ export const cpuByNode: ReadonlyArray<Metric> = [
   }))
 ]
 
-/** The leader's, then those of the others, the busiest first. */
+/** The processor time of each node: the leader first, then the others from busiest to least busy. */
 export const nodesCpuUs = ({ leader, server }: Measured): ReadonlyArray<number> =>
   Object.entries(server.cpuUsByProgram)
     .toSorted(([a, aUs], [b, bUs]) => Number(b === leader) - Number(a === leader) || bUs - aUs)

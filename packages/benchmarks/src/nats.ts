@@ -3,7 +3,7 @@ import { homedir } from "node:os"
 import { join } from "node:path"
 import * as Programs from "./programs.ts"
 
-/** Debian's may be years old. */
+/** Suggests `go install` first, because Debian's package may be years old. */
 const install =
   "go install github.com/nats-io/nats-server/v2@latest, or apt-get install nats-server"
 
@@ -15,7 +15,7 @@ export const startNats = (port: number, name = "nats", options: ReadonlyArray<st
 
 export const version = () => newest().version
 
-/** Debian and Go install it in folders that are not on the PATH of most users. */
+/** Debian and Go install the server in folders that are not on the PATH of most users. */
 const places = ["nats-server", "/usr/sbin/nats-server", join(homedir(), "go/bin/nats-server")]
 
 const newest = () =>

@@ -17,11 +17,11 @@ import { basename, join } from "node:path"
 export type Storage = "disk" | "memory"
 
 export interface Options extends SpawnOptions {
-  /** Tells it from others of the same command. Default: the command. */
+  /** Distinguishes processes of the same command. Default: the command. */
   readonly name?: string
   /** How to get the program, should it be missing: `apt-get install etcd-server`. */
   readonly install?: string
-  /** What makes it stop. Default SIGTERM. */
+  /** The signal that stops the program. Default SIGTERM. */
   readonly stopSignal?: NodeJS.Signals
 }
 
@@ -38,22 +38,22 @@ let endedUs = 0
 let isClosed = false
 
 let onEnd: (reason: Error) => void
-/** Fails as soon as an installed program ends, so that nothing waits for its first answer. */
+/** Rejects when a program with an `install` hint exits, so that startup does not wait for it forever. */
 export const ended = new Promise<never>((_, reject) => (onEnd = reject))
-// Most programs end after all were ready, when nothing waits for this any more.
+// Programs normally exit long after startup, when this rejection would be unhandled.
 ended.catch(() => {})
 
 /** Longer than a program needs to stop by itself. */
 const stopMaxMs = 15_000
 
-/** Resolves once the program runs. It is stopped at the end, unless `kill` did before. */
+/** Resolves once the program runs. `kill` or `stopAll` stops it. */
 export const start = async (
   command: string,
   args: ReadonlyArray<string>,
   { install, name = command, stopSignal = "SIGTERM", ...options }: Options = {}
 ): Promise<ChildProcess> => {
-  // A run that goes on while all is stopped would leave what it starts behind.
-  if (isClosed) throw new Error("nothing is started any more")
+  // A program started during shutdown would never be stopped.
+  if (isClosed) throw new Error("cannot start a program during shutdown")
   const child = spawn(command, args, { stdio: "ignore", detached: true, ...options })
   await once(child, "spawn").catch((error: Error) => {
     const hint = install === undefined ? error.message : `it is not installed: ${install}`
@@ -70,7 +70,7 @@ export const start = async (
   return child
 }
 
-/** What `command` says that it is, as in "etcd 3.4.23". None: it is not installed. */
+/** Returns the name and version, as in "etcd 3.4.23", or undefined if `command` is not installed. */
 export const versionOf = (command: string): string | undefined => {
   const { stdout } = spawnSync(command, ["--version"], { encoding: "utf8" })
   const number = /\d+(\.\d+)+/.exec(stdout ?? "")
@@ -93,7 +93,7 @@ export const stopAll = async (): Promise<void> => {
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
 }
 
-/** As `stopAll`, for good. */
+/** Stops all programs, and makes later calls of `start` fail. */
 export const close = (): Promise<void> => {
   isClosed = true
   return stopAll()
@@ -102,7 +102,7 @@ export const close = (): Promise<void> => {
 /**
  * A new folder, removed at the end.
  *
- * Linux keeps /var/tmp on a disk, where /tmp may be memory, and /dev/shm in memory.
+ * On Linux, /var/tmp is on disk (/tmp may not be) and /dev/shm is in memory.
  */
 export const folder = (name: string, storage: Storage, owner?: User): string => {
   const usual = storage === "disk" ? "/var/tmp" : "/dev/shm"
@@ -117,25 +117,25 @@ export interface User {
   readonly gid: number
 }
 
-/** What all of them have used, in microseconds. 0 where there is no /proc. */
+/** The processor time of all programs, in microseconds. 0 on systems without /proc. */
 export const cpuUs = (): number =>
   [...started].reduce((sum, { child }) => sum + cpuOf(child.pid!), endedUs)
 
-/** The same, for each that runs, by name. */
+/** The processor time of each running program, by name. */
 export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
   Object.fromEntries([...started].map(({ child, name }) => [name, cpuOf(child.pid!)]))
 
-/** Of a process and its children: PostgreSQL has one for each connection. */
+/** The processor time of a process and its children. PostgreSQL has a child for each connection. */
 const cpuOf = (pid: number): number => {
   const stat = read(`/proc/${pid}/stat`)
-  // After the name, which may hold anything: the state is the third field, the times follow.
+  // The name may contain spaces, so split after it. Indexes 11 to 14 are utime, stime, cutime and cstime.
   const times = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
   const ownTicks = times.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)
   const children = read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
   return children.reduce((sum, child) => sum + cpuOf(Number(child)), ownTicks * tickUs)
 }
 
-/** Linux counts for /proc in hundredths of a second on every machine that Node.js runs on. */
+/** /proc reports times in hundredths of a second on every machine that Node.js runs on. */
 const tickUs = 10_000
 
 const read = (path: string): string => {

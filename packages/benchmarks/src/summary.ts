@@ -2,7 +2,7 @@
  * Turns rounds into medians, spreads and ratios, and those into a table.
  *
  * A ratio is the median of the ratios of each round, not the ratio of two medians: the contenders of
- * one round met the same machine.
+ * one round ran under the same background load.
  */
 import type { Benchmark, Measured, Metric } from "./Benchmark.ts"
 import type { Result } from "./harness.ts"
@@ -12,13 +12,13 @@ export interface Row {
   readonly benchmark: string
   readonly inFlight: number
   readonly contender: string
-  /** The program that the contender ran, if it did. */
+  /** The contender's external program and its version, if it has one. */
   readonly version?: string | undefined
   readonly metric: string
   readonly median: number
   readonly min: number
   readonly max: number
-  /** How many times better Distri is. Absent if the metric has no better, or if Distri failed. */
+  /** How many times better Distri is. Absent if the metric has no `better`, or if Distri failed. */
   readonly ratio?: number
 }
 
@@ -66,7 +66,7 @@ const median = (values: ReadonlyArray<number>): number => {
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2
 }
 
-/** The programs that ran, and a table for each load: a line for each contender, its metrics and their ratios. */
+/** Formats the program versions and one table per load, with a line for each contender. */
 export const table = (benchmark: Benchmark, results: ReadonlyArray<Result>): string => {
   const all = rows(benchmark, results)
   const line = ({ contender, error, inFlight }: Result) => {

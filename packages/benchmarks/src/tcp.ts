@@ -11,7 +11,7 @@ import {
 } from "node:net"
 import * as tls from "node:tls"
 
-/** A key and a certificate, and who signed it. */
+/** Creates a key and a certificate, and returns them with the certificate authority. */
 const credentials = async (key: string) => {
   const cloud = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
   const own = await Effect.runPromise(KeyFile.makeClient("peer", cloud))

@@ -1,4 +1,4 @@
-/** Large bodies go there and come back, as bytes. */
+/** Benchmarks the echo of large byte arrays. */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p99 } from "../metrics.ts"
 
@@ -31,6 +31,6 @@ const echo = (name: string, megabytes: number): Benchmark => {
 export const bulk = echo("bulk", 1)
 export const largestBulk = echo("bulk-16", 16)
 
-/** The size that stands in the address of a contender's module. Default: 1 MB. */
+/** Reads the body size from the URL of a contender's module. Default: 1 MB. */
 export const bodyBytesOf = (module: string) =>
   Number(new URL(module).searchParams.get("megabytes") ?? 1) * 1e6

@@ -1,4 +1,4 @@
-/** A service of bytes, called by name. */
+/** Distri in the bulk benchmark: a service that echoes bytes, called by name. */
 import * as Service from "@distri/core/service/Service"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

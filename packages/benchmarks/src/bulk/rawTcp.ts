@@ -1,4 +1,4 @@
-/** What the sockets of Node.js can do: every body is written, and its bytes are counted back. */
+/** A baseline for the bulk benchmark: a plain socket echoes the bytes, and the client only counts them. */
 import type { Contender } from "../Benchmark.ts"
 import { withPromises } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"

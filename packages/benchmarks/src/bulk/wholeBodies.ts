@@ -1,6 +1,6 @@
 /**
- * Length-prefixed bodies over TCP. Each one is complete in memory before it is passed on, as in
- * Distri, and nothing else is done.
+ * A baseline for the bulk benchmark: length-prefixed bodies over TCP. Like Distri, it assembles each body
+ * in memory before passing it on.
  */
 import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"
@@ -52,7 +52,7 @@ const send = (socket: Socket, body: Uint8Array) => {
 /** Takes chunks as they arrive, and calls `receive` with each body that is complete. */
 const reader = (receive: (body: Uint8Array) => void) => {
   const length = new Uint8Array(4)
-  /** What is being filled: the length, or the body that it announced. */
+  /** The buffer being filled: the length prefix or the body. */
   let target = length
   let filled = 0
   return (chunk: Uint8Array) => {

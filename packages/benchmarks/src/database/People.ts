@@ -1,4 +1,4 @@
-/** The documents as a typed collection. */
+/** The benchmark's documents (see `documents.ts`) as a typed collection. */
 import * as Collection from "@distri/core/database/Collection"
 import * as Schema from "effect/Schema"
 

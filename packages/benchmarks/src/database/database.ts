@@ -1,4 +1,4 @@
-/** The document database against those that TypeScript programs embed, and against Redis. */
+/** Benchmarks the document database against embedded JavaScript databases and Redis. */
 import { type Benchmark, type Metric, moduleOf } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
 
@@ -8,7 +8,7 @@ const usEach: Metric = {
   of: ({ operations, seconds }) => (seconds / operations) * 1e6
 }
 
-/** One task of a contender's module: the module reads it from its own address. */
+/** The contender's module reads `task` from its URL. */
 const contender = (name: string, file: string, task: string) =>
   [name, moduleOf(import.meta.url, file, { task })] as const
 

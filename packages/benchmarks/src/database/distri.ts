@@ -1,3 +1,4 @@
+/** Distri in the database benchmarks: the store runs in this process, without a network. */
 import { apply } from "@distri/store/apply/apply"
 import { language, type Operation } from "@distri/store/command/Command"
 import * as Reader from "@distri/store/query/Reader"

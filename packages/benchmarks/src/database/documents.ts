@@ -1,4 +1,4 @@
-/** The documents that all contenders hold: about 290 bytes each, as in the design's measurements. */
+/** The documents that all contenders hold: about 290 bytes each. */
 
 export type Person = {
   readonly _id: string
@@ -27,7 +27,7 @@ export const person = (at: number): Person => ({
 
 export const size = 100_000
 
-/** How many the nodes of a cloud hold that are read by a client: more than a cache of the processor. */
+/** The number of documents in the replicated read benchmarks: too many for a processor cache. */
 export const replicatedSize = 10_000
 
 export const people = (count: number): ReadonlyArray<Person> =>
@@ -40,7 +40,7 @@ export const scanFilter = {
   tags: { $in: ["tag-3", "tag-4"] }
 }
 
-/** Another id, or city, at each call: about evenly spread, and the same in every run. */
+/** Returns a pseudo-random integer below the argument. The sequence is the same in every run. */
 export const pick = (() => {
   let at = 1
   return (below: number) => (at = (at * 48_271) % 2_147_483_647) % below

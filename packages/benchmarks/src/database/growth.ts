@@ -1,4 +1,4 @@
-/** What one operation costs in collections of growing size; the load says the size. */
+/** Measures the cost of one operation by collection size. `load.inFlight` is the number of documents. */
 import type { State } from "@distri/store/state/State"
 import { get } from "@distri/store/query/Search"
 import type { Contender } from "../Benchmark.ts"
@@ -6,7 +6,7 @@ import { withCalls } from "../closedLoop.ts"
 import { filled, find, run } from "./distri.ts"
 import { idOf, person, pick } from "./documents.ts"
 
-/** Makes what is repeated, on a state of `size` documents. */
+/** Each task returns the operation to measure on a state of `size` documents. */
 const tasks: Readonly<Record<string, (state: State, size: number) => () => unknown>> = {
   get: (state, size) => () => get(state, "people", idOf(pick(size))),
   find: (state, size) => () => find(state, { city: `city ${pick(Math.ceil(size / 10))}` }),
@@ -15,7 +15,7 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
     let grown = state
     let at = size
     return () => {
-      // It must not grow far beyond its size.
+      // Reset the collection when it has doubled, so that it stays near the size being measured.
       if (at > size * 2) [grown, at] = [state, size]
       const document = person(at++) as never
       grown = run(grown, { _tag: "AddDocument", collection: "people", document })

@@ -1,3 +1,4 @@
+/** LokiJS in the database benchmarks. */
 import Loki from "lokijs"
 import { withCalls } from "../closedLoop.ts"
 import { idOf, people, person, pick, scanFilter, size, type Person } from "./documents.ts"
@@ -17,7 +18,7 @@ const tasks: Tasks = {
   scan: () => {
     const collection = new Loki("people.db").addCollection<Person>("people")
     collection.insert(people(size) as Array<Person>)
-    // Its words for the same question; `$containsAny` is `$in` on an array.
+    // `scanFilter` in LokiJS's syntax, where `$containsAny` is `$in` on an array.
     const filter = {
       age: { $gte: 18, $lt: 65 },
       "address.zip": 7,

@@ -1,3 +1,4 @@
+/** mingo in the scan benchmark: it tests a MongoDB filter against an array of documents. */
 import { Query } from "mingo"
 import { withCalls } from "../closedLoop.ts"
 import { people, scanFilter, size } from "./documents.ts"

@@ -1,4 +1,4 @@
-/** Redis over loopback, without persistence. Debian's `redis-server`; without it there is no row. */
+/** Redis in the database benchmarks, over loopback and without persistence. Needs `redis-server`. */
 import * as Programs from "../programs.ts"
 import { connected, serveRedis } from "../redis.ts"
 import { withPromises } from "../closedLoop.ts"
@@ -38,7 +38,7 @@ const tasks: Tasks = {
   },
   snapshot: async (port) => {
     const client = await filled(port)
-    // To its disk, and back into memory.
+    // Save to disk, then load back into memory.
     return withPromises(async () => {
       await client.sendCommand(["SAVE"])
       await client.sendCommand(["DEBUG", "RELOAD", "NOSAVE"])

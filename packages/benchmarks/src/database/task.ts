@@ -1,10 +1,11 @@
+/** Lets one contender module implement several database benchmarks. */
 import type { Contender, Load, Run } from "../Benchmark.ts"
 
-/** What a contender can be asked to do. Preparing it is not measured. */
+/** A contender's tasks by name. Each does its unmeasured setup and returns the function to measure. */
 export type Tasks = Readonly<Record<string, (port: number) => RunOf | Promise<RunOf>>>
 type RunOf = (load: Load) => Promise<Run>
 
-/** Chooses the task that stands in the module's address. */
+/** Selects the task named in the module's URL. */
 export const taskOf =
   (module: string, tasks: Tasks): Contender["connect"] =>
   async (port) => {

@@ -1,4 +1,4 @@
-/** The Encrypt service, one picture at a time, against what a program with sharp would write. */
+/** Benchmarks the Encrypt service, one picture at a time, against a straightforward use of sharp. */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { cpu } from "../metrics.ts"
 

@@ -1,5 +1,5 @@
 /**
- * The pipeline one writes first: decode the cover, seal, put two bits into each sample, and let
+ * The baseline of the encrypt benchmark: decode the cover, seal, put two bits into each sample, and let
  * sharp write the whole cover as a PNG.
  */
 import { landscape } from "@distri/image/pure/Landscape"

@@ -1,4 +1,4 @@
-/** Three nodes without requests. */
+/** Measures three nodes that receive no requests. */
 import { Client } from "@distri/core/client/Client"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ export const connect: Contender["connect"] = async (port) => {
   }
 }
 
-/** Asks as a client that leaves at once: one that stays would be told every 2 seconds that all is well. */
+/** Disconnects right after asking, because nodes send a connected client an update every 2 seconds. */
 const leaderOf = (port: number): Promise<string> => {
   const client = Client.layer({ seeds: [Cloud.addressOf(port)] })
   return Effect.flatMap(Client, (asked) => Effect.promise(() => Cloud.leaderOf(asked))).pipe(

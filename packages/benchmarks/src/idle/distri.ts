@@ -1,4 +1,6 @@
-/** Connects as many clients as the load says in the first run, the warm-up, and leaves them alone. */
+/**
+ * Measures idle clients. The first run, a warm-up, connects `inFlight` clients, which then make no calls.
+ */
 import type { Client } from "@distri/core/client/Client"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

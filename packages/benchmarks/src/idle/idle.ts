@@ -36,7 +36,7 @@ export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   contenders: [["distri", moduleOf(import.meta.url, "distri")]]
 })
 
-/** In the first minute V8 still compiles, and collects what the start has left. */
+/** In the first minute V8 still compiles, and collects the garbage from startup. */
 const warmUpMs = 60_000
 
 export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark => ({

@@ -17,7 +17,7 @@ import { Entries } from "./Entries.ts"
 
 export interface Node {
   readonly address: Address
-  /** Where it keeps its part of the log. None: in memory. */
+  /** The folder for the node's log. If undefined, the log is in memory. */
   readonly data: string | undefined
   readonly seeds: ReadonlyArray<Address>
   readonly process: ChildProcess
@@ -40,42 +40,44 @@ export const start = async (
   )
 }
 
-/** Resolves when it is ready. The same place again is the same node, restarted. */
-export const startNode = async (place: Omit<Node, "process">): Promise<Node> => {
-  const { address, data, seeds } = place
+/**
+ * Starts a node and resolves when it is ready. Calling it again with the same options restarts that node.
+ */
+export const startNode = async (options: Omit<Node, "process">): Promise<Node> => {
+  const { address, data, seeds } = options
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
-  // Options for this process, a profile for example, are for the nodes too.
+  // The nodes inherit this process's Node.js flags, such as `--cpu-prof`.
   const node = await Programs.start(process.execPath, [...process.execArgv, file, ...args], {
     name: address,
     stdio: ["ignore", "pipe", "inherit", "ipc"]
   })
-  let lastWords = ""
-  node.stdout!.on("data", (text) => (lastWords = String(text)))
+  let lastOutput = ""
+  node.stdout!.on("data", (text) => (lastOutput = String(text)))
   const failed = once(node, "exit").then(([status]) => {
-    throw new Error(`node ${address} ended with ${status} before it was ready: ${lastWords}`)
+    throw new Error(`node ${address} ended with ${status} before it was ready: ${lastOutput}`)
   })
   await Promise.race([failed, once(node, "message")])
   failed.catch(() => {})
-  return { ...place, process: node }
+  return { ...options, process: node }
 }
 
 const file = fileURLToPath(new URL("node.ts", import.meta.url))
 
 export const addressOf = (port: number): Address => Address.make(`127.0.0.1:${port}`)
 
-/** With every default. The other nodes are learned from those that are given. */
+/** Connects a client with default options. It discovers the other nodes from the seeds. */
 export const connect = (seeds: ReadonlyArray<Address>): Promise<Client["Service"]> =>
   ManagedRuntime.make(Client.layer({ seeds }).pipe(Layer.provide(DistriNode.layer))).runPromise(
     Client
   )
 
-/** The entries, as a client sees them. */
+/** The client's handle for the `Entries` collection. */
 export const entriesOf = (client: Client["Service"]) => client.collection(Entries)
 
 /** The address of the leader. Waits for one. */
 export const leaderOf = (client: Client["Service"]): Promise<string> =>
-  waited("there was a leader", async () => {
+  pollUntil("there was a leader", async () => {
     const stats = await Effect.runPromise(client.collectStats)
     return [...stats].find(([, own]) => Result.isSuccess(own) && own.success.role === "leader")?.[0]
   })
@@ -87,7 +89,7 @@ export const caughtUp = (
   written: { readonly version: number }
 ): Promise<true> => {
   const ask = client.call(StatsService, undefined, { node: address, timeout: "2 seconds" })
-  return waited(`${address} had caught up`, async () => {
+  return pollUntil(`${address} had caught up`, async () => {
     const stats = await Effect.runPromise(Effect.result(ask))
     return Result.isSuccess(stats) && stats.success.version >= written.version ? true : undefined
   })
@@ -95,10 +97,10 @@ export const caughtUp = (
 
 const waitMaxMs = 120_000
 
-const waited = async <A>(until: string, look: () => Promise<A | undefined>): Promise<A> => {
+const pollUntil = async <A>(until: string, poll: () => Promise<A | undefined>): Promise<A> => {
   const startMs = performance.now()
   while (performance.now() - startMs < waitMaxMs) {
-    const seen = await look()
+    const seen = await poll()
     if (seen !== undefined) return seen
     await sleep(20)
   }

@@ -1,4 +1,4 @@
-/** The collection that is written to: as small as one with a value can be. */
+/** The collection of the write benchmarks: a key and a value. */
 import * as Collection from "@distri/core/database/Collection"
 import * as Schema from "effect/Schema"
 

@@ -1,8 +1,9 @@
 /**
- * A fourth node joins a cloud that holds many documents: how long it takes, and what that costs
- * the clients that write meanwhile. The load says how many megabytes.
+ * Measures how long a fourth node takes to catch up, and how much that slows concurrent writes.
+ * `load.inFlight` is the size of the database in megabytes.
  *
- * It is timed from the start of its process until it has applied what had been acknowledged then.
+ * The time runs from the start of the node's process until the node has applied all writes acknowledged
+ * before that start.
  */
 import * as Collection from "@distri/core/database/Collection"
 import * as Effect from "effect/Effect"
@@ -69,7 +70,10 @@ export const connect: Contender["connect"] = async () => {
 
 const atOnce = { concurrency: "unbounded", discard: true } as const
 
-/** Goes on where it was refused: a cloud takes no more than it can write down. */
+/**
+ * Grows the collection to `toMegabytes`. Retries, because the cloud rejects writes when its disks fall
+ * behind.
+ */
 const fill = (
   bulk: Collection.Client<typeof Bulk, unknown>,
   fromMegabytes: number,

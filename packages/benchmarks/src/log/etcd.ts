@@ -1,8 +1,8 @@
 /**
- * Three nodes of etcd. Debian's `etcd-server`.
+ * etcd with three nodes, in the write benchmarks. Needs Debian's `etcd-server`.
  *
- * Driven by bare gRPC over one HTTP/2 connection of node:http2, to the leader: its JSON gateway and
- * the gRPC library of npm both cost more. In memory its files are on a memory disk.
+ * The client speaks gRPC to the leader directly over one node:http2 connection, because both etcd's JSON
+ * gateway and npm's gRPC library are slower. With memory storage, etcd's files are on a RAM disk.
  */
 import { once } from "node:events"
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2"
@@ -33,7 +33,7 @@ export const serveIn = async (storage: Programs.Storage): Promise<number> => {
       "initial-advertise-peer-urls": peer,
       "initial-cluster": cluster,
       "log-level": "error",
-      // By default it stops taking writes at 2 GB.
+      // By default etcd stops accepting writes at 2 GB.
       "quota-backend-bytes": String(8 * 1024 ** 3)
     }
     const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
@@ -74,7 +74,7 @@ const leaderOf = async (ports: ReadonlyArray<number>): Promise<number> => {
   }
 }
 
-/** The name of the node that leads, as the one at `port` knows it. */
+/** The leader's name, according to the node at `port`. */
 const leaderSeenBy = async (port: number): Promise<string | undefined> => {
   const { leader } = (await gateway(port, "maintenance/status")) as Status
   const { members } = (await gateway(port, "cluster/member/list")) as Members
@@ -105,7 +105,7 @@ export const get = async (session: ClientHttp2Session, key: string): Promise<str
   return fieldOf(pair, 5).toString()
 }
 
-/** One unary call of gRPC. Messages have a head of 5 bytes. */
+/** One unary call of gRPC. Messages have a header of 5 bytes. */
 const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
   new Promise<Buffer>((resolve, reject) => {
     const stream = session.request({
@@ -130,7 +130,7 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
     stream.end(Buffer.concat([head, message]))
   })
 
-/** A field of protobuf that holds text. */
+/** Encodes a protobuf string field. */
 const field = (number: number, text: string): Buffer => {
   const bytes = Buffer.from(text)
   const { length } = bytes

@@ -1,4 +1,7 @@
-/** Linearizable reads by key of what `read.ts` reads, as JSON, from the leader of three nodes of etcd in memory. */
+/**
+ * The etcd counterpart of `read.ts`: linearizable reads of JSON by key, from the leader of three in-memory
+ * nodes.
+ */
 import type { Contender } from "../Benchmark.ts"
 import { withPromises } from "../closedLoop.ts"
 import { idOf, people, pick, replicatedSize } from "../database/documents.ts"
@@ -8,7 +11,7 @@ export { version } from "./etcd.ts"
 
 export const serve = () => serveIn("memory")
 
-/** As many writes at once as etcd takes without trouble. */
+/** The number of concurrent writes while loading the data, low enough not to overload etcd. */
 const atOnce = 100
 
 export const connect: Contender["connect"] = async (port) => {

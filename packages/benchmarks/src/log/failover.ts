@@ -1,9 +1,9 @@
 /**
- * Ends the leader while a client writes, and measures how long no write is answered.
+ * Stops the leader with a signal while a client writes, and measures how long writes are unavailable.
  *
- * A write begins every few milliseconds, whatever became of those before it. So the first that is
- * answered of those that began after the signal says when the cloud writes again, and the longest
- * one how long a client had to wait. Then the node is started again, for the next round.
+ * A write starts every few milliseconds, without waiting for earlier ones. The outage ends with the first
+ * success of a write that started after the signal. The slowest write shows how long a client had to wait.
+ * The node is then restarted for the next round.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -15,10 +15,10 @@ import { storageOf } from "./storage.ts"
 import { makeKeys, value } from "./writes.ts"
 
 const signal = new URL(import.meta.url).searchParams.get("signal") as NodeJS.Signals
-/** Between the beginnings of two writes. */
+/** The interval between the starts of two writes. */
 const everyMs = 5
-/** Written before the signal, and again after the first answer. */
-const calmMs = 500
+/** How long the client writes before the signal, and again after the outage. */
+const steadyMs = 500
 
 export const connect: Contender["connect"] = async () => {
   const nodes = [...(await Cloud.start(3, storageOf(import.meta.url)))]
@@ -33,11 +33,11 @@ export const connect: Contender["connect"] = async () => {
     const leader = await Cloud.leaderOf(client)
     const at = nodes.findIndex(({ address }) => address === leader)
     const writing = startWriting(() => entries.add({ _id: key(), value }))
-    await sleep(calmMs)
+    await sleep(steadyMs)
     const signalMs = performance.now()
     const gone = Programs.kill(nodes[at]!.process, signal)
-    const answeredMs = await Promise.race([writing.answeredAfter(signalMs), tooLate()])
-    await sleep(calmMs)
+    const answeredMs = await Promise.race([writing.answeredAfter(signalMs), failAfterTimeout()])
+    await sleep(steadyMs)
     const seen = await writing.stop()
     await gone
     nodes[at] = await Cloud.startNode(nodes[at]!)
@@ -60,7 +60,7 @@ export const connect: Contender["connect"] = async () => {
 
 const answerMaxMs = 60_000
 
-const tooLate = async (): Promise<never> => {
+const failAfterTimeout = async (): Promise<never> => {
   await sleep(answerMaxMs, undefined, { ref: false })
   throw new Error(`no write was answered for ${answerMaxMs / 1000} s`)
 }
@@ -84,7 +84,7 @@ const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
   }
   const timer = setInterval(() => running.push(begin()), everyMs)
   return {
-    /** When the first write was answered that began after `afterMs`. */
+    /** Resolves with the time of the first success of a write that started after `afterMs`. */
     answeredAfter: (afterMs: number) =>
       new Promise<number>((resolve) => {
         onWritten = ({ startMs }) => {

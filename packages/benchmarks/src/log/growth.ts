@@ -1,4 +1,4 @@
-/** Writes at 64 in flight, by the number of nodes: the load says how many. */
+/** Measures writes at 64 in flight by cloud size. `load.inFlight` is the number of nodes. */
 import type { Contender } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"
 import * as Cloud from "./Cloud.ts"

@@ -1,4 +1,7 @@
-/** Replicated writes through the database, against what else keeps values in several places, or in one. */
+/**
+ * Benchmarks replicated writes, reads, catch-up and failover. Writes are compared with etcd, JetStream,
+ * Redis and PostgreSQL.
+ */
 import { type Benchmark, type Metric, moduleOf } from "../Benchmark.ts"
 import { cpu, cpuByNode, p50, p99, perSecond } from "../metrics.ts"
 import type { Storage } from "../programs.ts"
@@ -20,7 +23,7 @@ const seen = (key: string, name: string, better: "more" | "less"): Metric => ({
 const module = (file: string, options: Readonly<Record<string, string>>) =>
   moduleOf(import.meta.url, file, options)
 
-/** On disks it acknowledges by default what a failure of the power may take from all of them. */
+/** By default JetStream acknowledges writes before it syncs them, so both settings are measured. */
 const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
   disk: [
     ["JetStream, syncs every 2 min", module("nats", { storage: "disk" })],
@@ -44,7 +47,7 @@ const writes = (storage: Storage, title: string): Benchmark => ({
   ]
 })
 
-/** Each alone on the machine: the nodes of another cloud would take their share of it. */
+/** One benchmark per storage, so that two clouds never compete for the machine. */
 const growth = (storage: Storage): Benchmark => ({
   name: `log-growth-${storage}`,
   title: `Writes at 64 in flight, by the number of nodes, ${storage}`,

@@ -6,8 +6,8 @@
  *
  * **Gotchas**
  *
- * By default it does not wait for the disk: it syncs its files every two minutes. With `sync=always`
- * in this module's address, each node syncs a write before it counts towards the majority.
+ * By default JetStream does not wait for the disk: it syncs its files every two minutes. With `sync=always`
+ * in this module's URL, each node syncs a write before it counts towards the majority.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -40,7 +40,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
   return ports[Number(leader.split("-")[1])]!
 }
 
-/** There is no option for it, only a line of a configuration file. Servers before 2.10 refuse it. */
+/** `sync_interval` can be set only in a configuration file. Servers before 2.10 reject it. */
 const syncing = (folder: string): ReadonlyArray<string> => {
   const file = join(folder, "nats.conf")
   writeFileSync(file, "jetstream { sync_interval: always }\n")
@@ -59,7 +59,7 @@ export const connect: Contender["connect"] = async (port) => {
   })
 }
 
-/** Waits until the three have found each other; resolves with the name of the stream's leader. */
+/** Waits until the servers form a cluster; resolves with the name of the stream's leader. */
 const createStream = async (port: number): Promise<string> => {
   for (;;) {
     try {
@@ -74,7 +74,7 @@ const createStream = async (port: number): Promise<string> => {
         await connection.close()
       }
     } catch {
-      // Not yet.
+      // The cluster is not ready yet, so retry.
     }
     await new Promise((resolve) => setTimeout(resolve, 200))
   }

@@ -1,8 +1,8 @@
 /**
  * One node of a cloud: `node node.ts --listen ADDRESS [--seeds ADDRESS ...] [--data FOLDER]`.
  *
- * With `--data` what is acknowledged survives on the disks of most nodes, without it in their
- * memories. It sends `ready` to the process that started it, and stops on SIGTERM or when that process ends.
+ * With `--data` the log is on disk, otherwise in memory. The node sends `ready` to its parent process, and
+ * stops on SIGTERM or when the parent exits.
  */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import * as DistriNode from "@distri/node/DistriNode"
@@ -19,14 +19,14 @@ const { values } = parseArgs({
   }
 })
 
-const starterGone = Effect.callback<void>((resume) => {
+const parentExited = Effect.callback<void>((resume) => {
   process.once("disconnect", () => resume(Effect.void))
 })
 
 const serving = Effect.gen(function* () {
   const { halted } = yield* CloudNode
   process.send?.("ready")
-  yield* Effect.raceFirst(halted, starterGone)
+  yield* Effect.raceFirst(halted, parentExited)
 })
 
 serving.pipe(

@@ -1,9 +1,8 @@
 /**
- * One PostgreSQL, one transaction for each value. Debian's `postgresql`.
+ * One PostgreSQL server in the write benchmarks, with a transaction per value. Needs Debian's `postgresql`.
  *
- * Each value in flight has a connection of its own, up to a limit: the transactions of one
- * connection are committed one after the other, those of several by one write of the log. In memory
- * it waits for no disk (`fsync=off`).
+ * Each write in flight has its own connection, up to a limit, because group commit only combines
+ * transactions from different connections. With memory storage, the server runs with `fsync=off`.
  */
 import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync } from "node:fs"
@@ -39,7 +38,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
   await Programs.start(join(programs, "postgres"), ["-D", folder, "-p", String(port), ...args], {
     ...options,
     install,
-    // It ends now, instead of waiting for its clients to go.
+    // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
     stopSignal: "SIGINT"
   })
   await createTable(port)
@@ -70,7 +69,7 @@ const createTable = async (port: number): Promise<void> => {
   }
 }
 
-/** Debian keeps them beside the path, by version. */
+/** Debian installs the PostgreSQL binaries outside PATH, in one folder per version. */
 const programsFolder = (): string => {
   const root = "/usr/lib/postgresql"
   const versions = existsSync(root) ? readdirSync(root) : []
@@ -79,7 +78,7 @@ const programsFolder = (): string => {
   return join(root, newest, "bin")
 }
 
-/** It refuses to run as root. Its package has made a user for it. */
+/** PostgreSQL does not run as root, so root uses the `postgres` user that the package creates. */
 const userOf = (): Programs.User | undefined =>
   process.getuid?.() === 0 ? { uid: idOf("--user"), gid: idOf("--group") } : undefined
 

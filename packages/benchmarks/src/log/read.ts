@@ -1,4 +1,4 @@
-/** Reads by id through the typed client, from three nodes in memory; the address says how new they are. */
+/** Measures typed reads by id from three in-memory nodes. The module's URL sets the consistency level. */
 import type { CallError } from "@distri/core/client/CallError"
 import type { CollectionClient } from "@distri/core/database/CollectionClient"
 import type { Consistency } from "@distri/core/database/Documents"
@@ -26,11 +26,14 @@ export const connect: Contender["connect"] = async (port) => {
   )
 }
 
-/** As many as the other contenders make before they are measured. */
+/** The number of warm-up requests, the same as for the other contenders. */
 const requests = 20_000
 const atOnce = 64
 
-/** Reads that ask alike share a request, and some hundred of those would leave the nodes cold. */
+/**
+ * The client batches reads with equal options, which would send too few requests to warm up the nodes.
+ * Different timeouts prevent that.
+ */
 const warmUp = (collection: CollectionClient<typeof People.document, CallError>) =>
   Effect.forEach(
     Array.from({ length: requests }).keys(),

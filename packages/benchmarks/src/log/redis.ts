@@ -1,7 +1,7 @@
 /**
- * One Redis. Debian's `redis-server`.
+ * One Redis server in the write benchmarks. Needs Debian's `redis-server`.
  *
- * On a disk it syncs before it answers (`appendfsync always`); in memory it keeps nothing.
+ * With disk storage, Redis syncs before it replies (`appendfsync always`). Otherwise it persists nothing.
  */
 import type { Contender } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"

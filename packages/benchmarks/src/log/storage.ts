@@ -1,5 +1,5 @@
 import type { Storage } from "../programs.ts"
 
-/** The `storage` in a contender's address: each module serves both. */
+/** Reads the `storage` option from the URL of a contender's module. Default: disk. */
 export const storageOf = (module: string): Storage =>
   new URL(module).searchParams.get("storage") === "memory" ? "memory" : "disk"

@@ -1,8 +1,8 @@
 /**
  * The values that all contenders write: 200 bytes, each under a key of its own.
  *
- * What was acknowledged is counted, and after each run the contender is asked how many it holds: a
- * store that loses some has no figures.
+ * After each run, the number of stored values must equal the number of acknowledged writes. A contender
+ * that loses writes gets an error instead of a result.
  */
 import type * as Effect from "effect/Effect"
 import type { Load, Run } from "../Benchmark.ts"
@@ -10,32 +10,32 @@ import { withFibers, withPromises } from "../closedLoop.ts"
 
 export const value = "v".repeat(200)
 
-/** Another key at each call, and other keys in each process. */
+/** Returns a generator of unique keys. A random prefix keeps the keys of different processes apart. */
 export const makeKeys = (): (() => string) => {
   const process = Math.random().toString(36).slice(2, 8)
   let at = 0
   return () => `${process}-${String(at++).padStart(9, "0")}`
 }
 
-/** What a contender is asked after each run. */
-export interface Questions {
-  /** How many values it holds. */
+/** Queries that are run against a contender after each run. */
+export interface Queries {
+  /** Returns the number of stored values. */
   readonly count: () => Promise<number>
-  /** Which of its programs leads, by name. Absent: it has only one. */
+  /** Returns the name of the leader's program. Absent for a single server. */
   readonly leader?: () => Promise<string | undefined>
 }
 
 /** `write` succeeds once the value is committed. */
-export const promises = (write: () => Promise<unknown>, questions: Questions) =>
-  checked(withPromises(write), questions)
+export const promises = (write: () => Promise<unknown>, queries: Queries) =>
+  checked(withPromises(write), queries)
 
-/** As `promises`. */
-export const fibers = <E>(write: Effect.Effect<unknown, E>, questions: Questions) =>
-  checked(withFibers(write), questions)
+/** Like `promises`, for a write that is an Effect. */
+export const fibers = <E>(write: Effect.Effect<unknown, E>, queries: Queries) =>
+  checked(withFibers(write), queries)
 
 const checked = async (
   loop: (load: Load) => Promise<Run>,
-  { count, leader }: Questions
+  { count, leader }: Queries
 ): Promise<(load: Load) => Promise<Run>> => {
   let acknowledged = await count()
   return async (load) => {

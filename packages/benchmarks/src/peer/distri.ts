@@ -1,4 +1,7 @@
-/** The node and the owner share a process. Each operation is a new grant of one view, and that view. */
+/**
+ * Distri in the peer benchmark. Each operation grants one view and downloads the resource. The node and the
+ * owner share a process.
+ */
 import {
   Address,
   CloudNode,

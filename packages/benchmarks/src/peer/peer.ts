@@ -1,4 +1,4 @@
-/** A resource of 16 MiB goes from its owner to a viewer. */
+/** Benchmarks the download of a 16 MiB resource from one peer to another. */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { cpu } from "../metrics.ts"
 import { key } from "../tls/tls.ts"

@@ -1,4 +1,7 @@
-/** The server writes the bytes from memory, and the client counts them. With `work` it also stores, hashes and decrypts them. */
+/**
+ * The baseline of the peer benchmark: the server sends the bytes over TLS, and the client counts them. With
+ * the option `work`, the client also stores, hashes and decrypts them.
+ */
 import * as crypto from "node:crypto"
 import { rm, writeFile } from "node:fs/promises"
 import type { Contender } from "../Benchmark.ts"

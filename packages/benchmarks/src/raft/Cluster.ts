@@ -1,6 +1,6 @@
 /**
- * The nodes of a consensus core in one process, without disk and network: what is written is durable at
- * once, what is sent arrives in the order sent. So all time and memory is the core's.
+ * Runs a Raft cluster in one process, without disk or network: writes are durable immediately, and messages
+ * arrive in order. So the measured time and memory are those of `@distri/raft` alone.
  */
 import * as Raft from "@distri/raft"
 import { withVoters } from "@distri/raft/membership/Configuration"
@@ -9,7 +9,7 @@ export interface ClusterOptions {
   readonly nodes: number
   /** Entries that stay in the log of each node when it is compacted. Default 1,000. */
   readonly retained?: number
-  /** How many followers get nothing. */
+  /** The number of followers whose incoming messages are dropped. */
   readonly silent?: number
 }
 
@@ -32,7 +32,7 @@ export class Cluster {
     this.#pump()
   }
 
-  /** Returns when the entries are committed and applied by all that are not silent. */
+  /** Returns when the entries are committed and applied by all nodes that are not silent. */
   propose(entries: ReadonlyArray<Uint8Array>): void {
     const token = ++this.#token
     Raft.step(this.#leader, { _tag: "Proposed", token, entries, timeMs: token }, this.#env)
@@ -73,7 +73,7 @@ export class Cluster {
     }
   }
 
-  /** Half of what is retained goes at a time, so the cost is spread thin. */
+  /** Compacts only when the log has 1.5 times `retained` entries, to amortize the cost. */
   #compact(raft: Raft.Raft, last: Raft.Entry): void {
     const { log, configuration } = Raft.view(raft)
     if (last.index - log.firstIndex < this.#retained * 1.5) return

@@ -1,6 +1,6 @@
 /**
- * The floor: what no implementation can save. Each node keeps the same entries in an array, a message is
- * made for each follower and an answer comes back, and nothing is decided.
+ * The baseline of the Raft benchmark: the work that any implementation must do. Each node appends the
+ * entries to an array, with one message and one response per node and no protocol logic.
  */
 import type { Load, Run } from "../Benchmark.ts"
 import { entriesPerSecond } from "./load.ts"

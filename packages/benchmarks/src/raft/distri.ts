@@ -1,4 +1,4 @@
-/** Proposals through the core, by the number of nodes and the entries in a proposal. */
+/** Measures proposals through `@distri/raft`, by the number of nodes and of entries per proposal. */
 import type { Load, Run } from "../Benchmark.ts"
 import { Cluster } from "./Cluster.ts"
 import { entriesPerSecond } from "./load.ts"

@@ -1,4 +1,7 @@
-/** What an entry costs as the log grows, and as followers fall silent; the load says how long or how many. */
+/**
+ * Measures the cost of an entry by log length or by the number of silent followers. `load.inFlight` holds
+ * that number.
+ */
 import type { Load, Run } from "../Benchmark.ts"
 import { Cluster } from "./Cluster.ts"
 import { entriesPerSecond, payload } from "./load.ts"

@@ -1,5 +1,5 @@
 /**
- * Shows what the core allocates for an entry, by the function that allocates it.
+ * Shows what `@distri/raft` allocates for an entry, by the function that allocates it.
  *
  *   node src/raft/heap.ts [--nodes 3] [--batch 16] [--entries 500000]
  */

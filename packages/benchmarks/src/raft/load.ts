@@ -1,4 +1,4 @@
-/** Entries of 100 bytes, in batches as large as the load says. */
+/** The workload of the Raft benchmarks: entries of 100 bytes, in batches of `load.inFlight`. */
 import type { Load, Run } from "../Benchmark.ts"
 import { withCalls } from "../closedLoop.ts"
 

@@ -1,4 +1,7 @@
-/** The consensus core by itself. No library of npm has a core that can be driven without I/O: the floor is plain arrays. */
+/**
+ * Benchmarks `@distri/raft` alone. No Raft library on npm runs without I/O, so the baseline is plain
+ * arrays.
+ */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
 

@@ -1,4 +1,4 @@
-/** What the requests carry: one small object, or 100 of them whose fields are checked. */
+/** The request payloads: one small object, or 100 of them whose fields are checked. */
 import * as Schema from "effect/Schema"
 
 export interface Message {
@@ -6,7 +6,7 @@ export interface Message {
   readonly value: object
 }
 
-/** What most contenders send. */
+/** The default payload. */
 export const person = {
   id: 123_456,
   name: "Ada Lovelace, Countess",
@@ -48,6 +48,6 @@ const messages = {
   }
 } satisfies Readonly<Record<string, Message>>
 
-/** The message that stands in the address of a contender's module. Default: `person`. */
+/** The message named in the URL of a contender's module. Default: `person`. */
 export const messageOf = (module: string): Message =>
   new URL(module).searchParams.get("message") === "people" ? messages.people : messages.person

@@ -1,4 +1,4 @@
-/** A typed service, called by type. */
+/** Distri in the request benchmarks: a typed echo service. */
 import * as Service from "@distri/core/service/Service"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"

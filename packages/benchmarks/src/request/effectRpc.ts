@@ -1,3 +1,4 @@
+/** Effect RPC in the request benchmark: a typed echo service. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Rpc from "effect/rpc/Rpc"

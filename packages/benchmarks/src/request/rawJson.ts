@@ -1,4 +1,4 @@
-/** The least a program can do: frames with a length before them, JSON inside, one write a turn. */
+/** The baseline of the request benchmarks: length-prefixed JSON, with one write per event loop tick. */
 import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"
 import { withPromises } from "../closedLoop.ts"
@@ -32,7 +32,7 @@ export const connect: Contender["connect"] = async (port) => {
   )
 }
 
-/** Reads messages from `socket`; the result sends one. */
+/** Reads messages from `socket`, and returns a function that sends one. */
 const frame = (socket: Socket, receive: (message: Message) => void) => {
   let rest: Buffer = Buffer.alloc(0)
   let frames: Array<Buffer> = []

@@ -1,4 +1,4 @@
-/** Small typed requests: an object of about 100 bytes of JSON goes there and comes back. */
+/** Benchmarks small typed requests: the echo of an object of about 100 bytes of JSON. */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p50, p99, perSecond } from "../metrics.ts"
 
@@ -23,7 +23,7 @@ export const request: Benchmark = {
 
 const people = { message: "people" }
 
-/** The cost of schema checks: Distri checks every field at both ends, its peers check nothing. */
+/** The cost of schema checks: Distri checks every field at both ends, the others check nothing. */
 export const checked: Benchmark = {
   name: "checked",
   title: "Request and response, 100 objects whose fields Distri checks",

@@ -1,3 +1,4 @@
+/** Distri in the stream benchmark. */
 import * as Service from "@distri/core/service/Service"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"

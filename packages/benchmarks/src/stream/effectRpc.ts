@@ -1,3 +1,4 @@
+/** Effect RPC in the stream benchmark. */
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcClient from "effect/rpc/RpcClient"
 import * as RpcGroup from "effect/rpc/RpcGroup"

@@ -1,4 +1,4 @@
-/** A service gives a stream of small typed items, each another one, and the caller counts them. */
+/** Benchmarks a service that streams small, distinct, typed items. The caller counts them. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { type Benchmark, type Load, moduleOf, type Run } from "../Benchmark.ts"

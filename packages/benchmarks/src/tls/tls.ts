@@ -1,4 +1,4 @@
-/** What encryption costs: the same programs with a cloud key and without one. */
+/** Benchmarks the cost of TLS: the same programs with and without a cloud key. */
 import { type Benchmark, moduleOf } from "../Benchmark.ts"
 import { bulk } from "../bulk/bulk.ts"
 import { request } from "../request/request.ts"
