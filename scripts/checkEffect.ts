@@ -4,7 +4,7 @@
  *   pnpm check-effect             the newest release
  *   pnpm check-effect 4.1.0       the oldest one that package.json allows
  *
- * Exits as the suite does. It needs the npm registry, so it is no part of the tests.
+ * Exits with the suite's status. Needs the npm registry, so it is not part of the tests.
  */
 import { execFileSync, spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -16,18 +16,18 @@ answerHelp()
 
 const packages = ["effect", "@effect/platform-node", "@effect/vitest"]
 
-/** That release, or where a package has none of that number, the last one before it. */
+/** Returns the newest stable version of the package that is not newer than `wanted`. */
 const releaseOf = (name: string, wanted: string | undefined): string => {
   const text = execFileSync("npm", ["view", name, "versions", "--json"], { encoding: "utf8" })
   const stable = (JSON.parse(text) as ReadonlyArray<string>).filter((one) => !one.includes("-"))
-  const isInTime = (one: string) =>
+  const isAtMostWanted = (one: string) =>
     wanted === undefined || one.localeCompare(wanted, "en", { numeric: true }) <= 0
-  return stable.findLast(isInTime)!
+  return stable.findLast(isAtMostWanted)!
 }
 
 const [wanted] = process.argv.slice(2)
 if (wanted !== undefined && !/^\d+\.\d+\.\d+$/.test(wanted)) {
-  console.error(`"${wanted}" is no release; write it like 4.2.1, or leave it out for the newest`)
+  console.error(`"${wanted}" is not a version; write it like 4.2.1, or leave it out for the newest`)
   process.exit(2)
 }
 const folder = mkdtempSync(join(tmpdir(), "distri-effect-"))

@@ -1,8 +1,8 @@
 /**
- * Checks that the code in the documents is the code that runs.
+ * Checks that the code snippets in the documentation match the examples.
  *
- * A block of TypeScript that begins with `// examples/…` quotes that file: its other lines stand
- * there, in the same order. Run by `pnpm test`.
+ * If a TypeScript block begins with `// examples/…`, its other lines must appear in that file, in the same
+ * order. Run by `pnpm test`.
  */
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { answerHelp } from "./help.ts"
@@ -21,7 +21,10 @@ for (const document of globSync(["*.md", "docs/**/*.md", "examples/*/*.md"])) {
     let rest = readFileSync(file!, "utf8").split("\n")
     for (const line of code!.split("\n").filter((line) => line.trim() !== "")) {
       const at = rest.indexOf(line)
-      if (at < 0) problems.push(`${document} quotes ${file}, which lacks here: ${line}`)
+      if (at < 0)
+        problems.push(
+          `${document} quotes ${file}, but this line is missing or out of order: ${line}`
+        )
       rest = rest.slice(at + 1)
     }
   }

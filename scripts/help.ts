@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 
-/** Answers `--help` for a script: with the comment at its top. */
+/** If a script is run with `--help`, prints the script's header comment and exits. */
 export const answerHelp = () => {
   if (!process.argv.some((argument) => argument === "--help" || argument === "-h")) return
   const [, comment = ""] = /^\/\*\*([^]*?)\*\//.exec(readFileSync(process.argv[1]!, "utf8")) ?? []

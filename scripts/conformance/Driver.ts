@@ -1,6 +1,5 @@
 /**
- * The operations of a MongoDB driver, in terms of the store's: what they find is found by a query,
- * and what they change is changed by commands.
+ * Implements the operations of a MongoDB driver with the store's queries and commands, for `crud.ts`.
  */
 import { apply } from "@distri/store/apply/apply"
 import { language, type SingleOperation } from "@distri/store/command/Command"
@@ -15,7 +14,7 @@ import type { Document, Fields, Value } from "@distri/store/value/Value"
 
 /** A command or a query was refused. */
 export class Refusal extends Error {
-  /** What had been done before. */
+  /** The counts of the operations that succeeded. */
   readonly done: Counts
   constructor(refused: { readonly _tag: string }, done: Counts = noCounts()) {
     super(JSON.stringify(refused))
@@ -50,7 +49,7 @@ export interface Find {
   readonly projection?: Fields | undefined
 }
 
-/** `$set` and its like, or a whole document. */
+/** Update operators such as `$set`, or a replacement document. */
 export type Change = { readonly update: Fields } | { readonly replacement: Fields }
 
 export class Driver {
@@ -176,13 +175,13 @@ const withoutId = (document: Fields): Fields =>
 
 const withId = (change: Change) => ("replacement" in change ? change.replacement["_id"] : undefined)
 
-/** What a filter says a document must be, which is how one that is added begins. */
+/** The equality conditions of a filter, which become the initial fields of an upserted document. */
 const equalities = (filter: Fields): Fields =>
   Object.fromEntries(
     Object.entries(filter).filter(([, value]) => typeof value !== "object" || value === null)
   )
 
-/** What a driver refuses before it asks the server. */
+/** The validation that a MongoDB driver does before it contacts the server. */
 const check = (change: Change) => {
   const document = "replacement" in change ? change.replacement : change.update
   const [first = ""] = Object.keys(document)

@@ -4,7 +4,7 @@
  *   pnpm conformance:crud DIR      DIR holds the unified test files, `*.json`
  *
  * The tests are by the MongoDB project (github.com/mongodb/specifications, source/crud/tests/unified)
- * and are not part of this one. Their ids are numbers; here they become texts of equal order.
+ * and are not in this repository. Their numeric ids are converted to strings that sort in the same order.
  */
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { basename, join } from "node:path"
@@ -36,7 +36,7 @@ interface File {
   readonly tests: ReadonlyArray<Test>
 }
 
-/** Why a test is left out: the first of these words in it, and what the store has instead. */
+/** A test that matches a pattern is skipped, with the reason of the first match. */
 const leftOut: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [/"collation"/, "collation: strings are ordered by UTF-16 code unit"],
   [/"hint"/, "hint: the planner chooses"],
@@ -103,14 +103,14 @@ function run(folder: string) {
 
 function reasonToLeaveOut(name: string, { createEntities, initialData = [] }: File, test: Test) {
   if (name.includes("dots_and_dollars")) return "field names with dots and dollar signs"
-  if (name === "create-null-ids.json") return "ids that are null: an id is a text"
+  if (name === "create-null-ids.json") return "ids that are null: an id is a string"
   const text = JSON.stringify({ operations: test.operations })
   const found = leftOut.find(([pattern]) => pattern.test(text))
   if (found !== undefined) return found[1]
   if (JSON.stringify(createEntities).includes(`"w":0`))
     return "unacknowledged writes: every write is acknowledged"
   if (test.runOnRequirements?.some((needs) => "maxServerVersion" in needs) === true)
-    return "what older MongoDB servers lack"
+    return "features that older MongoDB servers lack"
   const [first, ...others] = (createEntities ?? []).flatMap(({ collection }) =>
     collection === undefined ? [] : [(collection as Fields)["id"]]
   )
@@ -119,7 +119,7 @@ function reasonToLeaveOut(name: string, { createEntities, initialData = [] }: Fi
   return first === undefined || initialData.length > 1 ? "several collections at once" : undefined
 }
 
-/** What went otherwise than the test says. */
+/** Runs a test. Returns the first mismatch, or undefined if the test passes. */
 function issueOf({ initialData = [] }: File, test: Test): string | undefined {
   const driver = new Driver((initialData[0]?.documents ?? []).map(withTextId))
   for (const { arguments: args = {}, expectError, expectResult, name } of test.operations) {
@@ -132,7 +132,8 @@ function issueOf({ initialData = [] }: File, test: Test): string | undefined {
       error = thrown
     }
     if (expectError !== undefined) {
-      if (error === undefined) return `${name} was to fail, and gave ${JSON.stringify(result)}`
+      if (error === undefined)
+        return `${name} should have failed, but returned ${JSON.stringify(result)}`
       const done = expectError["expectResult"]
       if (done !== undefined && !matches(done, error.done))
         return `${name} had done ${JSON.stringify(error.done)}, not ${JSON.stringify(done)}`
@@ -182,20 +183,20 @@ function perform(driver: Driver, name: string, args: Fields): unknown {
       const { upserted } = driver.change(find, changeOf(args), { upsert: args["upsert"] === true })
       const id = before?.["_id"] ?? upserted
       const after = args["returnDocument"] === "After"
-      if (!after) return before === undefined ? null : shown(before, find)
+      if (!after) return before === undefined ? null : project(before, find)
       return id === undefined ? null : (driver.find({ ...find, filter: { _id: id } })[0] ?? null)
     }
     default: {
       const counts = noCounts()
-      one(driver, { [name]: args }, 0, counts)
+      writeOne(driver, { [name]: args }, 0, counts)
       const { upsertedIds, ...rest } = counts
       return "0" in upsertedIds ? { ...rest, upsertedId: upsertedIds["0"] } : rest
     }
   }
 }
 
-/** A projected document, without asking again: it has changed since. */
-function shown(document: Fields, { projection }: Find): Fields {
+/** Applies the projection locally, because the stored document has already changed. */
+function project(document: Fields, { projection }: Find): Fields {
   return projection === undefined
     ? document
     : Object.fromEntries(Object.entries(document).filter(([field]) => projection[field] === 1))
@@ -206,7 +207,7 @@ function bulk(driver: Driver, requests: ReadonlyArray<Fields>, ordered: boolean)
   let refused: Refusal | undefined
   for (const [at, request] of requests.entries()) {
     try {
-      one(driver, request, at, counts)
+      writeOne(driver, request, at, counts)
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
       refused = new Refusal(JSON.parse(error.message), counts)
@@ -217,7 +218,7 @@ function bulk(driver: Driver, requests: ReadonlyArray<Fields>, ordered: boolean)
   return counts
 }
 
-function one(driver: Driver, request: Fields, at: number, counts: Counts): void {
+function writeOne(driver: Driver, request: Fields, at: number, counts: Counts): void {
   const [[name, value] = ["", {}]] = Object.entries(request)
   const args = value as Fields
   const find = findOf(args)
@@ -254,7 +255,7 @@ function changeOf(args: Fields): Change {
     : { update: args["update"] as Fields }
 }
 
-/** A number that is an id as a text that sorts alike; also inside `{$gt: 1}` and lists. */
+/** Converts numeric ids to strings with the same sort order, also inside `{$gt: 1}` and arrays. */
 function textId(value: Value): Value {
   if (typeof value === "number") return String(value).padStart(8, "0")
   if (Array.isArray(value)) return value.map(textId)
@@ -267,7 +268,7 @@ function withTextId(fields: Fields): Fields {
   return "_id" in fields ? { ...fields, _id: textId(fields["_id"]!) } : fields
 }
 
-/** Whether `actual` is what a unified test expects: more fields than expected do no harm. */
+/** Whether `actual` is what a unified test expects: extra fields are allowed. */
 function matches(expected: Value, actual: unknown, path = ""): boolean {
   if (Array.isArray(expected))
     return (
