@@ -1,6 +1,7 @@
 /**
- * One node: the core decides, this shell does. What a real one does with files and sockets is done here
- * with a list of batches and a queue, in the order that the core demands: write first, then promise.
+ * A minimal shell around `@distri/raft`: the package decides, and this class does the I/O. An array stands
+ * in for the disk and a queue for the network. A batch is written before its `afterPersist` messages are
+ * sent.
  */
 import {
   type Batch,
@@ -18,7 +19,7 @@ import {
 } from "@distri/raft"
 
 export class Machine {
-  /** What the log said so far: the state machine of this program is a list of words. */
+  /** The state machine of this example: the words applied so far. */
   readonly words: Array<string> = []
   /** A real shell writes these to a file and syncs it. */
   readonly disk: Array<Batch> = []
@@ -51,7 +52,7 @@ export class Machine {
     for (const message of messages) this.#send(message)
     if (persist !== undefined) {
       this.disk.push(persist)
-      for (const promise of persist.afterPersist) this.#send(promise)
+      for (const message of persist.afterPersist) this.#send(message)
       step(this.#raft, { _tag: "Persisted", batch: persist.batch }, this.#env)
     }
     for (const { kind, data, index } of commits) {

@@ -2,7 +2,7 @@
 import type { Message } from "@distri/raft"
 import { Machine } from "./Machine.ts"
 
-// Any numbers will do. These make every run the same.
+// A seeded random generator makes every run the same.
 let seed = 7
 const random = () => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647
 
@@ -14,7 +14,7 @@ const machines = new Map(
   ids.map((id) => [id, new Machine(id, ids, (message) => network.push(message), random)])
 )
 
-/** A tick for everybody, and then all messages until nobody says anything more. */
+/** Ticks every node, then delivers messages until none are left. */
 const tick = () => {
   for (const machine of machines.values()) machine.handle({ _tag: "Ticked" })
   for (let message = network.shift(); message !== undefined; message = network.shift()) {
@@ -34,20 +34,20 @@ const elect = () => {
   print(`${id} leads term ${term} after ${ticks} ticks`)
 }
 
-const say = (word: string) => {
+const propose = (word: string) => {
   const entries = [new TextEncoder().encode(word)]
   leader()!.handle({ _tag: "Proposed", token: 1, entries, timeMs: 0 })
   tick()
 }
 
 elect()
-say("hello")
-say("world")
+propose("hello")
+propose("world")
 const lost = leader()!.view.id
 machines.delete(lost)
 print(`${lost} is gone`)
 elect()
-say("again")
+propose("again")
 tick()
 for (const { view, words } of machines.values()) {
   print(`${view.id} has applied ${view.log.applied} entries: ${words.join(" ")}`)

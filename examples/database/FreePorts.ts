@@ -1,13 +1,13 @@
 /**
- * Finds loopback addresses that nobody listens on, since nodes must know each other's before the
- * first of them starts. **Gotcha**: another process may take one in between.
+ * Finds free loopback ports, because the nodes need each other's addresses before the first one starts.
+ * **Gotcha**: another process may take a port before its node does.
  */
 import { Effect } from "effect"
 import * as net from "node:net"
 
-/** `count` different addresses that were free a moment ago, in the order of their names. */
+/** `count` different addresses that were free a moment ago, sorted. */
 export const find = (count: number): Effect.Effect<ReadonlyArray<string>> =>
-  // All are held at once, so that no two are the same.
+  // All ports are bound at the same time, so that they are distinct.
   Effect.forEach(Array.from({ length: count }), () => held, { concurrency: "unbounded" }).pipe(
     Effect.scoped,
     Effect.map((addresses) => addresses.toSorted())

@@ -15,14 +15,14 @@ export class NodeFailed extends Schema.TaggedError<NodeFailed>()("NodeFailed", {
 export interface NodeProcess {
   readonly address: string
   readonly pid: number
-  /** Ends it at once, without a word to anybody. */
+  /** Kills the process with SIGKILL. */
   readonly kill: Effect.Effect<void>
 }
 
 const nodeFile = fileURLToPath(new URL("node.ts", import.meta.url))
 const startMax = "20 seconds"
 
-/** One node on each address; every one knows the others. */
+/** Starts a node on each address, with the other addresses as its seeds. */
 export const start = (addresses: ReadonlyArray<string>) =>
   Effect.forEach(
     addresses,
@@ -42,10 +42,10 @@ const startOne = Effect.fnUntraced(function* (address: string, seeds: ReadonlyAr
   )
   const ready = yield* Deferred.make<void, NodeFailed>()
   const failed = (issue: string) => new NodeFailed({ address, issue })
-  let complaint = ""
+  let errorOutput = ""
   yield* handle.stderr.pipe(
     Stream.decodeText,
-    Stream.runForEach((text) => Effect.sync(() => (complaint += text))),
+    Stream.runForEach((text) => Effect.sync(() => (errorOutput += text))),
     Effect.ignore,
     Effect.forkScoped
   )
@@ -56,12 +56,12 @@ const startOne = Effect.fnUntraced(function* (address: string, seeds: ReadonlyAr
       line.startsWith("ready on ") ? Deferred.succeed(ready, undefined) : Effect.void
     ),
     Effect.ignore,
-    Effect.andThen(Deferred.fail(ready, failed(`ended before it was ready: ${complaint}`))),
+    Effect.andThen(Deferred.fail(ready, failed(`ended before it was ready: ${errorOutput}`))),
     Effect.forkScoped
   )
   yield* Effect.timeoutOrElse(Deferred.await(ready), {
     duration: startMax,
-    orElse: () => Effect.fail(failed(`was not ready within ${startMax}: ${complaint}`))
+    orElse: () => Effect.fail(failed(`was not ready within ${startMax}: ${errorOutput}`))
   })
   return {
     address,

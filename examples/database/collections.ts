@@ -1,4 +1,4 @@
-/** What is stored. Nodes and clients share these definitions. */
+/** The collections of this example. Nodes and clients share these definitions. */
 import { Collection } from "@distri/core"
 import { ResumeToken } from "@distri/core/database/Documents"
 import { Effect, Schema } from "effect"
@@ -37,7 +37,7 @@ export class Totals extends Collection.make("totals", {
   document: Schema.Struct({ _id: Schema.String, spent: Schema.Int })
 }) {}
 
-/** How far a consumer of changes has come. */
+/** The resume token of each consumer of changes. */
 export class Progress extends Collection.make("progress", {
   document: Schema.Struct({ _id: Schema.String, token: ResumeToken })
 }) {}

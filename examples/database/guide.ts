@@ -1,4 +1,4 @@
-/** Runs all that docs/database.md shows, in order, on two nodes in this process: `node guide.ts` */
+/** Runs the examples of docs/database.md, in order, on two nodes in this process: `node guide.ts` */
 import { Client, type Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Console, Effect, Layer } from "effect"

@@ -12,7 +12,7 @@ export class SignUp extends Service.make("SignUp", {
   payload: Schema.Struct({ name: Schema.String, email: Schema.String, city: Schema.String }),
   success: Schema.String,
   error: Schema.Union([EmailTaken, WriteError]),
-  repeat: "keyed" // it may be sent again, since its write is named after the request
+  repeat: "keyed" // safe to retry, because the write uses the request's idempotency key
 }) {}
 
 export class Services extends RpcGroup.make(SignUp) {}

@@ -1,4 +1,4 @@
-/** Services that say who may call them. */
+/** Services that restrict their callers. */
 import { Service } from "@distri/core"
 import { Schema } from "effect"
 

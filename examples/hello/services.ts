@@ -1,4 +1,4 @@
-/** What both sides share: one service, and the group it is offered in. */
+/** The service and its group, shared by the node and the client. */
 import { Service } from "@distri/core"
 import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -6,7 +6,7 @@ import { RpcGroup } from "effect/rpc"
 export class Shout extends Service.make("Shout", {
   payload: Schema.String,
   success: Schema.String,
-  repeat: "pure" // it computes only, so it may be sent again elsewhere
+  repeat: "pure" // no side effects, so it can be retried on another node
 }) {}
 
 export class Services extends RpcGroup.make(Shout) {}

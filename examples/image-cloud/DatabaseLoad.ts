@@ -11,7 +11,7 @@ import * as Documents from "./Documents.ts"
 import type { Load } from "./LoadTest.ts"
 import * as Nodes from "./Nodes.ts"
 
-/** A node does not have what the clients were told is saved. */
+/** A node lacks a write that was acknowledged. */
 export class NotSaved extends Schema.TaggedError<NotSaved>()("NotSaved", {
   issue: Schema.String
 }) {
@@ -20,7 +20,7 @@ export class NotSaved extends Schema.TaggedError<NotSaved>()("NotSaved", {
   }
 }
 
-/** Each client changes the same document of its own, in four steps. */
+/** Each client works on its own document, in four steps. */
 export const make = (clients: number, collection: string): Load<Client> => ({
   title: "database",
   clients,
@@ -50,14 +50,14 @@ export const make = (clients: number, collection: string): Load<Client> => ({
   }
 })
 
-/** What is on every node after the load, and what is not as it should be. */
+/** The result of checking every node after the load. */
 export interface Saved {
-  /** Documents that every node has, updated. */
+  /** The number of updated documents on the node that has the fewest. */
   readonly saved: number
   readonly issues: ReadonlyArray<string>
 }
 
-/** Looks whether every node has the same `expected` documents, each of them updated. */
+/** Checks that every node has the same `expected` documents, each of them updated. */
 export const check = Effect.fnUntraced(function* (
   seeds: ReadonlyArray<Address.Address>,
   collection: string,

@@ -1,5 +1,5 @@
 /**
- * The database services by name and bytes, as a program without their types would use them.
+ * Calls the database services by name with JSON bytes, as a program without their types would.
  */
 import { type Address, type CallOptions, Client } from "@distri/core"
 import * as Effect from "effect/Effect"
@@ -27,9 +27,9 @@ const send = Effect.fnUntraced(function* <A>(
   const bytes = new TextEncoder().encode(JSON.stringify(data))
   const options: CallOptions = { timeout, ...(node !== undefined && { node }) }
   const answer = yield* client.sendDataWithParams(bytes, service, params, options).pipe(
-    // A client goes elsewhere when a node is busy; who names a node has to wait for that one.
+    // The client retries on another node by itself, but a call to a named node has to be retried here.
     Effect.retry({
-      while: ({ _tag }) => node !== undefined && notNow.includes(_tag),
+      while: ({ _tag }) => node !== undefined && retryableErrors.includes(_tag),
       schedule: Schedule.spaced("200 millis"),
       times: 100
     })
@@ -37,15 +37,15 @@ const send = Effect.fnUntraced(function* <A>(
   return yield* Effect.orDie(Schema.decodeEffect(reply)(new TextDecoder().decode(answer)))
 })
 
-/** The node did nothing, and will in a moment. */
-const notNow = ["Overloaded", "NotReady", "Draining", "CloudUnreachable"]
+/** Temporary errors after which the request is known not to have run. */
+const retryableErrors = ["Overloaded", "NotReady", "Draining", "CloudUnreachable"]
 
 const AnyReply = Schema.fromJsonString(Schema.Unknown)
 
 export const createCollection = (name: string) => send("CreateCollection", [], name, AnyReply)
 export const deleteCollection = (name: string) => send("DeleteCollection", [], name, AnyReply)
 
-/** The id of the new document. */
+/** Adds a document and returns its id. */
 export const add = (collection: string, document: Document) =>
   Effect.map(send("AddDocument", [collection], document, Changed), ({ _id }) => _id)
 

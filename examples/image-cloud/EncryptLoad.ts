@@ -9,15 +9,15 @@ import type { Load } from "./LoadTest.ts"
 import * as Picture from "./Picture.ts"
 
 const tasksEach = 10
-/** What the pictures and replies of all clients may take at a time. */
+/** The memory budget for the pictures and replies of all clients. */
 const memoryMaxBytes = 512 * 1024 * 1024
 /** A reply has four times the bytes of its picture, and for a moment exists twice. */
 const bytesPerByte = 10
 
-/** `base`: the user's picture, which every client varies. */
+/** `base` is the user's picture. Each client sends a variant of it. */
 export const make = (clients: number, base: Picture.Picture | undefined) => {
   const taskBytes = bytesPerByte * Picture.ofClient(base, 0).bytes.length
-  const room = Semaphore.makeUnsafe(Math.max(1, Math.floor(memoryMaxBytes / taskBytes)))
+  const memoryPermits = Semaphore.makeUnsafe(Math.max(1, Math.floor(memoryMaxBytes / taskBytes)))
   return {
     title: "encrypt",
     clients,
@@ -30,7 +30,7 @@ export const make = (clients: number, base: Picture.Picture | undefined) => {
         yield* Encryption.check(picture, sealed)
       })
       return tally
-        .counted(room.withPermit(task))
+        .counted(memoryPermits.withPermit(task))
         .pipe(Effect.replicateEffect(tasksEach, { discard: true }))
     }
   } satisfies Load<unknown> as Load<

@@ -1,7 +1,7 @@
 /**
  * Encrypts one picture on the cloud, opens the reply here and compares it bit for bit.
  *
- * Opening takes a decoder, so only a few are open at a time, however many replies have arrived.
+ * Opening a reply needs an image decoder, so a semaphore limits how many replies are opened at once.
  */
 import { Client } from "@distri/core"
 import { Carrier, Encrypt, openImage } from "@distri/image"

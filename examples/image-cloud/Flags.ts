@@ -1,5 +1,5 @@
 /**
- * The flags of the commands, checked: what a handler gets is usable.
+ * Defines and validates the flags that the commands share.
  */
 import { type Unusable, unusable } from "@distri/cli/Program"
 import { Address } from "@distri/core"
@@ -11,7 +11,7 @@ import { resolve } from "node:path"
 
 export type Addresses = readonly [Address.Address, ...ReadonlyArray<Address.Address>]
 
-/** A number of things to start, 1 to `most`; also as people write it: 2,500 or 2_500. */
+/** An integer flag from 1 to `most`. Accepts digit separators: 2,500 or 2_500. */
 export const count = (name: string, most: number) =>
   Flag.String(name).pipe(
     Flag.filterMap(
@@ -26,7 +26,7 @@ export const count = (name: string, most: number) =>
     )
   )
 
-/** A file or folder, as seen from where the command was called: pnpm runs it in the folder of the project. */
+/** A path relative to the user's working directory. pnpm runs scripts in the project folder instead. */
 export const path = (name: string) =>
   Flag.String(name).pipe(Flag.map((given) => resolve(process.env["INIT_CWD"] ?? "", given)))
 
@@ -49,13 +49,13 @@ export const key = path("key").pipe(
   )
 )
 
-/** Every process of this program reads the variable, also those that a test starts. */
+/** Sets DISTRI_KEY, so that child processes inherit the key. */
 export const useKey = (file: Option.Option<string>) =>
   Effect.sync(() => {
     if (Option.isSome(file)) process.env["DISTRI_KEY"] = file.value
   })
 
-/** Reads `--ips`. Without a key no address of another machine can be right. */
+/** Parses `--ips`. Without a key, only loopback addresses are allowed. */
 export const addresses = Effect.fnUntraced(function* (
   ips: Option.Option<string>
 ): Effect.fn.Return<Option.Option<Addresses>, Unusable> {
@@ -72,11 +72,11 @@ export const addresses = Effect.fnUntraced(function* (
       return yield* unusable(`--ips: ${address} has no port; write it like 127.0.0.1:7400`)
     }
   }
-  // A list has at least one part.
+  // `Address.list` never returns an empty list.
   return Option.some(list.success as unknown as Addresses)
 })
 
-/** The addresses, in a mode that cannot do without. */
+/** Returns the addresses, or fails because `mode` requires `--ips`. */
 export const needed = (mode: string, ips: Option.Option<Addresses>) =>
   Option.match(ips, {
     onNone: () => unusable(`--mode ${mode} needs --ips, such as 127.0.0.1:7400,127.0.0.1:7401`),

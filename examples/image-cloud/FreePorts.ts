@@ -1,10 +1,10 @@
 /**
- * Finds loopback addresses that nobody listens on.
+ * Finds free loopback ports.
  *
  * Nodes must know each other's addresses before the first of them starts, so the ports cannot be
- * chosen by the nodes themselves. They lie below those that systems give to who dials: else another
- * connection could take the port of a node that is away for a moment. **Gotcha**: another process may
- * take one before the node does.
+ * chosen by the nodes themselves. The ports are below the ephemeral range, so that an outgoing connection
+ * cannot take the port of a restarting node. **Gotcha**: another process may take a port before its node
+ * does.
  */
 import { Address } from "@distri/core"
 import * as Effect from "effect/Effect"

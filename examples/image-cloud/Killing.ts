@@ -1,13 +1,13 @@
 /**
  * Kills the servers of a cloud one after the other, as a power cut would, and starts each again.
  *
- * The next one is killed only when the last is ready again: a majority is all that a cloud needs.
+ * A server is killed only when the previous one is ready again, so that the cloud keeps its majority.
  */
 import * as Effect from "effect/Effect"
 import { Screen } from "./Screen.ts"
 import type { Child, ServersFailed } from "./Servers.ts"
 
-/** Goes on until it is interrupted. Fails when a server does not start again. */
+/** Runs until it is interrupted. Fails when a server does not start again. */
 export const run = Effect.fnUntraced(function* (
   children: ReadonlyArray<Child>,
   everySeconds: number
@@ -20,7 +20,7 @@ export const run = Effect.fnUntraced(function* (
     const victim = now[at]!
     yield* victim.kill
     yield* victim.ended
-    const successor = yield* victim.again
+    const successor = yield* victim.restart
     now[at] = successor
     yield* screen.say(
       `Server ${victim.address} (pid ${victim.pid}) was killed; it is back (pid ${successor.pid})`

@@ -1,8 +1,8 @@
 /**
  * Runs many clients against a cloud at once, each with connections of its own.
  *
- * A client comes in when few others are still connecting: thousands of handshakes in one moment
- * would measure how long this one process takes for them.
+ * Only a few clients connect at a time. With thousands of simultaneous handshakes, the test would measure
+ * this process instead of the cloud.
  */
 import { type Address, Client } from "@distri/core"
 import * as Clock from "effect/Clock"
@@ -19,7 +19,7 @@ export interface Load<R> {
   readonly title: string
   readonly clients: number
   readonly tasksEach: number
-  /** Everything one client does. It counts its tasks itself. */
+  /** Runs one client, which records its tasks in `tally`. */
   readonly client: (tally: Tally, client: number) => Effect.Effect<void, never, R>
 }
 
@@ -30,10 +30,10 @@ export interface Outcome {
   readonly work: Nodes.Work
 }
 
-/** Clients that connect at the same time. */
+/** The most clients that connect at the same time. */
 const connectingMax = 64
 
-/** Ends when the client has heard of a node; without one, its first task says why. */
+/** Waits until the client knows a node. After a timeout, the client's first task reports the error. */
 const connected = Effect.flatMap(Client, ({ nodes }) =>
   nodes.pipe(
     Stream.filter((views) => views.size > 0),
@@ -53,15 +53,15 @@ export const run = Effect.fnUntraced(function* <R>(
   const line = () =>
     `${load.title}: ${tally.ended} of ${tally.tasks} tasks, ${tally.ended - tally.done} failed, ${running} clients`
 
-  const door = yield* Semaphore.make(connectingMax)
-  const enter = door.withPermit(
+  const connectPermits = yield* Semaphore.make(connectingMax)
+  const connect = connectPermits.withPermit(
     Effect.tap(Layer.build(Client.layer({ seeds })), (context) =>
       Effect.provide(connected, context)
     )
   )
   const client = (index: number) =>
     Effect.gen(function* () {
-      const context = yield* enter
+      const context = yield* connect
       running++
       yield* Effect.provide(load.client(tally, index), context)
     }).pipe(Effect.scoped, Effect.ensuring(Effect.sync(() => running--)))

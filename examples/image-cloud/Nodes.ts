@@ -1,5 +1,5 @@
 /**
- * What the nodes of a cloud say about themselves.
+ * Collects the statistics of a cloud's nodes.
  */
 import { type Address, Client, Stats } from "@distri/core"
 import * as Effect from "effect/Effect"
@@ -7,7 +7,9 @@ import * as Result from "effect/Result"
 
 export type Reports = ReadonlyMap<string, Stats.Stats>
 
-/** The reports of all nodes that answer. A client of its own asks, so a load does not hold it up. */
+/**
+ * Returns the stats of all nodes that respond. Uses a separate client, so that the load does not delay it.
+ */
 export const reports = (seeds: ReadonlyArray<Address.Address>) =>
   Effect.gen(function* () {
     const client = yield* Client
@@ -25,7 +27,7 @@ export interface Work {
   readonly completionMs: number
 }
 
-/** What was done between two reports. A node that died has taken its numbers with it. */
+/** The work done between two reports. The counters of a node that has died are lost. */
 export const workSince = (before: Reports, after: Reports): Work => {
   const shares = new Map<string, number>()
   let completed = 0

@@ -32,7 +32,7 @@ export const run = Effect.fnUntraced(
     const start = yield* Clock.monotonicTimeNanos
     const sealed = yield* Encryption.encrypt(picture)
     const tookMs = Number((yield* Clock.monotonicTimeNanos) - start) / 1e6
-    // Nothing is left behind when there was nothing to save.
+    // The folder is created only now, so that a failed call leaves nothing behind.
     const file = yield* sealedFile(out, picture)
     const fs = yield* FileSystem.FileSystem
     yield* fs
@@ -70,7 +70,7 @@ export const run = Effect.fnUntraced(
   (effect, { ips }) => effect.pipe(Effect.provide([Encryption.layer, Client.layer({ seeds: ips })]))
 )
 
-/** A file that does not exist yet: nothing of the user's is ever replaced. */
+/** Returns the path for the sealed picture. Fails if the file exists, so that nothing is overwritten. */
 const sealedFile = Effect.fnUntraced(function* (
   out: Option.Option<string>,
   picture: Picture.Picture

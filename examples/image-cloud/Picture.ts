@@ -1,5 +1,5 @@
 /**
- * The pictures that are encrypted: the user's own, or one that is painted.
+ * Provides the pictures to encrypt: the user's file, or a generated sample.
  */
 import { unusable } from "@distri/cli/Program"
 import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "@distri/image"
@@ -10,17 +10,17 @@ import type { PlatformError } from "effect/PlatformError"
 import * as path from "node:path"
 
 export interface Picture {
-  /** For people, and for names of files. */
+  /** Used in messages and file names. */
   readonly name: string
   readonly bytes: Uint8Array
 }
 
 const inMebibytes = (bytes: number) => `${(bytes / 1024 / 1024).toFixed(1)} MiB`
-/** What tells the pictures of two clients apart. */
+/** The size of the client number that is appended to make each client's picture unique. */
 const numberBytes = 4
 /** With 4 bits of each sample instead of 2, a picture twice as large fits the answer. */
 const hiddenMaxBytes = 2 * contentMaxBytes - numberBytes
-/** Sealed, but not hidden in a picture, it grows by some bytes only. */
+/** The limit for a picture that is only sealed, not hidden in a cover. Sealing adds just a few bytes. */
 const sealedMaxBytes = 4 * contentMaxBytes - 65_536
 
 const readable = <A>(file: string, reading: Effect.Effect<A, PlatformError>) =>
@@ -40,7 +40,7 @@ export const load = Effect.fnUntraced(function* (file: Option.Option<string>) {
   const fs = yield* FileSystem.FileSystem
   const { size, type } = yield* readable(file.value, fs.stat(file.value))
   if (type !== "File") {
-    return yield* unusable(`${file.value} is no file; name a picture with --image`)
+    return yield* unusable(`${file.value} is not a file; name a picture with --image`)
   }
   const bytes = Number(size)
   if (bytes === 0) return yield* unusable(`${file.value} is empty; name a picture with --image`)
@@ -55,15 +55,15 @@ export const load = Effect.fnUntraced(function* (file: Option.Option<string>) {
   } satisfies Picture as Picture
 })
 
-/** How a picture of this size is hidden, so that the result fits an answer. */
+/** Chooses how to hide the picture so that the result fits in a reply. */
 export const optionsFor = ({ bytes }: Picture): HideOptions => {
   if (bytes.length > hiddenMaxBytes) return { carrier: "none" }
   return bytes.length > contentMaxBytes ? { bits: 4 } : {}
 }
 
 /**
- * The picture of client number `client`; no two are the same. Without a base it is a small painted
- * one; otherwise the base with the number behind its end, where no decoder looks.
+ * Returns a unique picture for a client. Without `base`, generates a small one. Otherwise appends the
+ * client's number to `base`; image decoders ignore trailing bytes.
  */
 export const ofClient = (base: Picture | undefined, client: number): Picture => {
   const name = `picture ${client}`

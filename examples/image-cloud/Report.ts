@@ -5,10 +5,10 @@ import type { Outcome } from "./LoadTest.ts"
 
 const row = (label: string, value: string) => `  ${`${label}:`.padEnd(24)}${value}`
 const ms = (value: number) => `${value.toFixed(1)} ms`
-/** To the hundredth: what a reader or a program can use. */
+/** Rounds to two decimal places. */
 export const rounded = (value: number) => Math.round(value * 100) / 100
 
-/** What `saved` counts differs between the tests; `label` says what. */
+/** The count of verified results. Each test counts something different, which `label` names. */
 export interface Saved {
   readonly label: string
   readonly count: number

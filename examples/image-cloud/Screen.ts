@@ -1,7 +1,7 @@
 /**
- * Where a command writes: text for people, one line of progress, and one result for programs.
+ * Writes a command's output: text, a progress line, and the result as JSON.
  *
- * With `--json` the result is the last line of stdout, and everything for people goes to stderr.
+ * With `--json` the result is the last line of stdout, and all other text goes to stderr.
  * Progress is always on stderr: redrawn on a terminal, a plain line every 5 seconds elsewhere.
  */
 import * as Context from "effect/Context"
@@ -13,7 +13,7 @@ export class Screen extends Context.Service<
   Screen,
   {
     readonly say: (text: string) => Effect.Effect<void>
-    /** Shows what `line` returns, again and again, while `work` runs. */
+    /** Shows the result of `line` periodically while `work` runs. */
     readonly progress: <A, E, R>(
       line: () => string,
       work: Effect.Effect<A, E, R>
@@ -28,7 +28,7 @@ export class Screen extends Context.Service<
 const make = (json: boolean) => {
   const { stderr, stdout } = process
   const terminal = stderr.isTTY === true
-  const people = json ? stderr : stdout
+  const textOutput = json ? stderr : stdout
   let shown = false
   const clear = () => {
     if (shown) stderr.write("\r\u001B[K")
@@ -43,7 +43,7 @@ const make = (json: boolean) => {
     say: (text) =>
       Effect.sync(() => {
         clear()
-        people.write(`${text}\n`)
+        textOutput.write(`${text}\n`)
       }),
     progress: (line, work) =>
       Effect.raceFirst(

@@ -15,7 +15,7 @@ import { Screen } from "./Screen.ts"
 /** The exit status of a server whose address is taken. */
 export const addressInUseStatus = 75
 
-/** The address is taken; whoever chose it may choose another. */
+/** The address is in use. The exit status lets the parent process retry with another port. */
 export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInUse", {
   issue: Schema.String
 }) {
@@ -26,9 +26,9 @@ export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInU
 }
 
 /**
- * Serves on the first address; the others are the rest of the cloud. `data`: the folder for its part
- * of the log; without one it is kept in memory. `attached`: stop when stdin
- * ends, as it does when the process that started this one is gone, however it went.
+ * Serves on the first address, with the others as seeds. `data` is the folder for the log, which is
+ * otherwise kept in memory. With `attached`, the node stops when stdin closes, which happens when the
+ * parent process exits or is killed.
  */
 export const serve = Effect.fnUntraced(function* (
   [listen, ...seeds]: readonly [Address.Address, ...ReadonlyArray<Address.Address>],

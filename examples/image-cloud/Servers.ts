@@ -1,8 +1,7 @@
 /**
  * Starts the servers of a cloud, each a process of its own, and stops them when the scope closes.
  *
- * A server that dies meanwhile is reported in a line, and the run goes on: that is what a cloud is
- * for. Only when all are gone is there nothing to wait for.
+ * If a server dies, a line is printed and the run continues. The run fails only when all servers have died.
  */
 import type { Address } from "@distri/core"
 import * as Deferred from "effect/Deferred"
@@ -40,7 +39,7 @@ export interface Options {
   readonly count: number
   /** A folder in which each server has one of its own. Default: they keep the log in memory. */
   readonly data?: string | undefined
-  /** One server after the other is killed with SIGKILL, so often, and started again. */
+  /** At this interval, the next server in turn is killed with SIGKILL and restarted. */
   readonly killEverySeconds?: number | undefined
 }
 
@@ -92,13 +91,13 @@ export interface Child {
   readonly address: Address.Address
   readonly pid: number
   readonly ended: Effect.Effect<{ readonly how: string; readonly status: number | undefined }>
-  /** Ends the process at once: it writes and says nothing more. */
+  /** Kills the process with SIGKILL. */
   readonly kill: Effect.Effect<void>
-  /** Starts it again, as it was started, once it has ended. Ends when it is ready. */
-  readonly again: Effect.Effect<Child, ServersFailed>
+  /** Restarts the exited server with the same arguments, and waits until it is ready. */
+  readonly restart: Effect.Effect<Child, ServersFailed>
 }
 
-/** One attempt has ports of its own; when one server fails, all of it is taken down. */
+/** Starts all servers on newly chosen ports. If one fails to start, stops the others. */
 const attempt = Effect.fnUntraced(function* ({ count, data }: Options) {
   const scope = yield* Effect.flatMap(Effect.scope, (scope) => Scope.fork(scope, "parallel"))
   const addresses = yield* FreePorts.find(count)
@@ -145,7 +144,7 @@ const startOne: (
     )
   )
   const ready = yield* Deferred.make<void>()
-  let complaint = ""
+  let errorOutput = ""
   const read = (output: typeof handle.stdout, onLine: (line: string) => Effect.Effect<void>) =>
     output.pipe(
       Stream.decodeText,
@@ -159,7 +158,7 @@ const startOne: (
     return line.startsWith("stopped ") ? Effect.void : screen.say(`  ${address}: ${line}`)
   })
   yield* read(handle.stderr, (line) => {
-    complaint = line
+    errorOutput = line
     return Effect.void
   })
 
@@ -172,15 +171,15 @@ const startOne: (
   yield* Deferred.await(ready).pipe(
     Effect.raceFirst(
       Effect.flatMap(ended, ({ how, status }) =>
-        failed(`${how} before it was ready: ${complaint}`, status === addressInUseStatus)
+        failed(`${how} before it was ready: ${errorOutput}`, status === addressInUseStatus)
       )
     ),
     Effect.timeoutOrElse({
       duration: startMax,
-      orElse: () => failed(`was not ready within ${startMax}: ${complaint}`)
+      orElse: () => failed(`was not ready within ${startMax}: ${errorOutput}`)
     })
   )
   const kill = Effect.ignore(handle.kill({ killSignal: "SIGKILL" }))
-  const again = Effect.provideContext(startOne(addresses, data), context)
-  return { address, pid: handle.pid, ended, kill, again } satisfies Child as Child
+  const restart = Effect.provideContext(startOne(addresses, data), context)
+  return { address, pid: handle.pid, ended, kill, restart } satisfies Child as Child
 })

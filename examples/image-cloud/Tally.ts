@@ -10,7 +10,7 @@ export class Tally {
   /** Tasks that will be tried. */
   readonly tasks: number
   done = 0
-  /** Tasks whose end is known: done, or given up. */
+  /** Tasks that have succeeded or failed. */
   ended = 0
   private readonly responsesMs: Array<number> = []
   private readonly reasons = new Map<string, number>()
@@ -33,7 +33,7 @@ export class Tally {
     })
   }
 
-  /** Counts `task` as done when it succeeds, and notes why when it does not. Says which it was. */
+  /** Runs `task` and records its success or its error message. Returns whether it succeeded. */
   counted<E extends { readonly message: string }, R>(
     task: Effect.Effect<unknown, E, R>
   ): Effect.Effect<boolean, never, R> {

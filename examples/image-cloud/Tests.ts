@@ -18,7 +18,7 @@ import * as Report from "./Report.ts"
 import { Screen } from "./Screen.ts"
 import * as Servers from "./Servers.ts"
 
-/** The test ran to its end, and not all was right. */
+/** The test finished, but a task or a check failed. */
 export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", {
   issue: Schema.String
 }) {
@@ -30,17 +30,17 @@ export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", {
 export interface Options {
   readonly clients: number
   readonly servers: number
-  /** For servers of its own: where they keep the log, and how often one is killed. */
+  /** `data` and `killEverySeconds` apply only if the test starts its own servers (see `Servers.Options`). */
   readonly data: string | undefined
   readonly killEverySeconds: number | undefined
   /** A running cloud. None: the test starts `servers` of its own. */
   readonly ips: Option.Option<Addresses>
   readonly image: Option.Option<string>
-  /** Print what every node says about itself. */
+  /** Print every node's statistics. */
   readonly report: boolean
 }
 
-/** Clients that encrypt. `shares`: also say how the work was spread. */
+/** Runs the encryption load. With `shares`, also prints each node's share of the tasks. */
 export const encrypt = Effect.fnUntraced(function* (options: Options, shares: boolean) {
   const screen = yield* Screen
   const base = Option.isNone(options.image) ? undefined : yield* Picture.load(options.image)
@@ -57,7 +57,7 @@ export const encrypt = Effect.fnUntraced(function* (options: Options, shares: bo
   )
 }, Effect.provide(Encryption.layer))
 
-/** Clients that write and read one collection, and then a look at every node's copy of it. */
+/** Runs the database load, then checks every node's copy of the collection. */
 export const database = Effect.fnUntraced(function* (options: Options) {
   const screen = yield* Screen
   yield* onCloud(options, (seeds) =>
@@ -72,7 +72,7 @@ export const database = Effect.fnUntraced(function* (options: Options) {
       )
       for (const issue of issues) yield* screen.say(`  Not right: ${issue}`)
       yield* conclude(options, seeds, outcome, entries, issues)
-      // A cloud that was here before keeps nothing of the test.
+      // On an existing cloud, remove the test's data.
       if (Option.isSome(options.ips)) yield* Documents.deleteCollection(collection)
     }).pipe(Effect.provide(Client.layer({ seeds })))
   )

@@ -47,7 +47,7 @@ export const run = (file: "main.ts" | "demo.ts", ...args: ReadonlyArray<string>)
 export const lastLine = ({ stdout }: Ended): unknown =>
   JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "")
 
-/** The servers that a command says it has started. */
+/** Parses the started servers from a command's output. */
 export const serversIn = (text: string) =>
   Array.from(text.matchAll(/^ {2}(\S+) {2}pid (\d+)$/gm), ([, address, pid]) => ({
     address: address!,

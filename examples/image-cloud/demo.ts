@@ -1,5 +1,5 @@
 /**
- * Everything at once, in a few seconds: node processes form a cloud, a client encrypts a picture
+ * A demo that takes a few seconds: node processes form a cloud, a client encrypts a picture
  * and opens it again, documents are written and read on every node, and the nodes report.
  *
  *   node demo.ts --image photo.jpg --nodes 3
@@ -120,7 +120,7 @@ const run = Effect.fnUntraced(
       yield* screen.say(`\n${ok ? "All was right." : "Not all was right; see above."}`)
       const stats = yield* Effect.forEach(reports.values(), encodeStats)
       yield* screen.result({ ok, nodes, image: one, encrypt, db, stats })
-      if (!ok) return yield* Program.unusable("the demo did not go as it should")
+      if (!ok) return yield* Program.unusable("a check of the demo failed")
     }).pipe(Effect.provide(Client.layer({ seeds: addresses, warm: nodes })))
   },
   Effect.provide(Encryption.layer),

@@ -196,7 +196,7 @@ const unusable = (
     [`${encrypt} --n 2,500 --image ${files.none}`, /there is no file .*none\.jpg/],
     [`${encrypt} --n-servers 99`, /--n-servers: "99".*from 1 to/],
     [`${encrypt} --image ${files.none}`, /no file .*none\.jpg/],
-    [`${encrypt} --image ${files.folder}`, /is no file/],
+    [`${encrypt} --image ${files.folder}`, /is not a file/],
     [`${encrypt} --image ${files.empty}`, /is empty/],
     [`-- ${encrypt} --image ${files.large}`, /16\.0 MiB.*at most 15\.9 MiB; save it smaller/],
     ["--mode test-servers --ips 127.0.0.1:1", /leave out --ips/],

@@ -20,7 +20,7 @@ import * as Tests from "./Tests.ts"
 /** The client load of `test-servers`. */
 const clientsOfTestServers = 100
 
-/** Each is a process with a core's work to do; more say nothing about a cloud. */
+/** Each server can keep a core busy, so more servers on one machine would only measure the machine. */
 const serversMax = 32
 
 const flags = {
@@ -56,19 +56,19 @@ const flags = {
     Flag.optional,
     Flag.withMetavar("DIR"),
     Flag.withDescription(
-      "Keep the log on disk: a server in DIR, a test that starts servers in a folder of DIR for each. Default: in memory"
+      "Keep the log on disk in DIR. A test gives each of its servers a subfolder. Default: in memory"
     )
   ),
   killEvery: Flags.count("kill-every", 3600).pipe(
     Flag.optional,
     Flag.withMetavar("SECONDS"),
     Flag.withDescription(
-      "In a test that starts servers: kill one with SIGKILL so often, in turn, and start it again"
+      "In a test that starts servers: kill one with SIGKILL at this interval, in turn, and start it again"
     )
   ),
   report: Flag.Boolean("report").pipe(
     Flag.withDefault(false),
-    Flag.withDescription("Print what every node says about its work")
+    Flag.withDescription("Print every node's statistics")
   ),
   key: Flags.key,
   json: Flags.json,
@@ -131,5 +131,5 @@ const runMode = Effect.fnUntraced(function* (
   }
 })
 
-// A server that is told to stop has done what it was started for.
+// SIGTERM or Ctrl-C is the normal way to stop a server, so a server exits with 0.
 Program.run(command, () => (serving ? 0 : 130))

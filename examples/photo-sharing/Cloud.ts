@@ -1,4 +1,4 @@
-/** Starts the processes of the example: three nodes with a new key, in a folder that goes with them. */
+/** Starts the processes of the example: three nodes with a new key, in a temporary folder. */
 import { unusable } from "@distri/cli/Program"
 import { samplePicture } from "@distri/image"
 import { Invite, KeyFile } from "@distri/node"
@@ -11,7 +11,7 @@ import { randomBytes } from "node:crypto"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 
-/** Runs Node.js on some machine. */
+/** Spawns Node.js, locally or (in tests) in a network namespace. */
 export type Machine = (
   args: ReadonlyArray<string>,
   options: { readonly cwd: string; readonly env: Record<string, string> }
@@ -27,12 +27,12 @@ export const start = Effect.fnUntraced(function* (
   options: Parameters<Machine>[1]
 ) {
   const child = machine([join(import.meta.dirname, file), ...args], options)
-  const [news, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const [hasNewLine, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
   const unread: Array<string> = []
   for (const input of [child.stdout!, child.stderr!])
     createInterface({ input }).on("line", (line) => {
       unread.push(line)
-      news.openUnsafe()
+      hasNewLine.openUnsafe()
     })
   child.once("close", () => ended.openUnsafe())
   const stop = Effect.andThen(
@@ -45,23 +45,23 @@ export const start = Effect.fnUntraced(function* (
     while (true) {
       const at = unread.findIndex((line) => pattern.test(line))
       if (at >= 0) return unread.splice(at, 1)[0]!
-      news.closeUnsafe()
-      yield* news.await
+      hasNewLine.closeUnsafe()
+      yield* hasNewLine.await
     }
   })
   const failed = (pattern: RegExp) =>
     Effect.andThen(Effect.timeoutOption(ended.await, "1 minute"), () =>
-      unusable(`${file} did not say ${pattern}, but:\n${unread.join("\n")}`)
+      unusable(`${file} did not print ${pattern}; its output was:\n${unread.join("\n")}`)
     )
   return {
     stop,
     type: (line: string) => Effect.sync(() => void child.stdin!.write(`${line}\n`)),
-    /** Waits for a line that matches, and takes it. */
-    says: (pattern: RegExp) => Effect.raceFirst(take(pattern), failed(pattern))
+    /** Waits for an output line that matches, and consumes it. */
+    awaitLine: (pattern: RegExp) => Effect.raceFirst(take(pattern), failed(pattern))
   }
 })
 
-/** A node on each machine, at its address. The folder has the photograph `lake.jpg`. */
+/** Starts a node on each machine. The returned folder contains the photograph `lake.jpg`. */
 export const startCloud = Effect.fnUntraced(function* (
   machines: ReadonlyArray<readonly [address: string, Machine]>
 ) {
@@ -79,8 +79,8 @@ export const startCloud = Effect.fnUntraced(function* (
       DISTRI_SELF: address,
       DISTRI_DATA: `node-${at}`
     }
-    return Effect.flatMap(start(machine, ["node.ts"], { cwd: folder, env }), ({ says }) =>
-      says(/^ready/)
+    return Effect.flatMap(start(machine, ["node.ts"], { cwd: folder, env }), ({ awaitLine }) =>
+      awaitLine(/^ready/)
     )
   }
   yield* Effect.forEach(machines, startNode, { concurrency: "unbounded" }).pipe(

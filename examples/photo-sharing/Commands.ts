@@ -1,4 +1,4 @@
-/** What a person can type at the prompt of a peer. Each command returns what to show. */
+/** The commands of a peer's prompt. Each returns the text to show. */
 import { errorLine, unusable } from "@distri/cli/Program"
 import { type GrantStatus, Peer, type ResourceRequest, Service } from "@distri/core"
 import * as Effect from "effect/Effect"
@@ -9,7 +9,9 @@ import { hash } from "node:crypto"
 import { basename } from "node:path"
 import { draw, Screen } from "./Screen.ts"
 
-/** Peers call each other's services, too. The schema keeps control characters from the other's terminal. */
+/**
+ * A chat message between peers. The schema rejects control characters, to protect the receiver's terminal.
+ */
 export class Say extends Service.make("Say", {
   payload: Schema.String.check(Schema.isPattern(/^\P{Cc}{1,500}$/u))
 }) {}

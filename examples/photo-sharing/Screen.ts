@@ -1,4 +1,4 @@
-/** A prompt with lines that appear above it, and pictures made of characters. */
+/** The terminal UI: a prompt, output lines above the prompt, and pictures drawn with characters. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -12,7 +12,7 @@ const clearLine = "\r\u001B[K"
 export class Screen extends Context.Service<
   Screen,
   {
-    /** What is typed, until the input ends. */
+    /** The lines that the user types. */
     readonly lines: (prompt: string) => Stream.Stream<string>
     readonly say: (text: string) => Effect.Effect<void>
     /** Shown until the next `say`. */
@@ -46,7 +46,7 @@ export class Screen extends Context.Service<
   )
 }
 
-/** Two pixels in each character. Empty if the bytes are no picture, or the output is no terminal. */
+/** Draws two pixels per character. Returns "" if the bytes are not a picture or stdout is not a terminal. */
 export const draw = (bytes: Uint8Array): Effect.Effect<string> =>
   Effect.tryPromise(async () => {
     if (!stdout.isTTY) return ""

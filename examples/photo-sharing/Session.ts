@@ -8,12 +8,15 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { run, Say, showGrant, showRequest } from "./Commands.ts"
 import { Screen } from "./Screen.ts"
 
-const hear = Effect.fnUntraced(function* (text: string) {
+const showMessage = Effect.fnUntraced(function* (text: string) {
   const caller = yield* PeerIdentity
   if (caller._tag === "Client") yield* (yield* Screen).say(`* ${caller.name} says: ${text}`)
 })
 
-const news = <A>(changes: Stream.Stream<ListChange<A>, CloudError>, show: (item: A) => string) =>
+const showChanges = <A>(
+  changes: Stream.Stream<ListChange<A>, CloudError>,
+  show: (item: A) => string
+) =>
   eachItem(changes).pipe(
     Stream.runForEach((item) => Screen.use(({ say }) => say(`* ${show(item)}`))),
     Effect.forkScoped
@@ -24,10 +27,10 @@ export const session = (folder: string) =>
     const peer = yield* Peer
     const { lines, say } = yield* Screen
     yield* say(`${peer.name} is online; help lists the commands`)
-    yield* news(peer.inboxQueueChanges, showRequest)
-    yield* news(peer.pendingApprovalChanges, showRequest)
-    yield* news(peer.sharedImagesChanges, showGrant)
-    yield* news(peer.availableResourcesChanges, showGrant)
+    yield* showChanges(peer.inboxQueueChanges, showRequest)
+    yield* showChanges(peer.pendingApprovalChanges, showRequest)
+    yield* showChanges(peer.sharedImagesChanges, showGrant)
+    yield* showChanges(peer.availableResourcesChanges, showGrant)
     yield* lines(`${peer.name}> `).pipe(
       Stream.takeWhile((line) => line.trim() !== "quit"),
       Stream.mapEffect((line) => run(line)),
@@ -37,7 +40,7 @@ export const session = (folder: string) =>
     Effect.scoped,
     Effect.provide(
       NodePeer.layer({ folder, services: RpcGroup.make(Say) }).pipe(
-        Layer.provide(Say.toLayer(hear)),
+        Layer.provide(Say.toLayer(showMessage)),
         Layer.provideMerge(Screen.layer)
       )
     )

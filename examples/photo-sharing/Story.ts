@@ -1,4 +1,4 @@
-/** Types the story into the terminals of two peers, and checks each answer. */
+/** Runs a scripted demo: types commands into the terminals of two peers, and checks each response. */
 import { unusable } from "@distri/cli/Program"
 import * as Effect from "effect/Effect"
 import { type Cloud, type Machine, start } from "./Cloud.ts"
@@ -7,7 +7,7 @@ import { fingerprint } from "./Commands.ts"
 type Show = (line: string) => Effect.Effect<void>
 type Cast = Record<"owner" | "viewer", readonly [name: string, Machine]>
 
-/** Returns the path on which the photograph came. */
+/** Returns how the photograph was transferred: "direct" or "relayed". */
 export const story = Effect.fnUntraced(function* (
   cloud: Cloud,
   { owner, viewer }: Cast,
@@ -23,12 +23,12 @@ export const story = Effect.fnUntraced(function* (
   yield* ana.types("share lake.jpg", same)
   yield* ben.types(view, "no such grant")
   yield* ben.types(`ask ${ana.name} lake.jpg 10 for my mother`, "asked")
-  yield* ana.hears("10 views")
+  yield* ana.awaitNotice("10 views")
   yield* ana.types(`grant ${ben.name} lake.jpg 3`, "granted")
-  yield* ben.hears("0 of 3")
+  yield* ben.awaitNotice("0 of 3")
   const first = yield* ben.types(view, same)
   yield* ben.types(`say ${ana.name} Thank you!`, "delivered")
-  yield* ana.hears("Thank you")
+  yield* ana.awaitNotice("Thank you")
 
   yield* Effect.andThen(ana.stop, show(`\n${ana.name} goes offline. The cloud goes on counting.`))
   yield* ben.types(view, `${same}, local, 1 left`)
@@ -37,11 +37,11 @@ export const story = Effect.fnUntraced(function* (
 
   yield* show(`\n${ana.name} is back.`)
   const back = yield* terminal(cloud, ...owner, show)
-  yield* back.hears("exhausted")
+  yield* back.awaitNotice("exhausted")
   yield* back.types(`grant ${ben.name} lake.jpg 5`, "granted")
   yield* ben.types(view, same)
   yield* back.types(`revoke ${ben.name} lake.jpg`, "revoked")
-  yield* ben.hears("revoked")
+  yield* ben.awaitNotice("revoked")
   yield* ben.types(view, "this grant is revoked")
   return first.split(", ")[1]
 }, Effect.scoped)
@@ -53,20 +53,20 @@ const terminal = Effect.fnUntraced(function* (
   show: Show
 ) {
   const args = ["main.ts", "peer", name, "--invite", yield* invite(name)]
-  const { says, stop, type } = yield* start(machine, args, { cwd: folder, env: {} })
-  yield* says(/is online/)
+  const { awaitLine, stop, type } = yield* start(machine, args, { cwd: folder, env: {} })
+  yield* awaitLine(/is online/)
   return {
     name,
     stop,
-    hears: (news: string) =>
-      Effect.flatMap(says(new RegExp(`^\\* .*${news}`)), (line) => show(`${name}  ${line}`)),
+    awaitNotice: (notice: string) =>
+      Effect.flatMap(awaitLine(new RegExp(`^\\* .*${notice}`)), (line) => show(`${name}  ${line}`)),
     types: Effect.fnUntraced(function* (command: string, expected: string) {
       yield* Effect.andThen(show(`${name}> ${command}`), type(command))
-      const answer = yield* says(/^[^*]/)
+      const answer = yield* awaitLine(/^[^*]/)
       yield* show(`     ${answer}`)
       return answer.includes(expected)
         ? answer
-        : yield* unusable(`"${command}" should say "${expected}", and said "${answer}"`)
+        : yield* unusable(`"${command}" should print "${expected}", but printed "${answer}"`)
     })
   }
 })

@@ -16,22 +16,22 @@ const on =
     node(args, options).process
 
 it.live("the story is told on this machine", () =>
-  Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ says }) =>
-    Effect.andThen(says(/direct, 2 left/), says(/^All was right/))
+  Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ awaitLine }) =>
+    Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All was right/))
   )
 )
 
-it.live("the program of docs/peers.md prints what the page says", () =>
+it.live("the program of docs/peers.md prints what the page awaitLine", () =>
   Effect.gen(function* () {
     const [address] = yield* FreePorts.find(1)
     const { folder, invite, photo } = yield* startCloud([[address!, thisMachine]])
-    const { says } = yield* start(
+    const { awaitLine } = yield* start(
       thisMachine,
       ["guide.ts", yield* invite("ana"), yield* invite("ben")],
       { cwd: folder, env: {} }
     )
-    assert.strictEqual(yield* says(/./), `${photo.length} bytes, direct, 2 views left`)
-    assert.strictEqual(yield* says(/./), "Hello, ben")
+    assert.strictEqual(yield* awaitLine(/./), `${photo.length} bytes, direct, 2 views left`)
+    assert.strictEqual(yield* awaitLine(/./), "Hello, ben")
   }).pipe(Effect.provide(NodeServices.layer))
 )
 

@@ -18,7 +18,7 @@ const localCloud = Effect.gen(function* () {
   return yield* startCloud(addresses.map((address) => [address, thisMachine]))
 })
 
-const tell = Command.make(
+const storyCommand = Command.make(
   "story",
   {},
   Effect.fnUntraced(function* () {
@@ -74,6 +74,6 @@ const peer = Command.make(
 run(
   Command.make("photo-sharing").pipe(
     Command.withDescription("Two people share a photograph, and a cloud counts the views"),
-    Command.withSubcommands([tell, cloud, peer])
+    Command.withSubcommands([storyCommand, cloud, peer])
   )
 )

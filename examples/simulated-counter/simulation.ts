@@ -1,4 +1,4 @@
-/** What is simulated: three nodes, clients that visit a page, and what has to be true in the end. */
+/** Defines the simulation: three nodes, clients that visit a page, and the check at the end. */
 import { Client, CloudNode } from "@distri/core"
 import { Sim } from "@distri/simulation"
 import { Effect, Layer, Random } from "effect"

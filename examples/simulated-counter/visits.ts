@@ -36,7 +36,7 @@ export const forgetful = Visit.toLayer((page) =>
   }).pipe(orNotCounted)
 )
 
-/** Says what shall happen, and the database does it in one step. */
+/** Lets the database increment the counter atomically. */
 export const exact = Visit.toLayer((page) =>
   Effect.gen(function* () {
     yield* (yield* pages).update(page, { inc: { visits: 1 } }, { upsert: true })

@@ -1,4 +1,4 @@
-/** Updating documents: by field, as a whole, and only if nobody else has. */
+/** Updating documents: by field, as a whole, and with compare-and-set. */
 import { Client } from "@distri/core"
 import { Console, Effect, Option, Schedule } from "effect"
 import * as assert from "node:assert/strict"
@@ -28,7 +28,7 @@ export const replacing = Effect.gen(function* () {
 export const upserting = Effect.gen(function* () {
   const totals = (yield* Client).collection(Totals)
   const spend = totals.update("ada", { inc: { spent: 5 } }, { upsert: true })
-  yield* spend // there is none: it is added with 0 + 5
+  yield* spend // no document yet: one is added with 0 + 5
   yield* spend
   const { document } = Option.getOrThrow(yield* totals.get("ada"))
   assert.equal(document.spent, 10)

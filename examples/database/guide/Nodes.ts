@@ -1,4 +1,4 @@
-/** The database by bytes, from a handler, and as a node sees it. */
+/** Using the database through the untyped JSON API, from a handler, and directly on a node. */
 import { Client, Database } from "@distri/core"
 import { Console, Effect, Stream } from "effect"
 import * as assert from "node:assert/strict"
@@ -18,7 +18,7 @@ export const bytes = Effect.gen(function* () {
   yield* Console.log(JSON.stringify(documents))
   const { modified } = yield* send("DeleteDocument", ["notes"], {})
   assert.equal(modified, 2)
-  // Any other operation, as it stands in `Command`.
+  // `Execute` takes any operation of `Command`.
   yield* send("Execute", [], { _tag: "DeleteCollection", collection: "notes" })
 })
 
@@ -30,7 +30,7 @@ export const handler = Effect.gen(function* () {
   assert.equal(taken._tag, "EmailTaken")
 })
 
-/** On a node: all of the database as it is now, in pieces. */
+/** On a node: streams a backup of the current database in chunks. */
 export const backup = Effect.gen(function* () {
   const { backup, collections } = yield* Database
   const bytes = yield* backup.pipe(

@@ -1,4 +1,4 @@
-/** Writes that may be sent again. */
+/** Retrying writes safely with idempotency keys. */
 import { Client } from "@distri/core"
 import { Console, Effect } from "effect"
 import * as assert from "node:assert/strict"
@@ -19,7 +19,7 @@ export const keys = Effect.gen(function* () {
 
 export const ambiguous = Effect.gen(function* () {
   const totals = (yield* Client).collection(Totals)
-  // A key that survives this process: of the payment, not of this attempt.
+  // The key identifies the payment, not the attempt, so it stays the same after a restart.
   const pay = totals.update("ada", { inc: { spent: 7 } }, { idempotencyKey: "payment-4711" })
   yield* pay.pipe(
     Effect.retry({

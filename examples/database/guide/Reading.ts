@@ -23,7 +23,7 @@ export const filtering = Effect.gen(function* () {
   assert.equal(yield* count({ email: { $exists: true } }), 1)
   assert.equal(yield* count({ _id: { $prefix: "user-00" } }), 10)
   assert.equal(yield* count({ $or: [{ name: "Ada" }, { age: { $gt: 84 } }] }), 2)
-  // A filter speaks of what is stored: a date, not the DateTime that the schema makes of it.
+  // Filters compare stored values: a Date, not the DateTime that the schema decodes.
   const newYear = DateTime.toDateUtc(DateTime.makeUnsafe("2030-01-01T00:00:00Z"))
   assert.equal(yield* count({ joined: { $gt: newYear } }), 252)
 })
@@ -69,7 +69,7 @@ export const snapshot = Effect.gen(function* () {
   const first = yield* users.read({}, { limit: 200, mode: "snapshot" })
   yield* users.deleteAll({ _id: { $prefix: "user-24" } })
   const second = yield* users.read({}, { limit: 200, mode: "snapshot", cursor: first.next })
-  // The documents that were deleted in between are there: both pages are of one version.
+  // The deleted documents still appear, because both pages read the same version.
   assert.equal(second.version, first.version)
   assert.equal(first.found.length + second.found.length, 252)
   assert.equal(yield* users.count(), 242)

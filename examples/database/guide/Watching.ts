@@ -1,4 +1,4 @@
-/** Changes as they happen, and what can be built from them. */
+/** Watching changes, and building derived data from them. */
 import { type ChangeEvent, Client, type Collection } from "@distri/core"
 import { Console, DateTime, Effect, Fiber, Option, Stream } from "effect"
 import * as assert from "node:assert/strict"
@@ -9,7 +9,7 @@ export const watching = Effect.gen(function* () {
   const seen = orders.watch({ filter: { state: "open" }, from: "start" }).pipe(
     Stream.tap((event) => {
       if (event.kind !== "ready") return Console.log(`${event.kind} ${event.id}`)
-      // What was there has come. From here on it is news: pay one of them.
+      // The existing documents have arrived, and changes follow. Pay one of the orders.
       return Effect.andThen(
         Console.log("ready"),
         orders.update("order-1", { set: { state: "paid" } })
@@ -58,7 +58,7 @@ const addUp = Effect.fnUntraced(function* (count: number) {
       const { user } = (after ?? before)!
       operations.push(yield* totals.operations.update(user, { inc: { spent } }, { upsert: true }))
     }
-    // The effect and the token are stored as one: neither is there without the other.
+    // One atomic batch stores the total and the token, so each event counts exactly once.
     yield* documents.execute({ _tag: "Batch", operations })
   })
   yield* orders.watch({ from }).pipe(Stream.take(count), Stream.runForEach(follow))
@@ -75,7 +75,7 @@ export const resuming = Effect.gen(function* () {
   yield* orders.update("order-10", { set: { total: 15 } })
   yield* Fiber.join(adding)
 
-  // Nobody watches now.
+  // No watch is running now.
   yield* orders.add({ ...order, total: 100 })
   yield* orders.delete("order-10")
   yield* addUp(2)

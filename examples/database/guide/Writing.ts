@@ -1,4 +1,4 @@
-/** Adding and deleting documents, and what a collection refuses. */
+/** Adding and deleting documents, and the writes that a collection rejects. */
 import { Client } from "@distri/core"
 import { Console, DateTime, Effect, Option } from "effect"
 import * as assert from "node:assert/strict"
@@ -9,7 +9,7 @@ const joined = DateTime.makeUnsafe("2030-01-02T00:00:00Z")
 export const creating = Effect.gen(function* () {
   const { collection } = yield* Client
   yield* collection(Users).create
-  yield* collection(Users).create // what exists stays as it is
+  yield* collection(Users).create // an existing collection is left unchanged
 })
 
 export const adding = Effect.gen(function* () {
@@ -25,7 +25,7 @@ export const adding = Effect.gen(function* () {
   })
   assert.deepEqual([added.id, added.modified], ["ada", 1])
 
-  // Without an `_id` it gets a ULID. What the schema refuses is never sent.
+  // A document without `_id` gets a ULID. A document that fails the schema is never sent.
   const grace = { name: "Grace", age: 85, joined, address: { city: "New York" }, tags: ["navy"] }
   const { id } = yield* users.add(grace)
   assert.equal(id.length, 26)

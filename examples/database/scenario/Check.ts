@@ -3,33 +3,33 @@ import { count, type Copy, differences } from "./Parcel.ts"
 import type { Watcher } from "./Watcher.ts"
 import type { Change, Writer } from "./Writer.ts"
 
-/** What is wrong with what the watcher saw, if anything. */
+/** Returns the mismatches between the watcher's events and the writer's changes. */
 export const events = (watcher: Watcher, writer: Writer): ReadonlyArray<string> => {
   const first = watcher.events[0]?.version ?? 0
   const seen = names(watcher.events)
-  // What was written before the watch began is in the parcels it began with.
+  // Writes from before the watch started are writesPerPhase of its initial documents.
   const written = names(writer.changes.filter(({ version }) => version >= first))
   const missed = Array.from(written).filter((name) => !seen.has(name)).length
   const invented = Array.from(seen).filter((name) => !written.has(name)).length
   const twice = watcher.events.length - seen.size
   return [
     ...watcher.issues.slice(0, shownMax),
-    ...told(Math.max(0, watcher.issues.length - shownMax), "more of this kind"),
-    ...told(missed, "writes were never seen"),
-    ...told(invented, "changes were seen that nobody wrote"),
-    ...told(twice, "changes were seen twice")
+    ...issueIfAny(Math.max(0, watcher.issues.length - shownMax), "more of this kind"),
+    ...issueIfAny(missed, "writes were never seen"),
+    ...issueIfAny(invented, "changes were seen but never written"),
+    ...issueIfAny(twice, "changes were seen twice")
   ]
 }
 
 const shownMax = 3
 
-/** What differs between two collections of parcels. */
+/** Reports how many parcels differ between two copies. */
 export const copies = (one: Copy, other: Copy, what: string): ReadonlyArray<string> =>
-  told(differences(one, other), `parcels differ: ${what}`)
+  issueIfAny(differences(one, other), `parcels differ: ${what}`)
 
-export const told = (number: number, what: string): ReadonlyArray<string> =>
+export const issueIfAny = (number: number, what: string): ReadonlyArray<string> =>
   number === 0 ? [] : [`${count(number)} ${what}`]
 
-/** A document changes at most once in a version. */
+/** Identifies each change by id and version. A document changes at most once per version. */
 const names = (changes: ReadonlyArray<Change>) =>
   new Set(changes.map(({ id, version }) => `${id} at ${version}`))

@@ -5,17 +5,17 @@ import { Context, Effect, Layer, Result } from "effect"
 import * as FreePorts from "../FreePorts.ts"
 import * as Processes from "../Processes.ts"
 
-export interface Reached extends Processes.NodeProcess {
-  /** A client that has a connection to this node alone, so that all it asks goes there. */
+export interface NodeWithClient extends Processes.NodeProcess {
+  /** A client connected only to this node, so that all its requests go there. */
   readonly client: Client["Service"]
 }
 
-/** Three processes. `everywhere`: a client that knows all of them. */
+/** Starts three node processes. `everywhere` is a client connected to all three. */
 export const start = Effect.gen(function* () {
   const addresses = yield* FreePorts.find(3)
   const nodes = yield* Processes.start(addresses)
   const [first, second, third] = yield* Effect.forEach(nodes, (node) =>
-    Effect.map(connect([node.address], 1), (client): Reached => ({ ...node, client }))
+    Effect.map(connect([node.address], 1), (client): NodeWithClient => ({ ...node, client }))
   )
   return {
     addresses,

@@ -1,4 +1,4 @@
-/** Reads all pages of a collection while others change it, and counts how often each came. */
+/** Pages through a collection during concurrent writes, and counts how often each document is returned. */
 import type { Client } from "@distri/core"
 import { Effect } from "effect"
 import { Parcels } from "../collections.ts"
@@ -10,15 +10,15 @@ const limit = 250
 export interface Pages {
   readonly pages: number
   readonly documents: number
-  /** Stored before, and touched by no write until the last page. */
+  /** The number of initial parcels that no write touched before the last page was read. */
   readonly untouched: number
-  /** Of those, what did not come exactly once. */
+  /** The number of untouched parcels that were not returned exactly once. */
   readonly wrong: number
   /** Writes that were acknowledged meanwhile. */
   readonly writes: number
 }
 
-/** In the order of `grams`, so that updates move parcels to other pages. */
+/** Reads the pages sorted by `grams`, so that updates move parcels between pages. */
 export const read = Effect.fnUntraced(function* (
   client: Client["Service"],
   stored: ReadonlyArray<Parcel>,

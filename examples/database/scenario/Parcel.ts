@@ -19,7 +19,7 @@ export const make = (id: string, n: number, grams: number): Parcel => ({
   stops: []
 })
 
-/** All that is stored, as the node of this client has it. */
+/** Reads all parcels through `client`. */
 export const readAll = (client: Client["Service"]) =>
   client
     .collection(Parcels)
@@ -31,7 +31,7 @@ export const readAll = (client: Client["Service"]) =>
       )
     )
 
-/** How many documents differ: missing, too many, or not the same. */
+/** Counts the documents that are missing from one copy or differ between the two. */
 export const differences = (one: Copy, other: Copy): number => {
   const ids = new Set([...one.keys(), ...other.keys()])
   return Array.from(ids).filter((id) => textOf(one.get(id)) !== textOf(other.get(id))).length

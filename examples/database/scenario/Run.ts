@@ -1,4 +1,4 @@
-/** The scenario from start to end: a line for each part, and in the end what was not right. */
+/** Runs the scenario, prints a line for each phase, and returns the figures and any failed checks. */
 import { Duration, Effect } from "effect"
 import { Parcels } from "../collections.ts"
 import * as Check from "./Check.ts"
@@ -8,16 +8,16 @@ import * as Parcel from "./Parcel.ts"
 import * as Watcher from "./Watcher.ts"
 import * as Writer from "./Writer.ts"
 
-type Say = (line: string) => Effect.Effect<void>
+type Print = (line: string) => Effect.Effect<void>
 
 const parcels = 10_000
-/** Writes that each part of the run waits for. */
-const part = 200
+/** The number of writes that each phase waits for. */
+const writesPerPhase = 200
 
-export const run = Effect.fnUntraced(function* (say: Say) {
+export const run = Effect.fnUntraced(function* (print: Print) {
   const cloud = yield* Cloud.start
   const { addresses, everywhere, first, second, third } = cloud
-  yield* say(`Nodes     ${addresses.join(", ")}`)
+  yield* print(`Nodes     ${addresses.join(", ")}`)
 
   const stored = Array.from({ length: parcels }, (_, n) =>
     Parcel.make(Parcel.idOf(n), n, (n * 7919) % 20_000)
@@ -25,23 +25,23 @@ export const run = Effect.fnUntraced(function* (say: Say) {
   const collection = first.client.collection(Parcels)
   yield* collection.create
   const [adding, added] = yield* Effect.timed(collection.addAll(stored))
-  yield* say(`Added     ${count(added)} parcels at ${first.address} in ${seconds(adding)}`)
+  yield* print(`Added     ${count(added)} parcels at ${first.address} in ${seconds(adding)}`)
 
   const writer = yield* Writer.start(everywhere, stored)
-  yield* writer.more(part)
+  yield* writer.more(writesPerPhase)
   const watcher = yield* Watcher.start(third.client)
   const [paging, pages] = yield* Effect.timed(Pages.read(second.client, stored, writer))
   const read = `${pages.pages} pages with ${count(pages.documents)} parcels`
-  yield* say(
+  yield* print(
     `Paged     ${read} from ${second.address} in ${seconds(paging)}, during ${count(pages.writes)} writes`
   )
   const once = pages.untouched - pages.wrong
-  yield* say(
+  yield* print(
     `          ${count(pages.untouched)} were untouched: ${count(once)} of them came exactly once`
   )
 
-  const { after, watches } = yield* disturb(say, cloud, writer, watcher)
-  const compared = yield* compare(say, cloud, writer, watcher)
+  const { after, watches } = yield* injectFaults(print, cloud, writer, watcher)
+  const compared = yield* compare(print, cloud, writer, watcher)
   const reads = yield* Cloud.answered(cloud, second.address, "ReadCollection")
   return {
     nodes: addresses.length,
@@ -57,8 +57,8 @@ export const run = Effect.fnUntraced(function* (say: Say) {
     changesAfterTheKill: after,
     stored: compared.stored,
     issues: [
-      ...Check.told(parcels - added, "parcels were not added"),
-      ...Check.told(pages.wrong, "untouched parcels did not come exactly once"),
+      ...Check.issueIfAny(parcels - added, "parcels were not added"),
+      ...Check.issueIfAny(pages.wrong, "untouched parcels did not come exactly once"),
       ...(reads < pages.pages ? ["the pages came from another node"] : []),
       ...(watches === 0 ? ["the watcher was at another node than the one that was killed"] : []),
       ...compared.issues
@@ -66,47 +66,47 @@ export const run = Effect.fnUntraced(function* (say: Say) {
   }
 })
 
-/** Stops the watcher and resumes it, then kills the node that it watches; lets all others go on. */
-const disturb = Effect.fnUntraced(function* (
-  say: Say,
+/** Stops and resumes the watcher, then kills the watcher's node. Writes continue throughout. */
+const injectFaults = Effect.fnUntraced(function* (
+  print: Print,
   cloud: Cloud.Cloud,
   writer: Writer.Writer,
   watcher: Watcher.Watcher
 ) {
   const { address, kill, pid } = cloud.third
   yield* watcher.ready
-  yield* watcher.more(part)
+  yield* watcher.more(writesPerPhase)
   yield* watcher.stop
   const seen = `${count(watcher.initial())} parcels and ${count(watcher.events.length)} changes`
-  yield* writer.more(part)
+  yield* writer.more(writesPerPhase)
   yield* watcher.resume
-  yield* watcher.more(part)
-  yield* say(`Watched   ${seen} at ${address}; stopped, and resumed from the last token`)
+  yield* watcher.more(writesPerPhase)
+  yield* print(`Watched   ${seen} at ${address}; stopped, and resumed from the last token`)
 
   const watches = yield* Cloud.answered(cloud, address, "Watch")
   yield* kill
   const before = watcher.events.length
-  yield* writer.more(part)
-  yield* watcher.more(part)
-  yield* say(`Killed    ${address} (pid ${pid}); watcher and writer went on elsewhere`)
+  yield* writer.more(writesPerPhase)
+  yield* watcher.more(writesPerPhase)
+  yield* print(`Killed    ${address} (pid ${pid}); watcher and writer went on elsewhere`)
   yield* watcher.until(yield* writer.stop)
   yield* watcher.stop
   return { watches, after: watcher.events.length - before }
 })
 
-/** What was acknowledged, what was seen, and what the two nodes have that are left. */
+/** Compares the acknowledged writes, the watcher's copy and the data on the two remaining nodes. */
 const compare = Effect.fnUntraced(function* (
-  say: Say,
+  print: Print,
   { first, second }: Cloud.Cloud,
   writer: Writer.Writer,
   watcher: Watcher.Watcher
 ) {
   const { added, deleted, updated } = writer.counts
   const kinds = `${count(added)} added, ${count(updated)} updated, ${count(deleted)} deleted`
-  yield* say(`Wrote     ${count(writer.changes.length)} changes: ${kinds}`)
+  yield* print(`Wrote     ${count(writer.changes.length)} changes: ${kinds}`)
   const [one, other] = [yield* Parcel.readAll(first.client), yield* Parcel.readAll(second.client)]
   const rebuilt = `${count(watcher.events.length)} changes seen, ${count(watcher.copy.size)} parcels rebuilt`
-  yield* say(`Compared  ${rebuilt}, ${count(one.size)} and ${count(other.size)} stored`)
+  yield* print(`Compared  ${rebuilt}, ${count(one.size)} and ${count(other.size)} stored`)
   return {
     stored: one.size,
     issues: [

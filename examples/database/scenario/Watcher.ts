@@ -1,8 +1,8 @@
 /**
- * Rebuilds the collection from its changes, and looks whether each change fits what came before.
+ * Rebuilds the collection from a watch, and checks that each change is consistent with the earlier ones.
  *
- * The copy and the token change in one step, so a watcher that is stopped anywhere goes on from
- * its token as if nothing had been.
+ * The copy and the resume token are updated in one synchronous step, so the watcher can be stopped at any
+ * time and resumed from its token.
  */
 import type { ChangeEvent, Client } from "@distri/core"
 import type { ResumeToken } from "@distri/core/database/Documents"
@@ -13,19 +13,19 @@ import type { Copy, Parcel } from "./Parcel.ts"
 
 export interface Watcher {
   readonly copy: Copy
-  /** Every change that came, in order. */
+  /** Every change received, in order. */
   readonly events: ReadonlyArray<Change>
-  /** What did not fit. */
+  /** The inconsistencies found. */
   readonly issues: ReadonlyArray<string>
   readonly initial: () => number
-  /** Waits until the parcels as they were have come, and changes follow. */
+  /** Waits until the initial documents have arrived. */
   readonly ready: Effect.Effect<void>
   /** Waits until a change of this parcel has come. */
   readonly until: (id: string) => Effect.Effect<void, unknown>
   /** Waits until `count` more changes have come. */
   readonly more: (count: number) => Effect.Effect<void, unknown>
   readonly stop: Effect.Effect<void>
-  /** Goes on after the last change that came. */
+  /** Resumes after the last change received. */
   readonly resume: Effect.Effect<void>
 }
 
@@ -69,7 +69,7 @@ export const start = Effect.fnUntraced(function* (client: Client["Service"]) {
   )
   let fiber = yield* Effect.forkIn(follow, scope)
 
-  /** Looks again and again, and fails with the watch if that has failed. */
+  /** Polls until `done` returns true. Fails if the watch has failed. */
   const wait = (done: () => boolean) =>
     Effect.suspend(() => {
       const exit = fiber.pollUnsafe()

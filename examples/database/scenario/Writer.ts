@@ -1,8 +1,8 @@
 /**
- * A client that changes parcels until it is told to stop, and knows what must come out.
+ * Changes random parcels until it is stopped, and tracks the expected contents of the collection.
  *
- * Each of its fibers has parcels of its own, so what is stored in the end follows from what was
- * acknowledged, in whatever order the writes were applied.
+ * No two fibers write the same parcel, so the expected contents do not depend on the order in which
+ * concurrent writes are applied.
  */
 import type { Client } from "@distri/core"
 import { Effect, Fiber, Random } from "effect"
@@ -17,22 +17,22 @@ export interface Change {
 
 export interface Writer {
   readonly changes: ReadonlyArray<Change>
-  /** Every id that a write was begun for. */
+  /** The ids of all started writes, acknowledged or not. */
   readonly touched: ReadonlySet<string>
   /** What is stored if no acknowledged write was lost, and none was done twice. */
   readonly expected: Parcel.Copy
   readonly counts: { readonly added: number; readonly updated: number; readonly deleted: number }
   /** Waits until `count` more writes were acknowledged. */
   readonly more: (count: number) => Effect.Effect<void>
-  /** Finishes what is begun, then adds one last parcel, and gives its id. */
+  /** Waits for the writes in flight, adds a last parcel as an end marker, and returns its id. */
   readonly stop: Effect.Effect<string, unknown>
 }
 
 const fibers = 8
-/** One parcel in five may be changed. The others must not be disturbed by that. */
-const mine = 5
+/** Only every fifth parcel is written. The paging check uses the untouched ones. */
+const stride = 5
 
-/** Starts to write. `stored`: what is there already. */
+/** Starts writing. `stored` is the initial content of the collection. */
 export const start = Effect.fnUntraced(function* (
   client: Client["Service"],
   stored: ReadonlyArray<Parcel.Parcel>
@@ -42,9 +42,12 @@ export const start = Effect.fnUntraced(function* (
   let stopping = false
 
   const one = Effect.fnUntraced(function* (fiber: number) {
-    // Half as many again as there are, so that some are new.
-    const turn = yield* Random.nextIntBetween(0, Math.floor((stored.length * 1.5) / mine / fibers))
-    const n = (turn * fibers + fiber) * mine
+    // The id range is 1.5 times the initial size, so that some writes add parcels.
+    const turn = yield* Random.nextIntBetween(
+      0,
+      Math.floor((stored.length * 1.5) / stride / fibers)
+    )
+    const n = (turn * fibers + fiber) * stride
     const id = Parcel.idOf(n)
     touched.add(id)
     const parcel = expected.get(id)
@@ -76,7 +79,7 @@ export const start = Effect.fnUntraced(function* (
   } satisfies Writer as Writer
 })
 
-/** Each write, and what follows from it once it is acknowledged. */
+/** The write operations. Each updates `expected` once it is acknowledged. */
 const makeWrites = (client: Client["Service"], stored: ReadonlyArray<Parcel.Parcel>) => {
   const parcels = client.collection(Parcels)
   const expected = new Map(stored.map((parcel) => [parcel._id, parcel]))
