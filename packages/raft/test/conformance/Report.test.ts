@@ -53,7 +53,7 @@ const spoiled = (text: string): ReadonlyArray<{ readonly line: number; readonly 
     )
     return [
       { line, text: altered.join("\n") },
-      { line, text: lines.toSpliced(first, 0, "nobody said this").join("\n") },
+      { line, text: lines.toSpliced(first, 0, "an extra line").join("\n") },
       ...(first === last ? [] : [{ line, text: lines.toSpliced(first, 1).join("\n") }])
     ]
   })

@@ -30,7 +30,7 @@ describe("a transfer", () => {
   it.each([
     ["the leader is asked", "a", "b"],
     ["the target is asked", "b", "b"],
-    ["somebody else is asked", "c", "b"]
+    ["another follower is asked", "c", "b"]
   ])("to an up-to-date node succeeds at once when %s", (_, asked, to) => {
     const cluster = led()
     transfer(cluster, asked, to)
@@ -98,7 +98,7 @@ describe("a transfer", () => {
 
   it.each([
     ["the leader itself", "a"],
-    ["nobody of the cloud", "x"],
+    ["a non-member", "x"],
     ["a learner", "l"]
   ])("to %s is ignored", (_, to) => {
     const configuration = { ...disk(members).snapshot.configuration, learners: ["l"] }

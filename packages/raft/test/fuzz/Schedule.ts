@@ -32,7 +32,7 @@ export class Schedule {
   /** Messages before this position have been delivered in order. */
   private next = 0
   private cutOff: string | undefined = undefined
-  /** A slow disk stays slow even in fault-free periods. */
+  /** The node whose disk is slow, even in fault-free periods. */
   private stalled: string | undefined = undefined
   private count = 0
 
@@ -177,7 +177,7 @@ export class Schedule {
     }
   }
 
-  /** Every value is unique. */
+  /** Returns unique data for an entry. */
   private data(): Uint8Array {
     const number = ++this.count
     return Uint8Array.of(number & 255, number >> 8, ...new Uint8Array(this.random.below(20)))

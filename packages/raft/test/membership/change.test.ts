@@ -282,7 +282,7 @@ const flaws = (configuration: Configuration): ReadonlyArray<string> => {
     const sorted = list.every((id, position) => position === 0 || list[position - 1]! < id)
     if (!sorted) found.push(`not sorted: ${list.join(" ")}`)
   }
-  if (voters.length === 0) found.push("nobody votes")
+  if (voters.length === 0) found.push("no voters")
   if (overlap(voters, learners)) found.push("a voter is a learner")
   if (overlap(votersOutgoing, learners)) found.push("an outgoing voter is a learner already")
   if (overlap(voters, learnersNext)) found.push("a voter shall become a learner")

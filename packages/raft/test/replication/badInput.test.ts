@@ -190,8 +190,8 @@ describe("proposals that are refused", () => {
   })
 
   it.each([
-    ["unknown: who is not there is removed", change("Remove", "x")],
-    ["of a member that it is already", change("AddVoter", "b")],
+    ["the removal of a non-member", change("Remove", "x")],
+    ["the addition of an existing voter", change("AddVoter", "b")],
     ["empty, and there is nothing to leave", leaveJoint],
     ["of a node without a name", change("AddVoter", "")]
   ])("[RA10] a change that is %s", (_, proposal) => {

@@ -92,7 +92,7 @@ describe("a stream", () => {
     assert.deepInclude(node.progress("b"), { state: "probe", match: 1, next: 2 })
   })
 
-  it("ignores PeerUnreachable where the report does not apply", () => {
+  it("ignores PeerUnreachable for a non-member, and at a follower", () => {
     const node = established("a", disk(pair))
     node.step({ _tag: "PeerUnreachable", peer: "x" })
     const follower = following("b", "a", 1, disk(pair))

@@ -145,7 +145,7 @@ export class TracedNode {
     this.step({ _tag: "Persisted", batch })
   }
 
-  /** Used when only this batch is known to be durable. */
+  /** Confirms `batch` only if it directly follows the last confirmed batch. */
   confirmInOrder(batch: number): void {
     if (batch === this.#confirmed + 1) this.confirm(batch)
   }

@@ -20,7 +20,7 @@ const hex = (id: IncarnationId): string => (/^\d+$/.test(id) ? Number(id).toStri
 const list = (ids: Ids): string => `[${byNumber(ids).join(" ")}]`
 const set = (ids: Ids): string => `(${byNumber(ids).map(hex).join(" ")})`
 
-/** Changes in the reference's v1 format. They are distinguished from v2 by their encoded bytes. */
+/** The `data` of the changes that were proposed in the v1 format of the reference. */
 const firstForm = new WeakSet<Uint8Array>()
 export const markFirstForm = (entry: Entry): void => void firstForm.add(entry.data)
 
