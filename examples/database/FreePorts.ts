@@ -6,9 +6,9 @@
 import { Effect, Random } from "effect"
 import * as net from "node:net"
 
-/** `count` different addresses that were free a moment ago, in the order of their names. */
+/** `count` different addresses that were free a moment ago, sorted. */
 export const find = (count: number): Effect.Effect<ReadonlyArray<string>> =>
-  // All are held at once, so that no two are the same.
+  // All ports are bound at the same time, so that they are distinct.
   Effect.forEach(Array.from({ length: count }), () => held, { concurrency: "unbounded" }).pipe(
     Effect.scoped,
     Effect.map((addresses) => addresses.toSorted())
