@@ -3,7 +3,7 @@
  * themselves.
  */
 import * as Effect from "effect/Effect"
-import { type Caller, LinkFailed } from "../log/RaftPeers.ts"
+import { type Caller, LinkFailed } from "../log/RaftTransport.ts"
 import { type Refusal, VersionMismatch } from "../service/Refusal.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import type { Unreachable } from "./Links.ts"

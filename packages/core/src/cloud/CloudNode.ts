@@ -51,7 +51,7 @@ import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
 import type { Callers } from "../service/Access.ts"
 import { AccessServices, Refusals } from "../service/AccessServices.ts"
 import { DatabaseServices } from "../service/DatabaseServices.ts"
-import { LogServices } from "../service/LogServices.ts"
+import { LogServices } from "../log/LogServices.ts"
 import * as Admission from "../service/pure/Admission.ts"
 import { PublicServices } from "../service/PublicServices.ts"
 import { DatabaseVersion, ServiceLimits, ServiceRouter } from "../service/ServiceRouter.ts"
@@ -70,7 +70,7 @@ import { databaseVersion } from "./internal/databaseVersion.ts"
 import * as Collections from "./internal/collections.ts"
 import * as Offer from "./internal/offer.ts"
 import * as Options from "./internal/options.ts"
-import * as RaftPeers from "./internal/raftPeers.ts"
+import * as RaftTransport from "./internal/raftTransport.ts"
 import * as Refusing from "./internal/refusing.ts"
 import * as Reporting from "./internal/reporting.ts"
 import * as Roster from "./internal/roster.ts"
@@ -230,13 +230,13 @@ const assemble = Effect.fnUntraced(function* (
   const shares = memoryShares(memory?.heapBytes)
   const { retainedMaxBytes = shares.log, segmentBytes = shares.log } = options.log ?? {}
   const Log = RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node }).pipe(
-    Layer.provide(RaftPeers.layer),
+    Layer.provide(RaftTransport.layer),
     Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
   )
   const Handlers = Layer.mergeAll(
     DatabaseServices.layer,
     LogServices.layer,
-    Layer.provide(AccessServices.layer(node), RaftPeers.layer),
+    Layer.provide(AccessServices.layer(node), RaftTransport.layer),
     NodeReport.layerStats,
     Roster.layer,
     yield* Extension

@@ -6,7 +6,7 @@
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type { JoinAnswer, JoinQuestion } from "../service/LogServices.ts"
+import type { JoinAnswer, JoinQuestion } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 
 /**

@@ -32,15 +32,15 @@ import * as Random from "effect/Random"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import { Halt } from "../Halt.ts"
 import { LogMember } from "./LogMember.ts"
-import * as Joining from "./raft/internal/joining.ts"
+import * as Bootstrap from "./membership/bootstrap.ts"
 import * as LocalLog from "./raft/internal/localLog.ts"
-import * as Member from "./raft/internal/member.ts"
-import * as Remote from "./raft/internal/remote.ts"
+import * as Member from "./membership/logMember.ts"
+import * as LogClient from "./raft/internal/logClient.ts"
 import * as Starting from "./raft/internal/starting.ts"
-import { Steward } from "./raft/internal/steward.ts"
-import * as WholeLog from "./raft/internal/wholeLog.ts"
-import * as Membership from "./raft/pure/Membership.ts"
-import { RaftPeers } from "./RaftPeers.ts"
+import { Steward } from "./membership/autopilot.ts"
+import * as WholeLog from "./raft/internal/replicatedLog.ts"
+import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
+import { RaftTransport } from "./RaftTransport.ts"
 import { type ClusterId, ReplicatedLog } from "./ReplicatedLog.ts"
 import { LogStorage } from "./storage/LogStorage.ts"
 
@@ -64,7 +64,7 @@ export interface Options {
    */
   readonly tick?: Duration.Input | undefined
   /** Who should vote; each field says its default. */
-  readonly membership?: Partial<Membership.Limits> | undefined
+  readonly membership?: Partial<VoterPolicy.Limits> | undefined
   /** @internal What a test sets about the core. */
   readonly raft?: Partial<RaftConfig> | undefined
 }
@@ -80,7 +80,7 @@ export const layer = (
 ): Layer.Layer<
   ReplicatedLog | LogMember,
   never,
-  LogStorage | RaftPeers | Halt | SecureRandom.SecureRandom
+  LogStorage | RaftTransport | Halt | SecureRandom.SecureRandom
 > => Layer.effectContext(make(options))
 
 const mebibyte = 1024 * 1024
@@ -90,12 +90,12 @@ const heartbeatTicks = 3
 const make = Effect.fnUntraced(function* (options: Options) {
   const { cluster, node } = options
   const storage = yield* LogStorage
-  const peers = yield* RaftPeers
+  const peers = yield* RaftTransport
   const { guard } = yield* Halt
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const limits = { ...Membership.defaultLimits, ...options.membership }
+  const limits = { ...VoterPolicy.defaultLimits, ...options.membership }
   const id = `${node}/${storage.incarnation}`
   const own: Starting.Own = {
     core: undefined,
@@ -103,7 +103,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     isLeaving: false,
     begun: yield* Deferred.make<void>()
   }
-  const remote = Remote.make(peers, cluster)
+  const remote = LogClient.make(peers, cluster)
   const { durability } = storage
   const shared = {
     cluster,
@@ -130,7 +130,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
       wanted.closeUnsafe()
     }
   })
-  const { hearsay, isAlone, run } = yield* Joining.make({
+  const { hearsay, isAlone, run } = yield* Bootstrap.make({
     ...shared,
     votersMax: limits.votersMax,
     isLeaving: () => own.isLeaving,

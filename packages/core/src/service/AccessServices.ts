@@ -13,13 +13,13 @@ import { Database } from "../database/Database.ts"
 import { ReadError, WriteError } from "../database/DatabaseError.ts"
 import { ofCloudPrefix } from "../database/internal/ofCloud.ts"
 import { LogMember } from "../log/LogMember.ts"
-import { RaftPeers } from "../log/RaftPeers.ts"
+import { RaftTransport } from "../log/RaftTransport.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
 import { nodeName } from "../rpc/RefusedNames.ts"
 import { isClientName } from "../transport/Proof.ts"
 import type { Identity } from "./Access.ts"
 import { goElsewhere, reading } from "./internal/elsewhere.ts"
-import { LeaveLog } from "./LogServices.ts"
+import { LeaveLog } from "../log/LogServices.ts"
 import { handBack, timeLeft } from "./RequestContext.ts"
 import * as Service from "./Service.ts"
 
@@ -170,7 +170,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
 /** Makes the leader take a node out of the log, if that has a part there. */
 const makeTakeOut = Effect.gen(function* () {
   const member = yield* LogMember
-  const peers = yield* RaftPeers
+  const peers = yield* RaftTransport
   return Effect.fnUntraced(function* (node: string) {
     const { leader, role } = yield* member.status
     if (role === "leader") return yield* member.remove(node)

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
-import { type Caller, LinkFailed } from "../../src/log/RaftPeers.ts"
-import { LogBarrier } from "../../src/service/LogServices.ts"
+import { type Caller, LinkFailed } from "../../src/log/RaftTransport.ts"
+import { LogBarrier } from "../../src/log/LogServices.ts"
 import { follower, writer } from "./nodes.ts"
 
 const second = { consistency: "bounded", maxLag: "1 second", timeout: "2 seconds" } as const

@@ -24,9 +24,9 @@ import {
   Unavailable,
   type LogEntry
 } from "../../src/log/ReplicatedLog.ts"
-import { LinkFailed, type Caller } from "../../src/log/RaftPeers.ts"
+import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { CurrentRequest } from "../../src/service/RequestContext.ts"
-import { AppendEntry } from "../../src/service/LogServices.ts"
+import { AppendEntry } from "../../src/log/LogServices.ts"
 import { passing } from "../passing.ts"
 import { follower, overFake, writer } from "./nodes.ts"
 

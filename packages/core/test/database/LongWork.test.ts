@@ -11,7 +11,7 @@ import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
 import * as Changes from "../../src/database/internal/changes.ts"
 import * as Pacer from "../../src/database/internal/pacer.ts"
-import * as WholeLog from "../../src/log/raft/internal/wholeLog.ts"
+import * as ReplicatedLog from "../../src/log/raft/internal/replicatedLog.ts"
 import { writer } from "./nodes.ts"
 import { brief, create, Log, node, put } from "./watchNode.ts"
 
@@ -58,7 +58,7 @@ it.effect("[LI13] an entry is applied to its end, though the leader is lost mean
       from: (index: number) => [{ index }]
     }
     const core = { follows: true, published }
-    const log = WholeLog.make({
+    const log = ReplicatedLog.make({
       local: { snapshots: { latest: Effect.never } },
       core: () => core,
       isClosed: () => false,

@@ -9,11 +9,11 @@ import { Database, type Options } from "../../src/database/Database.ts"
 import { Halt } from "../../src/Halt.ts"
 import { LogMember } from "../../src/log/LogMember.ts"
 import * as RaftLog from "../../src/log/RaftLog.ts"
-import { type Caller, RaftPeers } from "../../src/log/RaftPeers.ts"
+import { type Caller, RaftTransport } from "../../src/log/RaftTransport.ts"
 import { ClusterId, LogId, LogIndex, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import * as SingleNodeLog from "../../src/log/SingleNodeLog.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
-import { LogServices } from "../../src/service/LogServices.ts"
+import { LogServices } from "../../src/log/LogServices.ts"
 
 const cluster = ClusterId.make("test")
 
@@ -102,8 +102,8 @@ export const replicaLog = (
     Layer.provide(MemoryStorage.layer()),
     Layer.provide(
       Layer.succeed(
-        RaftPeers,
-        RaftPeers.of({
+        RaftTransport,
+        RaftTransport.of({
           known: Effect.succeed([writerNode]),
           call: () => call,
           post: () => Effect.void,

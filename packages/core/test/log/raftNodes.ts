@@ -11,11 +11,11 @@ import * as Scope from "effect/Scope"
 import { Halt } from "../../src/Halt.ts"
 import { LogMember } from "../../src/log/LogMember.ts"
 import * as RaftLog from "../../src/log/RaftLog.ts"
-import { type Caller, LinkFailed, RaftPeers } from "../../src/log/RaftPeers.ts"
+import { type Caller, LinkFailed, RaftTransport } from "../../src/log/RaftTransport.ts"
 import { ClusterId, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import type { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
-import { LogServices } from "../../src/service/LogServices.ts"
+import { LogServices } from "../../src/log/LogServices.ts"
 import { SeededRandom } from "../seededRandom.ts"
 
 /** A node that runs. */
@@ -52,7 +52,7 @@ export const makeNetwork = Effect.gen(function* () {
           ? Effect.fail(new LinkFailed({ started: false, refused: true }))
           : Effect.succeed(found)
       })
-    return RaftPeers.of({
+    return RaftTransport.of({
       known: Effect.succeed(known.filter((other) => other !== from)),
       call: (to) =>
         ((service, payload) =>
@@ -73,7 +73,7 @@ export const makeNetwork = Effect.gen(function* () {
     const own = yield* Scope.fork(scope)
     const Log = RaftLog.layer({ cluster, ...options, node: name }).pipe(
       Layer.provide(storage),
-      Layer.provide(Layer.succeed(RaftPeers, peersOf(name, known))),
+      Layer.provide(Layer.succeed(RaftTransport, peersOf(name, known))),
       Layer.provide(Layer.succeed(Clock.Clock, Object.create(clock, shown)))
     )
     const context = yield* LogServices.layer.pipe(

@@ -16,7 +16,7 @@ import * as RaftLog from "@distri/core/log/RaftLog"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as MemoryStorage from "@distri/core/log/storage/MemoryStorage"
 import { protocol } from "@distri/core/rpc/Handshake"
-import { LogServices } from "@distri/core/service/LogServices"
+import { LogServices } from "@distri/core/log/LogServices"
 import { ServiceRouter } from "@distri/core/service/ServiceRouter"
 import { encodeNode } from "@distri/core/rpc/Wire"
 import type { Address } from "@distri/core/transport/Address"
@@ -31,7 +31,7 @@ import * as Queue from "effect/Queue"
 import * as References from "effect/References"
 import * as Scope from "effect/Scope"
 import { flushCompileCache } from "node:module"
-import * as RaftPeers from "../../../core/src/cloud/internal/raftPeers.ts"
+import * as RaftTransport from "../../../core/src/cloud/internal/raftTransport.ts"
 import * as DistriNode from "../../src/DistriNode.ts"
 import { LogAccess } from "./LogAccess.ts"
 import { cluster, type Order, type Place } from "./LogProcess.ts"
@@ -53,7 +53,7 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
   const around = yield* Layer.build(Layer.fresh(Around))
   const Log = RaftLog.layer({ cluster, node, retainedMaxBytes }).pipe(
     Layer.provide(storageOf(place)),
-    Layer.provide(RaftPeers.layer),
+    Layer.provide(RaftTransport.layer),
     Layer.provide(Layer.succeedContext(around))
   )
   const log = yield* Layer.buildWithScope(Layer.fresh(Log), ofLog)

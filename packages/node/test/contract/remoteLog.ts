@@ -1,5 +1,5 @@
 /** The log of a node in another process, through `LogAccess`. Asks once for each call. */
-import { type Caller, LinkFailed } from "@distri/core/log/RaftPeers"
+import { type Caller, LinkFailed } from "@distri/core/log/RaftTransport"
 import {
   Ambiguous,
   type LogIndex,

@@ -1,6 +1,6 @@
 /** The nodes of the cloud that is upgraded, each of the one release or the other. */
 import type { Stats } from "@distri/core/cloud/Stats"
-import { defaultLimits, votersWanted } from "@distri/core/log/raft/pure/Membership"
+import { defaultLimits, votersWanted } from "@distri/core/log/membership/pure/VoterPolicy"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -13,17 +13,17 @@ import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
 import { Halt } from "../../../Halt.ts"
 import { Uptime } from "../../../Uptime.ts"
-import { RaftPeers } from "../../RaftPeers.ts"
+import { RaftTransport } from "../../RaftTransport.ts"
 import { LogId, LogIndex } from "../../ReplicatedLog.ts"
 import { LogStorage } from "../../storage/LogStorage.ts"
-import { CurrentBreaks } from "../Breaks.ts"
+import { CurrentBreaks } from "../Mutations.ts"
 import { olderCopy } from "../pure/checkMemory.ts"
 import { LogClock } from "../pure/LogClock.ts"
-import { nodeOf } from "../pure/Membership.ts"
-import { Core } from "./core.ts"
-import * as Intake from "./intake.ts"
-import { Outboxes } from "./outboxes.ts"
-import type { Remote } from "./remote.ts"
+import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
+import { Core } from "../RaftNode.ts"
+import * as SnapshotTransfer from "./snapshotTransfer.ts"
+import { Outboxes } from "./peerSenders.ts"
+import type { Remote } from "./logClient.ts"
 
 /** What of this node's part in the log there is by now. */
 export interface Own {
@@ -54,7 +54,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const scope = yield* Effect.scope
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const machine = yield* machineOf(config.nowMs)
-  const peers = yield* RaftPeers
+  const peers = yield* RaftTransport
   /** Of the present core, with all that reads and sends for it. */
   let life = yield* Scope.fork(scope)
 
@@ -67,7 +67,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       onUnreachable: (peer) => core.unreachable(peer),
       fork: (effect) => void fork(Effect.forkIn(effect, life))
     })
-    const intake = Intake.make({
+    const intake = SnapshotTransfer.make({
       storage,
       restored: restored.snapshot,
       halt,
@@ -147,7 +147,7 @@ const ticking = (core: Core, tickMs: number) =>
 const campaignFirst = Effect.fnUntraced(function* (
   core: Core,
   { entries, snapshot: { configuration, index } }: Restored,
-  peers: RaftPeers["Service"],
+  peers: RaftTransport["Service"],
   remote: Remote
 ) {
   const founds = index === 1 && entries.length === 0 && configuration.voters.includes(core.id)
@@ -168,7 +168,7 @@ const checkMax = "500 millis"
  */
 const checkCopy = Effect.fnUntraced(function* (
   core: Core,
-  { known }: RaftPeers["Service"],
+  { known }: RaftTransport["Service"],
   { barrierAt }: Remote
 ) {
   if (core.isEmpty) return

@@ -5,8 +5,8 @@
  * The answers of a small circle are enough only if they rule out founding a cloud and giving a log up. Those
  * two decisions still need an answer from every address (LM1, LM19).
  */
-import type { JoinAnswer } from "../../../service/LogServices.ts"
-import { nodeOf } from "./Membership.ts"
+import type { JoinAnswer } from "../../LogServices.ts"
+import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 
 /** Up to so many nodes, each keeps a connection to every other. */
 export const meshMax = 7

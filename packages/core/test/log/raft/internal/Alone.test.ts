@@ -3,9 +3,9 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import type { Core } from "../../../../src/log/raft/internal/core.ts"
-import * as Joining from "../../../../src/log/raft/internal/joining.ts"
-import { LinkFailed, RaftPeers } from "../../../../src/log/RaftPeers.ts"
+import type { Core } from "../../../../src/log/raft/RaftNode.ts"
+import * as Bootstrap from "../../../../src/log/membership/bootstrap.ts"
+import { LinkFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
 import { ClusterId } from "../../../../src/log/ReplicatedLog.ts"
 
 describe("a node is alone", () => {
@@ -82,12 +82,12 @@ const joining = Effect.fnUntraced(function* (options: {
 }) {
   const { answer = refused, core, stoodStillMs = () => 0 } = options
   const clock = yield* Clock.Clock
-  const made = yield* Joining.make({
+  const made = yield* Bootstrap.make({
     id,
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    peers: RaftPeers.of({
+    peers: RaftTransport.of({
       known: Effect.succeed(["b", "c"]),
       call: () => () => answer,
       post: () => refused,

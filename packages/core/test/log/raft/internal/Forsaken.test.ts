@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Forsaken } from "../../../../src/log/raft/internal/forsaken.ts"
-import type { Survey } from "../../../../src/log/raft/internal/survey.ts"
+import { Forsaken } from "../../../../src/log/membership/forsaken.ts"
+import type { Survey } from "../../../../src/log/membership/pollPeers.ts"
 import { LogId } from "../../../../src/log/ReplicatedLog.ts"
 
 describe("[LM19] a log is forsaken", () => {

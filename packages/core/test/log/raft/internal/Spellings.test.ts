@@ -4,8 +4,8 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import * as Joining from "../../../../src/log/raft/internal/joining.ts"
-import { RaftPeers } from "../../../../src/log/RaftPeers.ts"
+import * as Bootstrap from "../../../../src/log/membership/bootstrap.ts"
+import { RaftTransport } from "../../../../src/log/RaftTransport.ts"
 import { ClusterId } from "../../../../src/log/ReplicatedLog.ts"
 
 /** Who votes in the log that a node founds, if it does. `told`: the nodes at the addresses that it knows. */
@@ -13,12 +13,12 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
   const begun: Array<Restored> = []
   const clock = yield* Clock.Clock
   const answer = (node: string) => ({ id: told[node]!, durability: "memory" as const, members: [] })
-  const { run } = yield* Joining.make({
+  const { run } = yield* Bootstrap.make({
     id,
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    peers: RaftPeers.of({
+    peers: RaftTransport.of({
       known: Effect.succeed(Object.keys(told)),
       call: (node) => () => Effect.succeed(answer(node)) as never,
       post: () => Effect.void,

@@ -8,9 +8,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { Halt } from "../../../../src/Halt.ts"
-import type { Remote } from "../../../../src/log/raft/internal/remote.ts"
+import type { Remote } from "../../../../src/log/raft/internal/logClient.ts"
 import * as Starting from "../../../../src/log/raft/internal/starting.ts"
-import { RaftPeers } from "../../../../src/log/RaftPeers.ts"
+import { RaftTransport } from "../../../../src/log/RaftTransport.ts"
 import { LogId, LogIndex, Unavailable } from "../../../../src/log/ReplicatedLog.ts"
 import * as MemoryStorage from "../../../../src/log/storage/MemoryStorage.ts"
 
@@ -88,7 +88,7 @@ it.effect("[RA7] an only voter whose log is led elsewhere has a folder that is a
     const exit = yield* Effect.exit(halt.stopped)
     assert.include(String(exit), "is an older copy: it lacks 4 entries")
   }).pipe(
-    Effect.provideService(RaftPeers, { ...nobody, known: Effect.succeed(["silent", "b"]) }),
+    Effect.provideService(RaftTransport, { ...nobody, known: Effect.succeed(["silent", "b"]) }),
     provided
   )
 )
@@ -140,7 +140,7 @@ const make = Effect.gen(function* () {
   return { fetched, giveUp, interrupted, own, start }
 })
 
-const nobody = RaftPeers.of({
+const nobody = RaftTransport.of({
   known: Effect.succeed([]),
   call: () => () => Effect.die("not used") as never,
   heard: () => {},
@@ -150,7 +150,7 @@ const nobody = RaftPeers.of({
 const provided = Effect.provide(
   Layer.mergeAll(
     Halt.layer,
-    Layer.succeed(RaftPeers, nobody),
+    Layer.succeed(RaftTransport, nobody),
     Layer.provide(MemoryStorage.layer(), SecureRandom.layerWebCrypto)
   )
 )

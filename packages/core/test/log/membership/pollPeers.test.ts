@@ -1,0 +1,74 @@
+import { assert, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as TestClock from "effect/testing/TestClock"
+import * as PollPeers from "../../../src/log/membership/pollPeers.ts"
+import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { ClusterId } from "../../../src/log/ReplicatedLog.ts"
+import { passing } from "../../passing.ts"
+
+const others = "bcdefghijkl"
+const led = { log: "log", leader: "k", members: ["j/1", "k/1", "l/1"] }
+const noLog = () => Effect.succeed({ members: [] })
+const refused = Effect.fail(new LinkFailed({ started: false, refused: true }))
+const lost = Effect.fail(new LinkFailed({ started: true }))
+
+it.effect("[LI20] a replica asks only the leader, and the members once that is gone", () =>
+  Effect.gen(function* () {
+    const round = yield* surveyOf("z/1", led)
+    assert.strictEqual(yield* round(() => Effect.succeed({ ...led, wanted: false })), "k")
+    assert.strictEqual(
+      yield* round((node) => (node === "k" ? refused : Effect.succeed(led))),
+      "bcdjkl"
+    )
+    assert.strictEqual(yield* round(() => refused), others)
+  })
+)
+
+it.effect("[LI20] while no leader answers, every address gets its turn", () =>
+  Effect.gen(function* () {
+    const round = yield* surveyOf("z/1", led)
+    const later = Effect.andThen(
+      TestClock.adjust("3 seconds"),
+      round(() => lost)
+    )
+    const rounds = yield* Effect.replicateEffect(later, 8)
+    assert.isAtMost(Math.max(...rounds.map(({ length }) => length)), 6)
+    assert.strictEqual(new Set(rounds.join("")).size, others.length)
+  })
+)
+
+it.effect("[LI20] of the nodes without a log only the founder asks all", () =>
+  Effect.gen(function* () {
+    assert.strictEqual(yield* (yield* surveyOf("z/1"))(noLog), "bcd")
+    assert.strictEqual(yield* (yield* surveyOf("a/1"))(noLog), others)
+  })
+)
+
+type Answer = (node: string) => Effect.Effect<object, LinkFailed>
+
+/** Returns what runs one round, and gives the names that were asked in it. */
+const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
+  const clock = yield* Clock.Clock
+  const asked = new Set<string>()
+  let answer: Answer
+  const { survey } = yield* PollPeers.make(
+    RaftTransport.of({
+      known: Effect.succeed(others.split("")),
+      call: (node) => () => {
+        asked.add(node)
+        return Effect.map(answer(node), (said) => ({ ...said, id: `${node}/1` }) as never)
+      },
+      post: () => Effect.void,
+      heard: () => {}
+    }),
+    () => ({ id, cluster: ClusterId.make("cloud"), durability: "memory" }),
+    () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  )
+  return Effect.fnUntraced(function* (next: Answer) {
+    answer = next
+    asked.clear()
+    yield* passing(survey({ id, log: known?.log, leader: known?.leader, members: [] }))
+    return Array.from(asked).toSorted().join("")
+  })
+})

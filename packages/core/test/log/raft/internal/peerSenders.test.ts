@@ -1,0 +1,253 @@
+import { assert, it } from "@effect/vitest"
+import type { Message } from "@distri/raft/Message"
+import * as Clock from "effect/Clock"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as TestClock from "effect/testing/TestClock"
+import { Outboxes } from "../../../../src/log/raft/internal/peerSenders.ts"
+import * as Frame from "../../../../src/log/raft/pure/Frame.ts"
+import { LinkFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
+
+it.effect("[LM14] what waits for a node that is slow is bounded, and the newest is dropped", () =>
+  Effect.gen(function* () {
+    const { hold, outboxes, release, sent } = yield* make
+    yield* hold("a")
+    outboxes.post([heartbeat("a/1", 0)])
+    yield* settle
+    for (let read = 1; read <= 3000; read += 1) outboxes.post([heartbeat("a/1", read)])
+    // It holds up nobody else.
+    outboxes.post([heartbeat("b/1", 1)])
+    yield* settle
+    assert.deepStrictEqual(sent("b"), [1])
+    yield* release("a")
+    yield* settle
+    assert.deepStrictEqual(
+      sent("a"),
+      Array.from({ length: 1025 }, (_, at) => at)
+    )
+  })
+)
+
+it.effect("[LM14] entries count by their bytes", () =>
+  Effect.gen(function* () {
+    const { hold, outboxes, release, sent } = yield* make
+    yield* hold("a")
+    outboxes.post([heartbeat("a/1", 0)])
+    yield* settle
+    for (let read = 1; read <= 10; read += 1) outboxes.post([append("a/1", read)])
+    yield* release("a")
+    yield* settle
+    assert.deepStrictEqual(sent("a"), [0, 1, 2, 3])
+  })
+)
+
+it.effect("who cannot be reached is reported, and tried again after a pause", () =>
+  Effect.gen(function* () {
+    const { fail, outboxes, sent, unreachable } = yield* make
+    yield* fail("a")
+    outboxes.post([heartbeat("a/1", 1), heartbeat("a/1", 2), heartbeat("a/2", 3)])
+    yield* settle
+    assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
+    outboxes.post([heartbeat("a/1", 4)])
+    yield* settle
+    assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
+    yield* TestClock.adjust("50 millis")
+    assert.deepStrictEqual(unreachable, ["a/1", "a/2", "a/1"])
+    assert.deepStrictEqual(sent("a"), [])
+  })
+)
+
+it.effect("a poke says nothing, and tells whether somebody is there", () =>
+  Effect.gen(function* () {
+    const { fail, outboxes, sent, unreachable } = yield* make
+    outboxes.poke("a/1")
+    yield* settle
+    assert.deepStrictEqual([sent("a"), unreachable], [[], []])
+    yield* fail("a")
+    outboxes.poke("a/1")
+    yield* settle
+    assert.deepStrictEqual(unreachable, ["a/1"])
+  })
+)
+
+it.effect("entries that follow each other, and a commit index behind them, are one message", () =>
+  Effect.gen(function* () {
+    const { messages, outboxes } = yield* make
+    outboxes.post([entries(1, 2, 0), entries(3, 1, 0), entries(4, 0, 2)])
+    yield* settle
+    assert.deepStrictEqual(messages("a"), [entries(1, 3, 2)])
+    // What lies between them is not known.
+    outboxes.post([entries(5, 1, 2), entries(7, 1, 2)])
+    yield* settle
+    assert.deepStrictEqual(messages("a").slice(1), [entries(5, 1, 2), entries(7, 1, 2)])
+  })
+)
+
+it.effect("of two acknowledgements the further one says all, and a refusal stays", () =>
+  Effect.gen(function* () {
+    const { messages, outboxes } = yield* make
+    const refusal = { ...taken(3), hint: { index: 1, term: 1 } }
+    outboxes.post([taken(1), taken(2), refusal, taken(4)])
+    yield* settle
+    assert.deepStrictEqual(messages("a"), [taken(2), refusal, taken(4)])
+  })
+)
+
+it.effect(
+  "a commit index waits for entries where more are likely, and leaves at once elsewhere",
+  () =>
+    Effect.gen(function* () {
+      const { messages, outboxes } = yield* make
+      const post = (...posted: ReadonlyArray<Message>) =>
+        Effect.andThen(
+          Effect.sync(() => outboxes.post(posted)),
+          settle
+        )
+      const last = () => messages("a").at(-1)
+      yield* post(entries(1, 1, 0))
+      yield* post(entries(2, 0, 1))
+      assert.deepStrictEqual(last(), entries(2, 0, 1))
+      // Many at once.
+      yield* TestClock.adjust("1 second")
+      yield* post(entries(2, 8, 1))
+      yield* post(entries(10, 0, 9))
+      assert.deepStrictEqual(last(), entries(2, 8, 1))
+      yield* TestClock.adjust("5 millis")
+      yield* settle
+      assert.deepStrictEqual(last(), entries(10, 0, 9))
+      // One soon after the other, until a reader over there waits for it.
+      yield* TestClock.adjust("1 second")
+      yield* post(entries(10, 1, 9))
+      yield* TestClock.adjust("4 millis")
+      yield* post(entries(11, 1, 10))
+      yield* post(entries(12, 0, 11))
+      assert.deepStrictEqual(last(), entries(11, 1, 10))
+      outboxes.release("a")
+      yield* settle
+      assert.deepStrictEqual(last(), entries(12, 0, 11))
+    })
+)
+
+it.effect("a commit index waits its full time, also when the timer of an earlier one ends", () =>
+  Effect.gen(function* () {
+    const { messages, outboxes } = yield* make
+    outboxes.post([entries(1, 8, 0)])
+    outboxes.post([entries(9, 0, 8)])
+    yield* TestClock.adjust("4 millis")
+    outboxes.post([entries(9, 1, 8)])
+    outboxes.post([entries(10, 0, 9)])
+    yield* TestClock.adjust("4 millis")
+    yield* settle
+    assert.deepStrictEqual(messages("a").at(-1), entries(9, 1, 8))
+    yield* TestClock.adjust("1 millis")
+    yield* settle
+    assert.deepStrictEqual(messages("a").at(-1), entries(10, 0, 9))
+  })
+)
+
+const entries = (first: number, count: number, commit: number): Message => ({
+  _tag: "App",
+  from: "x/1",
+  to: "a/1",
+  term: 1,
+  prevIndex: first - 1,
+  prevTerm: 1,
+  entries: Array.from({ length: count }, (_, at) => ({
+    term: 1,
+    index: first + at,
+    kind: "command" as const,
+    time: 5,
+    data: new Uint8Array([first + at])
+  })),
+  commit
+})
+
+const taken = (index: number): Message => ({
+  _tag: "AppResp",
+  from: "x/1",
+  to: "a/1",
+  term: 1,
+  index,
+  hint: undefined
+})
+
+const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
+
+/** Outboxes to nodes that can be slow, or gone. */
+const make = Effect.gen(function* () {
+  const received = new Map<string, Array<Message>>()
+  const gates = new Map<string, Deferred.Deferred<void, LinkFailed>>()
+  const unreachable: Array<string> = []
+  const peers = RaftTransport.of({
+    known: Effect.succeed([]),
+    call: () => () => Effect.die("not used") as never,
+    heard: () => {},
+    post: (node, bytes) =>
+      Effect.gen(function* () {
+        const gate = gates.get(node)
+        if (gate !== undefined) yield* Deferred.await(gate)
+        const frame = Frame.decode(bytes)
+        if ("issue" in frame) throw new Error(frame.issue)
+        received.set(node, [...(received.get(node) ?? []), ...frame.messages])
+      })
+  })
+  const clock = yield* Clock.Clock
+  const nowMs = () => clock.currentTimeMillisUnsafe()
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const scope = yield* Effect.scope
+  const made = new Outboxes({
+    peers,
+    log: "log",
+    nowMs,
+    onUnreachable: (peer) => unreachable.push(peer),
+    fork: (effect) => fork(Effect.forkIn(effect, scope))
+  })
+  const then =
+    <A>(queue: (what: A) => void) =>
+    (what: A) => {
+      queue(what)
+      made.flush()
+    }
+  return {
+    outboxes: {
+      post: then(made.post.bind(made)),
+      poke: then(made.poke.bind(made)),
+      release: then(made.release.bind(made))
+    },
+    unreachable,
+    hold: (node: string) =>
+      Effect.map(Deferred.make<void, LinkFailed>(), (gate) => void gates.set(node, gate)),
+    release: (node: string) => Deferred.succeed(gates.get(node)!, undefined),
+    fail: Effect.fnUntraced(function* (node: string) {
+      const gate = yield* Deferred.make<void, LinkFailed>()
+      yield* Deferred.fail(gate, new LinkFailed({ started: false }))
+      gates.set(node, gate)
+    }),
+    messages: (node: string) => received.get(node) ?? [],
+    /** The numbers of what arrived. */
+    sent: (node: string) =>
+      (received.get(node) ?? []).map((message) =>
+        message._tag === "Heartbeat" ? message.read : message._tag === "App" ? message.commit : -1
+      )
+  }
+})
+
+const heartbeat = (to: string, read: number): Message => ({
+  _tag: "Heartbeat",
+  from: "x/1",
+  to,
+  term: 1,
+  commit: 0,
+  read
+})
+
+const append = (to: string, commit: number): Message => ({
+  _tag: "App",
+  from: "x/1",
+  to,
+  term: 1,
+  prevIndex: 0,
+  prevTerm: 0,
+  entries: [{ index: 1, term: 1, kind: "command", time: 0, data: new Uint8Array(400 * 1024) }],
+  commit
+})
