@@ -72,7 +72,7 @@ export {
   RefusableName,
   Refuse
 } from "./service/AccessServices.ts"
-export * from "./service/DatabaseServices.ts"
+export * from "./database/DatabaseServices.ts"
 export { PublicServices, StatsService } from "./service/PublicServices.ts"
 export * from "./service/Refusal.ts"
 export { CurrentRequest, handBack, timeLeft } from "./service/RequestContext.ts"

@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import type { Fields } from "@distri/store/value/Value"
 import * as Collection from "../../src/database/Collection.ts"
 import type { ResumeToken } from "../../src/database/Documents.ts"
-import { AddDocument, DeleteDocument } from "../../src/service/DatabaseServices.ts"
+import { AddDocument, DeleteDocument } from "../../src/database/DatabaseServices.ts"
 import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 

@@ -8,7 +8,7 @@ import {
   AddDocument,
   CreateCollection,
   ReadCollection
-} from "../../src/service/DatabaseServices.ts"
+} from "../../src/database/DatabaseServices.ts"
 import { StatsService } from "../../src/service/PublicServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"

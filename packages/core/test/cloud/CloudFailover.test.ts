@@ -1,7 +1,7 @@
 /** What clients notice of nodes that end or are cut off: nothing, as long as a majority is there. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { AddDocument, GetDocument, ReadCollection } from "../../src/service/DatabaseServices.ts"
+import { AddDocument, GetDocument, ReadCollection } from "../../src/database/DatabaseServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient } from "./cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "./network.ts"

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { refused } from "../../src/cloud/internal/offer.ts"
-import { DatabaseServices } from "../../src/service/DatabaseServices.ts"
+import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
 import * as Service from "../../src/service/Service.ts"
 
 const problemOf = (...names: ReadonlyArray<string>) => {

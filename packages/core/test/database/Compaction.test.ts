@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import type { Database } from "../../src/database/Database.ts"
-import * as Compaction from "../../src/database/internal/compaction.ts"
+import * as Snapshots from "../../src/database/internal/snapshots.ts"
 import { LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
 import { Overloaded } from "../../src/service/Refusal.ts"
@@ -114,7 +114,7 @@ it.effect("[DB15] on a disk, where each write takes a page, small ones end in a 
     for (const durability of ["memory", "disk"] as const) {
       const info = { ...log.info, durability }
       const kept = Context.add(context, ReplicatedLog, ReplicatedLog.of({ ...log, info }))
-      const compaction = yield* Effect.provide(Compaction.make(24 * 1024 * 1024), kept)
+      const compaction = yield* Effect.provide(Snapshots.make(24 * 1024 * 1024), kept)
       const index = yield* log.append(new Uint8Array(1), { id: "1" })
       for (let page = 0; page < 32 * 1024; page += 1)
         yield* compaction.applied({ ...State.empty, index }, 100) ?? Effect.void
@@ -135,7 +135,7 @@ it.effect("[DB15] on a disk, small writes end in a snapshot later if the databas
       const { context, log } = yield* single({})
       const info = { ...log.info, durability: "disk" as const }
       const kept = Context.add(context, ReplicatedLog, ReplicatedLog.of({ ...log, info }))
-      const compaction = yield* Effect.provide(Compaction.make(24 * mebibyte), kept)
+      const compaction = yield* Effect.provide(Snapshots.make(24 * mebibyte), kept)
       const index = yield* log.append(new Uint8Array(1), { id: "1" })
       const state = { ...State.empty, index, bytes: database * mebibyte }
       const pages = (disk * mebibyte) / 4096
@@ -162,7 +162,7 @@ it.effect("[DB15] the log keeps as much as the database is worth, from 8 to 24 M
       let forgotten = 0
       const counting = ReplicatedLog.of({ ...log, forget: () => void (forgotten += 1) })
       const compaction = yield* Effect.provide(
-        Compaction.make(24 * mebibyte),
+        Snapshots.make(24 * mebibyte),
         Context.add(context, ReplicatedLog, counting)
       )
       const state = { ...State.empty, bytes: database * mebibyte }
@@ -190,7 +190,7 @@ it.effect(
           wanted: wanted.await
         })
         const compaction = yield* Effect.provide(
-          Compaction.make(8 * mebibyte),
+          Snapshots.make(8 * mebibyte),
           Context.add(context, ReplicatedLog, kept)
         )
         const apply = Effect.gen(function* () {
@@ -233,7 +233,7 @@ it.effect(
         full: full.await
       })
       const compaction = yield* Effect.provide(
-        Compaction.make(24 * 1024 * 1024),
+        Snapshots.make(24 * 1024 * 1024),
         Context.add(context, ReplicatedLog, kept)
       )
       const index = yield* log.append(new Uint8Array(1), { id: "1" })
@@ -267,7 +267,7 @@ it.effect("[DB15] a snapshot for which there is no room is tried again after a w
       wanted: wanted.await
     })
     const compaction = yield* Effect.provide(
-      Compaction.make(24 * 1024 * 1024),
+      Snapshots.make(24 * 1024 * 1024),
       Context.add(context, ReplicatedLog, kept)
     )
     yield* Effect.forkChild(compaction.whenWanted(Effect.succeed(State.empty)), {
@@ -298,7 +298,7 @@ it.effect(
       const info = { ...log.info, durability: "disk" as const }
       const kept = { ...log, info, snapshots: { ...log.snapshots, write }, forget: () => {} }
       const make = Effect.provide(
-        Compaction.make(24 * mebibyte),
+        Snapshots.make(24 * mebibyte),
         Context.add(context, ReplicatedLog, kept)
       )
       const stateOf = (size: number) => ({

@@ -7,9 +7,9 @@ import {
   Execute,
   GetDocument,
   ReadCollection
-} from "../../src/service/DatabaseServices.ts"
+} from "../../src/database/DatabaseServices.ts"
 import * as Service from "../../src/service/Service.ts"
-import { Watch } from "../../src/service/WatchService.ts"
+import { Watch } from "../../src/database/WatchService.ts"
 
 const encode = (text: string) => new TextEncoder().encode(text)
 

@@ -30,7 +30,7 @@ import {
   OpenSession,
   ReadCollection,
   UpdateDocument
-} from "../../src/service/DatabaseServices.ts"
+} from "../../src/database/DatabaseServices.ts"
 import * as Endpoint from "../../src/service/Endpoint.ts"
 import { Overloaded } from "../../src/service/Refusal.ts"
 import { CurrentRequest } from "../../src/service/RequestContext.ts"

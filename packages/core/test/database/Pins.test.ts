@@ -3,13 +3,13 @@ import { apply } from "@distri/store/apply/apply"
 import type { Operation } from "@distri/store/command/Command"
 import * as State from "@distri/store/state/State"
 import { LogIndex, LogTime } from "@distri/store/value/LogIndex"
-import * as Pins from "../../src/database/internal/pins.ts"
+import * as SnapshotCursors from "../../src/database/internal/snapshotCursors.ts"
 
 const heldMax = 1000
 
 /** A database whose changes `pins` hears of. */
 const make = () => {
-  const pins = Pins.make(heldMax)
+  const pins = SnapshotCursors.make(heldMax)
   let state = State.empty
   const run = (operation: Operation) => {
     const command = { language: 1, sender: { _tag: "System" }, operation } as const

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { compare } from "../../src/service/Compatibility.ts"
-import { DatabaseServices } from "../../src/service/DatabaseServices.ts"
+import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
 import * as Service from "../../src/service/Service.ts"
 import * as Shape from "../../src/service/Shape.ts"
 

@@ -1,6 +1,6 @@
 /** Checks that a cloud is well again once nothing goes wrong any more. */
 import type { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/service/DatabaseServices"
+import { GetDocument } from "@distri/core/database/DatabaseServices"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Cloud, Member } from "./Cloud.ts"

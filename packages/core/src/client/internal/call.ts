@@ -25,7 +25,7 @@ import {
 } from "../../rpc/ClientConnection.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
 import type { Repeat } from "../../service/Access.ts"
-import { DatabaseServices } from "../../service/DatabaseServices.ts"
+import { DatabaseServices } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded, type Refusal } from "../../service/Refusal.ts"
 import type { Address } from "../../transport/Address.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"

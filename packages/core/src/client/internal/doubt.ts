@@ -6,7 +6,7 @@
  * same. What the write itself comes to is the same for all attempts.
  */
 import { unremembered } from "@distri/store/apply/exactlyOnce"
-import { isWrite } from "../../service/DatabaseServices.ts"
+import { isWrite } from "../../database/DatabaseServices.ts"
 import type { CallError } from "../CallError.ts"
 
 /** Typed errors of writes that are about the attempt, and not about the write. */

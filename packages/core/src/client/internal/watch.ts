@@ -9,7 +9,7 @@ import type { ChangeEvent, Documents, WatchSpec } from "../../database/Documents
 import { fromStart } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { Watch } from "../../service/WatchService.ts"
+import { Watch } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"

@@ -4,7 +4,7 @@ import type { Refused } from "@distri/store/command/Refusal"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Request } from "../../service/RequestContext.ts"
-import { isOfCloud, ofCloudPrefix } from "./ofCloud.ts"
+import { isOfCloud, ofCloudPrefix } from "./systemCollections.ts"
 
 /** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */
 export const anyone = "anyone"

@@ -26,7 +26,7 @@ import {
 import { ResumeToken, type ChangeEvent, type Documents, type WatchSpec } from "../Documents.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
 import type { Changes, Interest } from "./changes.ts"
-import type { Footing } from "./freshness.ts"
+import type { Footing } from "./readConsistency.ts"
 import { fromStart } from "./watchStart.ts"
 
 export type { WatchPoll as Poll, WatchReply as Polled } from "../WatchPoll.ts"

@@ -8,7 +8,7 @@ import { CurrentBreaks } from "../../log/raft/Mutations.ts"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../service/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
-import { isPassing, patience } from "./patience.ts"
+import { isPassing, patience } from "./retryPolicy.ts"
 import type * as Replica from "./replica.ts"
 
 /** What a session or a watch stands on at this node. */

@@ -26,16 +26,16 @@ import { pageMax } from "@distri/store/command/Limits"
 import { Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
-import { Database } from "../database/Database.ts"
-import { DescribeError, ReadError, WriteError } from "../database/DatabaseError.ts"
-import { Consistency, Description } from "../database/Documents.ts"
-import { forCallers } from "../database/internal/ofCloud.ts"
-import { packed } from "../database/Packed.ts"
-import type { Asking } from "./Access.ts"
-import * as DatabaseBytes from "./internal/databaseBytes.ts"
-import { askElsewhere, goElsewhere, reading } from "./internal/elsewhere.ts"
-import { CurrentRequest, timeLeft } from "./RequestContext.ts"
-import * as Service from "./Service.ts"
+import { Database } from "./Database.ts"
+import { DescribeError, ReadError, WriteError } from "./DatabaseError.ts"
+import { Consistency, Description } from "./Documents.ts"
+import { forCallers } from "./internal/systemCollections.ts"
+import { packed } from "./Packed.ts"
+import type { Asking } from "../service/Access.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
+import { askElsewhere, goElsewhere, reading } from "./internal/redirect.ts"
+import { CurrentRequest, timeLeft } from "../service/RequestContext.ts"
+import * as Service from "../service/Service.ts"
 import { Watch } from "./WatchService.ts"
 
 /** A command has at most 900 KiB; larger data would only keep the processor busy. */
@@ -94,7 +94,7 @@ export class CreateCollection extends Service.make("CreateCollection", {
   ...write,
   payload: Schema.Struct(creation),
   success: Changed,
-  bytes: { decode: DatabaseBytes.creation }
+  bytes: { decode: JsonApi.creation }
 }) {}
 
 /**
@@ -107,7 +107,7 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
   ...write,
   payload: Schema.Struct({ collection: Schema.String }),
   success: Changed,
-  bytes: { decode: DatabaseBytes.name }
+  bytes: { decode: JsonApi.name }
 }) {}
 
 /**
@@ -120,7 +120,7 @@ export class AddDocument extends Service.make("AddDocument", {
   ...write,
   payload: packed(InCollection),
   success: ChangedOne,
-  bytes: { decode: DatabaseBytes.inCollection("document") }
+  bytes: { decode: JsonApi.inCollection("document") }
 }) {}
 
 /**
@@ -133,7 +133,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
   ...write,
   payload: packed(InCollection),
   success: ChangedOne,
-  bytes: { decode: DatabaseBytes.inCollection("document") }
+  bytes: { decode: JsonApi.inCollection("document") }
 }) {}
 
 /**
@@ -146,7 +146,7 @@ export class DeleteDocument extends Service.make("DeleteDocument", {
   ...write,
   payload: packed(Matching),
   success: ChangedMany,
-  bytes: { decode: DatabaseBytes.inCollection("filter") }
+  bytes: { decode: JsonApi.inCollection("filter") }
 }) {}
 
 /**
@@ -170,7 +170,7 @@ export class Execute extends Service.make("Execute", {
   ...write,
   payload: packed(Schema.Struct({ operation: UserOperation })),
   success: Written,
-  bytes: { decode: DatabaseBytes.operation }
+  bytes: { decode: JsonApi.operation }
 }) {}
 
 /**
@@ -208,7 +208,7 @@ export class ReadCollection extends Service.make("ReadCollection", {
       log: Schema.optionalKey(Schema.String)
     })
   ),
-  bytes: { decode: DatabaseBytes.paged, encode: DatabaseBytes.page }
+  bytes: { decode: JsonApi.paged, encode: JsonApi.page }
 }) {}
 
 /**
@@ -233,7 +233,7 @@ export class GetDocument extends Service.make("GetDocument", {
   ...read,
   payload: Schema.Struct({ collection: Schema.String, id: Schema.String, ...freshness }),
   success: packed(Schema.Struct({ found: Schema.optionalKey(Found) })),
-  bytes: { decode: DatabaseBytes.one, encode: DatabaseBytes.found }
+  bytes: { decode: JsonApi.one, encode: JsonApi.found }
 }) {}
 
 /**
@@ -295,7 +295,7 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   payload: Schema.Struct({ collection: Schema.String }),
   success: Schema.UndefinedOr(Description),
   error: DescribeError,
-  bytes: { decode: DatabaseBytes.name }
+  bytes: { decode: JsonApi.name }
 }) {}
 
 /**
@@ -345,7 +345,7 @@ export class DatabaseServices extends RpcGroup.make(
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
         AddDocument: (payload) => changedOne({ _tag: "AddDocument", ...payload }),
         UpdateDocument: ({ collection, document }) =>
-          changedOne(DatabaseBytes.replacement(collection, document)),
+          changedOne(JsonApi.replacement(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: () =>
           Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (asked) => openSession(...asked)).pipe(

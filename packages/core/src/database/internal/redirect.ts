@@ -1,11 +1,11 @@
 /** What a node does with a request for the database that it cannot answer itself: another one may. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type { ReadError } from "../../database/DatabaseError.ts"
-import { elsewhereMinMs } from "../../database/internal/patience.ts"
+import type { ReadError } from "../DatabaseError.ts"
+import { elsewhereMinMs } from "./retryPolicy.ts"
 import { LogMember, noCloud } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { handBack, timeLeft } from "../RequestContext.ts"
+import { handBack, timeLeft } from "../../service/RequestContext.ts"
 
 /** Asks with the time that its caller leaves. */
 export const reading = <A, E extends ReadError>(

@@ -17,7 +17,7 @@ import { anyone, expired, ofCloud, ownerOf, owns } from "./owners.ts"
 import { withIds } from "./withIds.ts"
 import type * as Appending from "./appending.ts"
 import * as Pacer from "./pacer.ts"
-import * as Proposing from "./proposing.ts"
+import * as Proposing from "./propose.ts"
 import type * as Replica from "./replica.ts"
 import * as WriteSession from "./writeSession.ts"
 

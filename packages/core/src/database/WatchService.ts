@@ -2,17 +2,17 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Json from "@distri/store/value/Json"
-import { WatchError } from "../database/DatabaseError.ts"
-import { packed } from "../database/Packed.ts"
-import { WatchPoll, WatchReply } from "../database/WatchPoll.ts"
-import * as DatabaseBytes from "./internal/databaseBytes.ts"
-import * as Service from "./Service.ts"
+import { WatchError } from "./DatabaseError.ts"
+import { packed } from "./Packed.ts"
+import { WatchPoll, WatchReply } from "./WatchPoll.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
+import * as Service from "../service/Service.ts"
 
 const decodePoll = Schema.decodeUnknownEffect(WatchPoll)
 
 const fromBytes = Effect.fnUntraced(function* (data: Uint8Array, params: ReadonlyArray<string>) {
   const [collection = "", after = "", limit = "", waitMs = ""] = params
-  const filter = data.length === 0 ? {} : yield* DatabaseBytes.inCollection("filter")(data, params)
+  const filter = data.length === 0 ? {} : yield* JsonApi.inCollection("filter")(data, params)
   return yield* decodePoll({
     ...filter,
     collection,

@@ -19,16 +19,16 @@ import { CurrentRequest, type Request } from "../../service/RequestContext.ts"
 import { CursorElsewhere, CursorExpired, type ReadError } from "../DatabaseError.ts"
 import type { Found, PageOptions, ReadOptions } from "../Documents.ts"
 import * as Cursors from "./cursors.ts"
-import * as Freshness from "./freshness.ts"
+import * as ReadConsistency from "./readConsistency.ts"
 import * as Pacer from "./pacer.ts"
-import type * as Pins from "./pins.ts"
+import type * as SnapshotCursors from "./snapshotCursors.ts"
 import type * as Replica from "./replica.ts"
 import type { SnapshotPage } from "./watchStart.ts"
 
 /** Answers reads from `copy`. `home` names this node in the cursors of its snapshots. */
 export const make = Effect.fnUntraced(function* (
   copy: Effect.Success<ReturnType<typeof Replica.make>>,
-  pins: ReturnType<typeof Pins.make>,
+  pins: ReturnType<typeof SnapshotCursors.make>,
   home: string
 ) {
   const log = yield* ReplicatedLog
@@ -36,7 +36,7 @@ export const make = Effect.fnUntraced(function* (
   const { cluster } = log.info
   const finish = makeFinish(yield* Pacer.make)
 
-  const freshness = yield* Freshness.make(copy)
+  const freshness = yield* ReadConsistency.make(copy)
   const { followed, stateFor } = freshness
 
   /** The state that the cursor's snapshot kept. */
@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-const byId = ({ stateFor, stateNow }: Effect.Success<ReturnType<typeof Freshness.make>>) => {
+const byId = ({ stateFor, stateNow }: Effect.Success<ReturnType<typeof ReadConsistency.make>>) => {
   // What waits for nothing costs little more than finding the document: no step that need not be.
   const getNow = (collection: string, id: string, options: ReadOptions, request: Request) => {
     const state = stateNow(options, request)
