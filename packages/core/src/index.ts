@@ -2,15 +2,15 @@ export * from "./client/CallError.ts"
 export { type CallOptions, Client } from "./client/Client.ts"
 export { CloudNode, type CloudNodeOptions } from "./cloud/CloudNode.ts"
 export { Load } from "./cloud/Load.ts"
-export { NamesNotKnown, NameTaken } from "./cloud/Names.ts"
-export { NodeTable, type NodeView } from "./cloud/NodeTable.ts"
+export { NamesNotKnown, NameTaken } from "./nodes/Names.ts"
+export { NodeTable, type NodeView } from "./nodes/NodeTable.ts"
 export {
   type LoadReport,
   NoNodeAvailable,
   type Outcome,
   Placement,
   type Ticket
-} from "./cloud/Placement.ts"
+} from "./nodes/Placement.ts"
 export * as Stats from "./cloud/Stats.ts"
 export {
   CollectionInfo,

@@ -25,7 +25,7 @@ import type { Asking } from "../service/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
 import { pause } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
-import { NodeTable, type NodeView } from "./NodeTable.ts"
+import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
 const parts = 20

@@ -35,7 +35,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { Links } from "../client/Links.ts"
+import { ConnectionPool } from "../nodes/ConnectionPool.ts"
 import type * as Collection from "../database/Collection.ts"
 import { Database } from "../database/Database.ts"
 import { Halt } from "../Halt.ts"
@@ -75,9 +75,9 @@ import * as Refusing from "./internal/refusing.ts"
 import * as Reporting from "./internal/reporting.ts"
 import * as Roster from "./internal/roster.ts"
 import * as Sessions from "./internal/sessions.ts"
-import { Names, type NamesNotKnown, type NameTaken } from "./Names.ts"
+import { Names, type NamesNotKnown, type NameTaken } from "../nodes/Names.ts"
 import * as NodeReport from "./NodeReport.ts"
-import { NodeTable } from "./NodeTable.ts"
+import { NodeTable } from "../nodes/NodeTable.ts"
 import * as Session from "../rpc/ServerConnection.ts"
 import { CurrentRefusedNames, RefusedNames } from "../rpc/RefusedNames.ts"
 import type { Stats } from "./Stats.ts"
@@ -225,7 +225,7 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )
-  const Peers = Links.layer({ seeds: others, hello: { cluster, node } })
+  const Peers = ConnectionPool.layer({ seeds: others, hello: { cluster, node } })
   const { memory } = yield* Load
   const shares = memoryShares(memory?.heapBytes)
   const { retainedMaxBytes = shares.log, segmentBytes = shares.log } = options.log ?? {}

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Database } from "../database/Database.ts"
 import type { LogMember } from "../log/LogMember.ts"
-import type { NodeTable } from "./NodeTable.ts"
+import type { NodeTable } from "../nodes/NodeTable.ts"
 
 type OfNode = Database | LogMember | NodeTable
 

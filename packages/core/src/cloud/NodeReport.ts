@@ -20,7 +20,7 @@ import { StatsService } from "../service/PublicServices.ts"
 import { ServiceRouter } from "../service/ServiceRouter.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "./Load.ts"
-import type { NodeTable } from "./NodeTable.ts"
+import type { NodeTable } from "../nodes/NodeTable.ts"
 import { moved } from "./pure/UpdateSchedule.ts"
 import { Stats } from "./Stats.ts"
 import {

@@ -19,7 +19,7 @@ import type { ConnectionRoom } from "./internal/ConnectionRoom.ts"
 import { inOrder } from "./internal/inOrder.ts"
 import { malformed, replyMax, ServedRequests, type Taken } from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
-import type { Way } from "../cloud/Names.ts"
+import type { Way } from "../nodes/Names.ts"
 import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
 
 /** What the sessions of a node share. @category models */

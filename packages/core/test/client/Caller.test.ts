@@ -6,9 +6,9 @@ import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
 import * as Caller from "../../src/client/internal/caller.ts"
 import type { Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
-import { Links } from "../../src/client/Links.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
-import { NoNodeAvailable, Placement } from "../../src/cloud/Placement.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { NoNodeAvailable, Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
 import { NotReady, Overloaded } from "../../src/service/Refusal.ts"
 import { carried, connectionTo, losing, refusing } from "./connections.ts"
@@ -54,7 +54,7 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
   return Layer.mergeAll(
     NodeTable.layer,
     SecureRandom.layerWebCrypto,
-    Layer.mock(Links, {
+    Layer.mock(ConnectionPool, {
       connected: () => links,
       nodeAt: () => undefined,
       heard: () => {},

@@ -8,9 +8,9 @@ import * as TestClock from "effect/testing/TestClock"
 import { UnknownOutcome } from "../../src/client/CallError.ts"
 import * as Caller from "../../src/client/internal/caller.ts"
 import { outcomeOf } from "../../src/client/internal/doubt.ts"
-import { Links } from "../../src/client/Links.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
-import { Placement } from "../../src/cloud/Placement.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
 import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
@@ -88,7 +88,7 @@ const nodes = (...connections: ReadonlyArray<ClientConnection>) =>
   Layer.mergeAll(
     NodeTable.layer,
     SecureRandom.layerWebCrypto,
-    Layer.mock(Links, {
+    Layer.mock(ConnectionPool, {
       connected: () => new Map(connections.map((connection) => [connection.node, connection])),
       nodeAt: () => undefined,
       heard: () => {}

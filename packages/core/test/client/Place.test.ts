@@ -5,9 +5,9 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
 import * as Caller from "../../src/client/internal/caller.ts"
-import { Links, type Unreachable } from "../../src/client/Links.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
-import { Placement } from "../../src/cloud/Placement.ts"
+import { ConnectionPool, type Unreachable } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { Placement } from "../../src/nodes/Placement.ts"
 import type { UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import { DialFailed, FrameTooLarge } from "../../src/transport/Transport.ts"
@@ -112,7 +112,7 @@ const connectedTo = (
     Layer.provideMerge(NodeTable.layer),
     Layer.provide(Halt.layer),
     Layer.merge(
-      Layer.mock(Links, {
+      Layer.mock(ConnectionPool, {
         connected: () => links,
         another: () =>
           Effect.suspend(() => {

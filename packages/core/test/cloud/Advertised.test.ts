@@ -9,8 +9,8 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { Links } from "../../src/client/Links.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Halt } from "../../src/Halt.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, Gate, Held, startClient, startNode } from "./cloud.ts"
@@ -41,7 +41,7 @@ simulated("[CL17] a client leaves a node that stops, whatever address it was tol
       Effect.sync(() => gate.started),
       { until: (started) => started > 0, schedule: soon }
     )
-    const links = Context.get(yield* Layer.build(Client), Links)
+    const links = Context.get(yield* Layer.build(Client), ConnectionPool)
     yield* links.to(address(7401))
     const stopping = yield* Effect.forkChild(Scope.close(own, Exit.void))
     // The handler runs on, so the node is still there.
@@ -56,7 +56,7 @@ simulated("[CL17] a client leaves a node that stops, whatever address it was tol
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-const Client = Links.layer({ seeds: [], hello: {} }).pipe(
+const Client = ConnectionPool.layer({ seeds: [], hello: {} }).pipe(
   Layer.provide(NodeTable.layer),
   Layer.provide(Halt.layer)
 )

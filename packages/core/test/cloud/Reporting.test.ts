@@ -3,10 +3,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
-import { Links } from "../../src/client/Links.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
 import { startReporting } from "../../src/cloud/internal/reporting.ts"
 import type { NodeReport } from "../../src/cloud/NodeReport.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Halt } from "../../src/Halt.ts"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
 import { nodeId, reportOf } from "./support.ts"
@@ -74,7 +74,7 @@ const start = Effect.gen(function* () {
     nodeAt: (address: string) => address,
     addresses: Effect.sync(() => new Set(connected.keys())),
     to: (address: string) => Effect.sync(() => connected.get(address))
-  } as unknown as Links["Service"]
+  } as unknown as ConnectionPool["Service"]
   const own = { holds: true }
   let seq = 0
   const report = {
@@ -83,6 +83,6 @@ const start = Effect.gen(function* () {
     load: Effect.succeed(reportOf("own").load),
     state: Effect.succeed("ready")
   } as unknown as NodeReport
-  yield* Effect.provideService(startReporting(report, Effect.succeed("all")), Links, links)
+  yield* Effect.provideService(startReporting(report, Effect.succeed("all")), ConnectionPool, links)
   return { connect, heard, own }
 })

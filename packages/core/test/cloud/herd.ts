@@ -3,9 +3,9 @@
  * exponential service, several independent routers, reports every so often. A node of capacity 4
  * serves four at once.
  */
-import * as Placement from "../../src/cloud/pure/Placement.ts"
+import * as Placement from "../../src/nodes/pure/Placement.ts"
 import type { NodeId } from "../../src/cloud/UpdateInfo.ts"
-import type { NodeView } from "../../src/cloud/pure/NodeTable.ts"
+import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
 import { reportOf, seeded } from "./support.ts"
 
 export interface Herd {

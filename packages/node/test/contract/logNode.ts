@@ -6,8 +6,8 @@
  * begin it, `close` to end its log. It hears `done` after each. The process ends when its starter is
  * gone, or a rule of the node is broken.
  */
-import { Links } from "@distri/core/client/Links"
-import { NodeTable } from "@distri/core/cloud/NodeTable"
+import { ConnectionPool } from "@distri/core/nodes/ConnectionPool"
+import { NodeTable } from "@distri/core/nodes/NodeTable"
 import * as Session from "@distri/core/rpc/ServerConnection"
 import { Incarnation, NodeId, UpdateInfo } from "@distri/core/cloud/UpdateInfo"
 import { Halt } from "@distri/core/Halt"
@@ -46,7 +46,7 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
   const { listen, retainedMaxBytes, seeds } = place
   const node = NodeId.make(listen)
 
-  const Around = Links.layer({ seeds, hello: { cluster, node } }).pipe(
+  const Around = ConnectionPool.layer({ seeds, hello: { cluster, node } }).pipe(
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )

@@ -1,7 +1,7 @@
 /** RaftLog as an engine for the contract: three processes that reach each other over TCP. */
-import { Links } from "@distri/core/client/Links"
-import { callNode } from "@distri/core/client/NodeCall"
-import { NodeTable } from "@distri/core/cloud/NodeTable"
+import { ConnectionPool } from "@distri/core/nodes/ConnectionPool"
+import { callNode } from "@distri/core/cloud/NodeCall"
+import { NodeTable } from "@distri/core/nodes/NodeTable"
 import { NodeId } from "@distri/core/cloud/UpdateInfo"
 import { Halt } from "@distri/core/Halt"
 import type { LogId } from "@distri/core/log/ReplicatedLog"
@@ -105,7 +105,7 @@ const start = Effect.fnUntraced(function* (
   durability: Durability
 ) {
   const processes = yield* (yield* Processes).all
-  const links = Context.get(yield* Layer.build(Layer.fresh(Network)), Links)
+  const links = Context.get(yield* Layer.build(Layer.fresh(Network)), ConnectionPool)
   let isClosed = false
   const close = Effect.gen(function* () {
     yield* each(processes, ({ close }) => close)
@@ -134,14 +134,14 @@ const start = Effect.fnUntraced(function* (
 /** To the nodes this process is another one: of strangers they take no large bodies. */
 const hello = { cluster: LogProcess.cluster, node: NodeId.make("laws") }
 
-const Network = Links.layer({ seeds: [], hello }).pipe(
+const Network = ConnectionPool.layer({ seeds: [], hello }).pipe(
   Layer.provide(NodeTable.layer),
   Layer.provide(Halt.layer),
   Layer.provide(TcpTransport.layer)
 )
 
 /** The one that leads, once all know it. */
-const leaderOf = (links: Links["Service"], addresses: ReadonlyArray<Address>) =>
+const leaderOf = (links: ConnectionPool["Service"], addresses: ReadonlyArray<Address>) =>
   Effect.forEach(addresses, (address) => callNode(links.to(address))(Standing, undefined), {
     concurrency: "unbounded"
   }).pipe(

@@ -15,7 +15,7 @@
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
-import type { Ticket } from "../../cloud/Placement.ts"
+import type { Ticket } from "../../nodes/Placement.ts"
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
 import {
   type ClientConnection,

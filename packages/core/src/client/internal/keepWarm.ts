@@ -2,15 +2,15 @@ import * as Effect from "effect/Effect"
 import type * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import type { NodeTable } from "../../cloud/NodeTable.ts"
-import type { Links } from "../Links.ts"
+import type { NodeTable } from "../../nodes/NodeTable.ts"
+import type { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 
 /**
  * Placement needs two connections to choose between; they must not wait for a call. `news`: opened when
  * an address was added by hand.
  */
 export const keepWarm = (
-  links: Links["Service"],
+  links: ConnectionPool["Service"],
   { nodes }: NodeTable["Service"],
   warm: number,
   news: Latch.Latch

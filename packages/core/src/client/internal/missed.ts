@@ -2,7 +2,7 @@
  * An attempt of a call that brought no answer, and what its end means: for the next attempt, for the
  * caller, and for what placement thinks of the node.
  */
-import type { Outcome as Placed } from "../../cloud/Placement.ts"
+import type { Outcome as Placed } from "../../nodes/Placement.ts"
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
 import type { Refusal } from "../../service/Refusal.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"

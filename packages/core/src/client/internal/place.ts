@@ -7,15 +7,15 @@
  */
 import * as Effect from "effect/Effect"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { NodeTable } from "../../cloud/NodeTable.ts"
-import { NoNodeAvailable, Placement, type Ticket } from "../../cloud/Placement.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import { NoNodeAvailable, Placement, type Ticket } from "../../nodes/Placement.ts"
 import type { NodeId } from "../../cloud/UpdateInfo.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { isWrite } from "../../database/DatabaseServices.ts"
 import { NotAuthorized, ServiceNotFound, type VersionMismatch } from "../../service/Refusal.ts"
 import * as Address from "../../transport/Address.ts"
 import { type CallError, CloudUnreachable } from "../CallError.ts"
-import { Links, type Unreachable } from "../Links.ts"
+import { ConnectionPool, type Unreachable } from "../../nodes/ConnectionPool.ts"
 import { Missed } from "./missed.ts"
 
 /** Where an attempt goes. The ticket counts as a request under way until it is done. */
@@ -25,7 +25,7 @@ export interface Place {
 }
 
 export const make = Effect.gen(function* () {
-  const links = yield* Links
+  const links = yield* ConnectionPool
   const table = yield* NodeTable
   const placement = yield* Placement
   const scope = yield* Effect.scope
@@ -126,7 +126,7 @@ const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
  */
 const tellerOfPart = (
   service: string,
-  links: Links["Service"],
+  links: ConnectionPool["Service"],
   { nodes }: NodeTable["Service"],
   exclude: ReadonlySet<NodeId>
 ) => {

@@ -1,15 +1,15 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { Links } from "../../client/Links.ts"
-import { callNode } from "../../client/NodeCall.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { callNode } from "../NodeCall.ts"
 import { LinkFailed, RaftTransport } from "../../log/RaftTransport.ts"
 import type { NodeId } from "../UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
 
 /** The log reaches the other nodes over the connections that this node has to them anyway. */
-export const layer: Layer.Layer<RaftTransport, never, Links> = Layer.effect(
+export const layer: Layer.Layer<RaftTransport, never, ConnectionPool> = Layer.effect(
   RaftTransport,
-  Effect.map(Links, (links) =>
+  Effect.map(ConnectionPool, (links) =>
     RaftTransport.of({
       known: Effect.map(links.addresses, (addresses) => Array.from(addresses)),
       at: (address) => callNode(links.to(address as Address)),

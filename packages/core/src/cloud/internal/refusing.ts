@@ -1,7 +1,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
-import { Links } from "../../client/Links.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { Database } from "../../database/Database.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember } from "../../log/LogMember.ts"
@@ -21,7 +21,7 @@ const lookEvery = Schedule.spaced("20 millis")
 export const start = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running, version } = yield* Database
   const { guard } = yield* Halt
-  const links = yield* Links
+  const links = yield* ConnectionPool
   const member = yield* LogMember
   const names = yield* CurrentRefusedNames
   const versionNow = yield* databaseVersion

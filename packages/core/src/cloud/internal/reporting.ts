@@ -6,12 +6,12 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { Links } from "../../client/Links.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { meshMax } from "../../log/raft/pure/Circles.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { pause } from "../../sharedTimer.ts"
 import type { NodeReport } from "../NodeReport.ts"
-import { NodeTable } from "../NodeTable.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { UpdateInfo } from "../UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
 import type { Audience } from "./roster.ts"
@@ -27,7 +27,7 @@ export const startReporting = Effect.fnUntraced(function* (
   report: NodeReport,
   audience: Effect.Effect<Audience>
 ) {
-  const links = yield* Links
+  const links = yield* ConnectionPool
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

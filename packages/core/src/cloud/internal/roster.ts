@@ -14,8 +14,8 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { Links } from "../../client/Links.ts"
-import { callNode } from "../../client/NodeCall.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { callNode } from "../NodeCall.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { meshMax } from "../../log/raft/pure/Circles.ts"
@@ -23,7 +23,7 @@ import { DescribeCollection } from "../../database/DatabaseServices.ts"
 import * as Service from "../../service/Service.ts"
 import * as Sha256 from "../../sha256.ts"
 import { pause } from "../../sharedTimer.ts"
-import { NodeTable, type NodeView } from "../NodeTable.ts"
+import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../UpdateInfo.ts"
 
 /** The shared timer rounds it up to a second. */
@@ -75,7 +75,7 @@ export type Audience = "all" | ((node: NodeId) => boolean)
 /** Follows the leader's roster for as long as the scope is open. Returns the audience of the moment. */
 export const start = Effect.fnUntraced(function* (own: NodeId) {
   const { guard } = yield* Halt
-  const links = yield* Links
+  const links = yield* ConnectionPool
   const member = yield* LogMember
   const table = yield* NodeTable
   const read = makeRead(own, links, table)
@@ -126,7 +126,7 @@ const isEarlier = memoize(
 )
 
 /** Asks the leader once, and enters its answer into the table. */
-const makeRead = (own: NodeId, links: Links["Service"], table: NodeTable["Service"]) => {
+const makeRead = (own: NodeId, links: ConnectionPool["Service"], table: NodeTable["Service"]) => {
   let digest = ""
   let lacking: ReadonlyArray<NodeId> = []
   let up: ReadonlyArray<typeof Listed.Type> = []

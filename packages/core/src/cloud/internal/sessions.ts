@@ -6,9 +6,9 @@ import type { SessionContext } from "../../rpc/ServerConnection.ts"
 import { ServiceRouter } from "../../service/ServiceRouter.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
 import * as Announcer from "../Announcer.ts"
-import { Names } from "../Names.ts"
+import { Names } from "../../nodes/Names.ts"
 import * as NodeReport from "../NodeReport.ts"
-import { NodeTable } from "../NodeTable.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
 
 /** What all connections of this node share. */
 export const make = Effect.fnUntraced(function* (

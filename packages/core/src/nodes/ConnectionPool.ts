@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { NodeTable } from "../cloud/NodeTable.ts"
+import { NodeTable } from "./NodeTable.ts"
 import type { NodeId } from "../cloud/UpdateInfo.ts"
 import type { Hello } from "../rpc/Handshake.ts"
 import * as Address from "../transport/Address.ts"
@@ -38,8 +38,8 @@ export interface Unreachable {
  * @category services
  * @since 0.1.0
  */
-export class Links extends Context.Service<
-  Links,
+export class ConnectionPool extends Context.Service<
+  ConnectionPool,
   {
     /** The nodes that are connected now. */
     readonly connected: () => ReadonlyMap<NodeId, ClientConnection.ClientConnection>
@@ -71,10 +71,11 @@ export class Links extends Context.Service<
       exclude: ReadonlySet<NodeId>
     ) => Effect.Effect<ClientConnection.ClientConnection, ReadonlyArray<Unreachable>>
   }
->()("@distri/core/client/Links") {
+>()("@distri/core/nodes/ConnectionPool") {
   static readonly layer = (
     options: LinksOptions
-  ): Layer.Layer<Links, never, NodeTable | Transport> => Layer.effect(Links, make(options))
+  ): Layer.Layer<ConnectionPool, never, NodeTable | Transport> =>
+    Layer.effect(ConnectionPool, make(options))
 }
 
 /** After so long without an answer the next address is tried, too. */
@@ -141,7 +142,7 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
     return yield* firstOf(book.placesOf(name, nowMs()), (found) => found === name)
   })
 
-  return Links.of({
+  return ConnectionPool.of({
     connected: () => book.links,
     node,
     nodeAt: (address) => book.nodeAt(address),

@@ -13,7 +13,7 @@ import * as SynchronizedRef from "effect/SynchronizedRef"
 import { Halt } from "../Halt.ts"
 import { until } from "../sharedTimer.ts"
 import * as Table from "./pure/NodeTable.ts"
-import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
 
 /**
  * @category models
@@ -46,7 +46,7 @@ export class NodeTable extends Context.Service<
     /** The own connection to `node` broke: it is suspect until it is heard again. */
     readonly broke: (node: NodeId) => Effect.Effect<void>
   }
->()("@distri/core/cloud/NodeTable") {
+>()("@distri/core/nodes/NodeTable") {
   static readonly layer = Layer.effect(
     NodeTable,
     Effect.gen(function* () {

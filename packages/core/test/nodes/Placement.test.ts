@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import type { NodeView } from "../../src/cloud/pure/NodeTable.ts"
-import * as Placement from "../../src/cloud/pure/Placement.ts"
+import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
+import * as Placement from "../../src/nodes/pure/Placement.ts"
 import type { NodeId, UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
-import { nodeId, reportOf, seeded, service } from "./support.ts"
+import { nodeId, reportOf, seeded, service } from "../cloud/support.ts"
 
 const viewOf = (
   node: number | string,

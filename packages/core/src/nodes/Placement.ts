@@ -20,7 +20,7 @@ import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "./NodeTable.ts"
 import * as Rule from "./pure/Placement.ts"
-import { NodeId } from "./UpdateInfo.ts"
+import { NodeId } from "../cloud/UpdateInfo.ts"
 
 /**
  * How a request ended, for placement.
@@ -111,7 +111,7 @@ export class Placement extends Context.Service<
       nowMs?: number
     ) => Ticket | undefined
   }
->()("@distri/core/cloud/Placement") {
+>()("@distri/core/nodes/Placement") {
   /** The better of two by load, latency and capacity. */
   static readonly layer = Layer.effect(
     Placement,

@@ -3,11 +3,11 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
-import { type LoadReport, Placement } from "../../src/cloud/Placement.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { type LoadReport, Placement } from "../../src/nodes/Placement.ts"
 import type { NodeId } from "../../src/cloud/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
-import { nodeId, reportOf } from "./support.ts"
+import { nodeId, reportOf } from "../cloud/support.ts"
 
 const live = Placement.layer.pipe(Layer.provideMerge(NodeTable.layer), Layer.provide(Halt.layer))
 

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
-import { AddressBook } from "../../src/client/internal/addressBook.ts"
+import { AddressBook } from "../../src/nodes/internal/addressBook.ts"
 import { NodeId } from "../../src/cloud/UpdateInfo.ts"
 import { Address } from "../../src/transport/Address.ts"
 

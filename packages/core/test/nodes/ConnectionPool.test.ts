@@ -5,8 +5,8 @@ import * as Logger from "effect/Logger"
 import * as Random from "effect/Random"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
-import { Links } from "../../src/client/Links.ts"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { NodeId } from "../../src/cloud/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
@@ -17,7 +17,7 @@ import { reportOf } from "../cloud/support.ts"
 
 it.effect("[CL1] a node of which nothing was heard for long is still an address to try", () =>
   Effect.gen(function* () {
-    const links = yield* Links
+    const links = yield* ConnectionPool
     const table = yield* NodeTable
     const info = reportOf(2, { address: "127.0.0.1:7402" })
     yield* table.report(info, 60_000)
@@ -33,7 +33,7 @@ it.effect("[CL1] a node of which nothing was heard for long is still an address 
 
 it.effect("a node that reports no address is not dialled", () =>
   Effect.gen(function* () {
-    const links = yield* Links
+    const links = yield* ConnectionPool
     const info = reportOf(2, { address: "somewhere" })
     yield* (yield* NodeTable).report(info)
     assert.deepStrictEqual(yield* Effect.flip(links.node(info.node)), [])
@@ -48,7 +48,7 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
   const dial = () => Effect.fail(dials++ === 0 ? absent : mismatch)
   const lines: Array<string> = []
   return Effect.gen(function* () {
-    const links = yield* Links
+    const links = yield* ConnectionPool
     for (let round = 0; round < 3; round++) {
       yield* Effect.flip(links.to(address))
       yield* TestClock.adjust("10 seconds")
@@ -56,7 +56,7 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
     assert.deepStrictEqual(lines, [`this node gets nothing from ${address}: ${mismatch.message}`])
   }).pipe(
     Effect.provide(
-      Links.layer({ seeds: [address], hello: { node: NodeId.make("a") } }).pipe(
+      ConnectionPool.layer({ seeds: [address], hello: { node: NodeId.make("a") } }).pipe(
         Layer.provide(NodeTable.layer),
         Layer.provide(Halt.layer),
         Layer.provide(Layer.succeed(Transport, { dial, listen: () => Effect.never })),
@@ -84,7 +84,7 @@ it.effect("[CL1] an address where nothing answers holds up none of the others", 
   return Effect.gen(function* () {
     const listener = yield* (yield* Transport).listen(here)
     yield* Effect.forkScoped(listener.run(greet))
-    const links = yield* Links
+    const links = yield* ConnectionPool
     const found = yield* Effect.forkChild(links.another(new Set()))
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual(dialled, [silent, here])
@@ -93,7 +93,7 @@ it.effect("[CL1] an address where nothing answers holds up none of the others", 
     Random.withSeed("the silent one first"),
     Effect.scoped,
     Effect.provide(
-      Links.layer({ seeds: [here, silent], hello: {} }).pipe(
+      ConnectionPool.layer({ seeds: [here, silent], hello: {} }).pipe(
         Layer.provide(NodeTable.layer),
         Layer.provide(Halt.layer),
         Layer.provideMerge(HalfSilent),
@@ -106,7 +106,7 @@ it.effect("[CL1] an address where nothing answers holds up none of the others", 
 const greet = (connection: Connection) =>
   Effect.andThen(Handshake.exchange(connection, { node: NodeId.make("here") }), Effect.never)
 
-const Client = Links.layer({ seeds: [Address.make("127.0.0.1:7401")], hello: {} }).pipe(
+const Client = ConnectionPool.layer({ seeds: [Address.make("127.0.0.1:7401")], hello: {} }).pipe(
   Layer.provideMerge(NodeTable.layer),
   Layer.provide([Halt.layer, MemoryTransport.layer])
 )

@@ -20,7 +20,7 @@ import * as Address from "../transport/Address.ts"
 import { type Connection, type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as Rule from "./pure/Names.ts"
-import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
 
 /**
  * Another process has the name of this node: it answers at `address`.
@@ -86,7 +86,7 @@ export class Names extends Context.Service<
     /** Fails once a node was met that cannot find this one. */
     readonly notKnown: Effect.Effect<never, NamesNotKnown>
   }
->()("@distri/core/cloud/Names") {
+>()("@distri/core/nodes/Names") {
   static readonly layer = (options: Options): Layer.Layer<Names, never, NodeTable | Transport> =>
     Layer.effect(Names, make(options))
 }

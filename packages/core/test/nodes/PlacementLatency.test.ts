@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import * as Latency from "../../src/cloud/pure/Latency.ts"
+import * as Latency from "../../src/nodes/pure/Latency.ts"
 
 /** Samples of [node, tookMs, nowMs], in order. */
 const after = (...samples: ReadonlyArray<readonly [string, number, number]>) => {

@@ -14,13 +14,13 @@
  *
  * Sources: Mitzenmacher, "The power of two choices", "How useful is old information?".
  */
-import type { NodeId } from "../UpdateInfo.ts"
-import * as Experience from "./Experience.ts"
+import type { NodeId } from "../../cloud/UpdateInfo.ts"
+import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-export { answered, begin, finished, make, observed, started } from "./Experience.ts"
-export type { Begun, LoadReport, Outcome, State } from "./Experience.ts"
+export { answered, begin, finished, make, observed, started } from "./NodeStats.ts"
+export type { Begun, LoadReport, Outcome, State } from "./NodeStats.ts"
 
 /** A service that is faster than this is not worth a question. */
 const probeFromMeanMs = 5
@@ -64,9 +64,9 @@ interface Choosing extends Request {
 }
 
 /** Chooses, and counts nothing: the request counts from `started` on. */
-export const choose = (state: Experience.State, request: Choosing): Choice => {
+export const choose = (state: NodeStats.State, request: Choosing): Choice => {
   const { nowMs, random, service } = request
-  Experience.prune(state, nowMs)
+  NodeStats.prune(state, nowMs)
   const usable = usableOf(state, request)
   if (usable.length === 0) return none(state, request)
   if (usable.length === 1) return { _tag: "Chosen", node: usable[0]!.info.node }
@@ -76,8 +76,8 @@ export const choose = (state: Experience.State, request: Choosing): Choice => {
   if (open.length === 1) return { _tag: "Chosen", node: open[0]!.info.node }
   const a = draw(open, random)
   const nodes: Pair = [a, draw(open, random, a)]
-  const meanMs = mean(nodes.map((view) => Experience.meanMs(state, view, service)))
-  const known = nodes.every((view) => Experience.work(state, view, service, nowMs) !== undefined)
+  const meanMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))
+  const known = nodes.every((view) => NodeStats.work(state, view, service, nowMs) !== undefined)
   if (!known && meanMs >= probeFromMeanMs) {
     return { _tag: "Probe", nodes, waitMs: Math.min(meanMs / 2, probeMaxMs) }
   }
@@ -89,21 +89,21 @@ export const choose = (state: Experience.State, request: Choosing): Choice => {
  * must not look idle beside one that tells.
  */
 export const chooseAfterProbe = (
-  state: Experience.State,
+  state: NodeStats.State,
   { nodes: [a, b], nowMs, random, service }: Request & { readonly nodes: Pair }
 ): NodeId => {
-  const workA = Experience.work(state, a, service, nowMs)
-  const workB = Experience.work(state, b, service, nowMs)
+  const workA = NodeStats.work(state, a, service, nowMs)
+  const workB = NodeStats.work(state, b, service, nowMs)
   const told = workA !== undefined && workB !== undefined
   const score = ({ info: { capacity, node } }: NodeView, work: number) =>
-    (Experience.latencyMs(state, node, service, nowMs) * (work + Experience.own(state, node) + 1)) /
+    (NodeStats.latencyMs(state, node, service, nowMs) * (work + NodeStats.own(state, node) + 1)) /
     capacity
   const difference = score(a, told ? workA : 0) - score(b, told ? workB : 0)
   return difference < 0 || (difference === 0 && random() < 0.5) ? a.info.node : b.info.node
 }
 
 /** Mostly all of them, and then nothing is copied. */
-const usableOf = (state: Experience.State, request: Choosing): ReadonlyArray<NodeView> => {
+const usableOf = (state: NodeStats.State, request: Choosing): ReadonlyArray<NodeView> => {
   const { candidates } = request
   let usable = 0
   for (const view of candidates)
@@ -117,25 +117,25 @@ const usableOf = (state: Experience.State, request: Choosing): ReadonlyArray<Nod
 type Obstacle = "excluded" | "state" | "down" | "service" | "full"
 
 const obstacle = (
-  state: Experience.State,
+  state: NodeStats.State,
   { exclude, nowMs, service }: Choosing,
   { info, status }: NodeView
 ): Obstacle | undefined => {
   if (exclude.has(info.node)) return "excluded"
   if (info.state !== "ready") return "state"
   if (status === "down") return "down"
-  if (Experience.offered(info.services, service) === undefined) return "service"
-  const track = Experience.trackOf(state, info.node, service)
+  if (NodeStats.offered(info.services, service) === undefined) return "service"
+  const track = NodeStats.trackOf(state, info.node, service)
   return track !== undefined && nowMs < track.coolUntilMs ? "full" : undefined
 }
 
 /** Leaves out what keeps failing, but never more than half. `due`: gets this request as a trial. */
 const withoutOutliers = (
-  state: Experience.State,
+  state: NodeStats.State,
   { nowMs, service }: Request,
   usable: ReadonlyArray<NodeView>
 ): { readonly open: ReadonlyArray<NodeView>; readonly due: NodeView | undefined } => {
-  const outlierOf = (view: NodeView) => Experience.trackOf(state, view.info.node, service)?.outlier
+  const outlierOf = (view: NodeView) => NodeStats.trackOf(state, view.info.node, service)?.outlier
   const isFailing = (view: NodeView) => (outlierOf(view)?.times ?? 0) > 0
   if (!usable.some(isFailing)) return { due: undefined, open: usable }
   const failing = usable.filter(isFailing)
@@ -165,10 +165,10 @@ const draw = (
 
 const mean = (values: ReadonlyArray<number>) => values.reduce((a, b) => a + b, 0) / values.length
 
-const none = (state: Experience.State, request: Choosing): Choice => {
+const none = (state: NodeStats.State, request: Choosing): Choice => {
   const { candidates, nowMs, service } = request
   const freeInMs = ({ info }: NodeView) =>
-    (Experience.trackOf(state, info.node, service)?.coolUntilMs ?? nowMs) - nowMs
+    (NodeStats.trackOf(state, info.node, service)?.coolUntilMs ?? nowMs) - nowMs
   const words = (view: NodeView): string => {
     switch (obstacle(state, request, view)!) {
       case "excluded":

@@ -6,11 +6,11 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
-import { NodeTable } from "../../src/cloud/NodeTable.ts"
-import * as Table from "../../src/cloud/pure/NodeTable.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import * as Table from "../../src/nodes/pure/NodeTable.ts"
 import { Incarnation, type UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
-import { nodeId, reportOf, seeded } from "./support.ts"
+import { nodeId, reportOf, seeded } from "../cloud/support.ts"
 
 const A = nodeId("a")
 

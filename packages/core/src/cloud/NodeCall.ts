@@ -6,8 +6,8 @@ import * as Effect from "effect/Effect"
 import { type Caller, LinkFailed } from "../log/RaftTransport.ts"
 import { type Refusal, VersionMismatch } from "../service/Refusal.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
-import type { Unreachable } from "./Links.ts"
-import * as Typed from "./internal/typed.ts"
+import type { Unreachable } from "../nodes/ConnectionPool.ts"
+import * as Typed from "../client/internal/typed.ts"
 
 /** Nodes wait for each other as long as the longest wait of an internal service, and a little. */
 const remainingMs = 30_000
