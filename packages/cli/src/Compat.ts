@@ -1,7 +1,7 @@
 /** `distri compat`: checks whether the clients and nodes of two releases of a program are compatible. */
 import type { Service } from "@distri/core"
-import { compare, type Difference } from "@distri/core/service/Compatibility"
-import * as Shape from "@distri/core/service/Shape"
+import { compare, type Difference } from "@distri/core/rpc/codec/Compatibility"
+import * as Shape from "@distri/core/rpc/codec/Shape"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"

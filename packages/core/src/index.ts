@@ -1,7 +1,7 @@
 export * from "./client/CallError.ts"
 export { type CallOptions, Client } from "./client/Client.ts"
 export { CloudNode, type CloudNodeOptions } from "./cloud/CloudNode.ts"
-export { Load } from "./cloud/Load.ts"
+export { Load } from "./rpc/Load.ts"
 export { NamesNotKnown, NameTaken } from "./nodes/Names.ts"
 export { NodeTable, type NodeView } from "./nodes/NodeTable.ts"
 export {
@@ -19,7 +19,7 @@ export {
   NodeId,
   NodeState,
   UpdateInfo
-} from "./cloud/UpdateInfo.ts"
+} from "./rpc/UpdateInfo.ts"
 export * as Collection from "./database/Collection.ts"
 export type { CollectionClient } from "./database/CollectionClient.ts"
 export * from "./database/CollectionError.ts"
@@ -43,7 +43,7 @@ export * as Envelope from "./peer/Envelope.ts"
 export type * from "./peer/Operations.ts"
 export { directoryOf, Peer, type PeerStartError } from "./peer/Peer.ts"
 export * from "./peer/PeerError.ts"
-export { PeerId } from "./peer/PeerId.ts"
+export { PeerId } from "./transport/PeerId.ts"
 export { defaultPeerLimits, PeerLimits } from "./peer/PeerLimits.ts"
 export { PeerServices } from "./peer/PeerServices.ts"
 export type { CloudError } from "./peer/Protocol.ts"
@@ -64,22 +64,22 @@ export {
   type Identity,
   PeerIdentity,
   type Repeat
-} from "./service/Access.ts"
+} from "./rpc/Access.ts"
 export {
   AccessServices,
   Allow,
   ListRefused,
   RefusableName,
   Refuse
-} from "./service/AccessServices.ts"
+} from "./cloud/AccessServices.ts"
 export * from "./database/DatabaseServices.ts"
-export { PublicServices, StatsService } from "./service/PublicServices.ts"
-export * from "./service/Refusal.ts"
-export { CurrentRequest, handBack, timeLeft } from "./service/RequestContext.ts"
+export { PublicServices, StatsService } from "./cloud/PublicServices.ts"
+export * from "./rpc/RpcError.ts"
+export { CurrentRequest, handBack, timeLeft } from "./rpc/RequestContext.ts"
 export { protocol, release } from "./rpc/Handshake.ts"
-export type { Limits } from "./service/pure/AdmissionState.ts"
-export * as Service from "./service/Service.ts"
-export { InvalidPayload } from "./service/ServiceBytes.ts"
+export type { Limits } from "./rpc/pure/AdmissionState.ts"
+export * as Service from "./rpc/Service.ts"
+export { InvalidPayload } from "./rpc/codec/JsonCodec.ts"
 export * as Address from "./transport/Address.ts"
 export * as MemoryTransport from "./transport/MemoryTransport.ts"
 export {

@@ -11,7 +11,7 @@ import {
   PayloadTooLarge,
   UnsupportedVersion
 } from "@distri/core/peer/Envelope"
-import { Overloaded } from "@distri/core/service/Refusal"
+import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Schema from "effect/Schema"
 
 /**

@@ -5,7 +5,7 @@
  * neither. `Hide` is the one to prefer: the caller seals, and the node only ever sees noise.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
-import * as Service from "@distri/core/service/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Aead from "effect/crypto/Aead"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"

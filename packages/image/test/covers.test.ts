@@ -1,6 +1,6 @@
 import { assert, it as test, layer } from "@effect/vitest"
 import * as Envelope from "@distri/core/peer/Envelope"
-import * as Service from "@distri/core/service/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

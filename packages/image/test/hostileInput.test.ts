@@ -1,6 +1,6 @@
 import { assert, layer } from "@effect/vitest"
 import * as Envelope from "@distri/core/peer/Envelope"
-import { crc32 } from "@distri/core/peer/pure/crc32"
+import { crc32 } from "@distri/core/crc32"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
 import * as Effect from "effect/Effect"
 import { Carrier } from "../src/Carrier.ts"

@@ -10,7 +10,7 @@
  * the timer's interval; it is taken off. A single long stall is one tick among hundreds and does not
  * show: the figure is for load that lasts.
  */
-import { Load } from "@distri/core/cloud/Load"
+import { Load } from "@distri/core/rpc/Load"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

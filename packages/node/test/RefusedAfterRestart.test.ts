@@ -1,6 +1,6 @@
 /** Names that a cloud refuses, when its nodes start again with their disks. */
 import { Disk } from "@distri/core/log/storage/Disk"
-import { Allow, Refuse } from "@distri/core/service/AccessServices"
+import { Allow, Refuse } from "@distri/core/cloud/AccessServices"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /** Distri in the bulk benchmark: a service that echoes bytes, called by name. */
-import * as Service from "@distri/core/service/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"

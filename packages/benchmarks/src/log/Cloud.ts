@@ -1,6 +1,6 @@
 /** A cloud of node processes on loopback, and a client of it in this process. */
 import { Client } from "@distri/core/client/Client"
-import { StatsService } from "@distri/core/service/PublicServices"
+import { StatsService } from "@distri/core/cloud/PublicServices"
 import { Address } from "@distri/core/transport/Address"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /** Distri in the request benchmarks: a typed echo service. */
-import * as Service from "@distri/core/service/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
 import { withFibers } from "../closedLoop.ts"

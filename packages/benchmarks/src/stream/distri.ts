@@ -1,5 +1,5 @@
 /** Distri in the stream benchmark. */
-import * as Service from "@distri/core/service/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"

@@ -12,8 +12,8 @@ import type {
   ServiceFailed,
   ServiceNotFound,
   VersionMismatch
-} from "../service/Refusal.ts"
-import type { InvalidPayload } from "../service/ServiceBytes.ts"
+} from "../rpc/RpcError.ts"
+import type { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
 
 /**
  * No node of the cloud could be asked; the request did not start. `tried` says why for each.

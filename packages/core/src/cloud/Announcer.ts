@@ -21,12 +21,12 @@ import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { meshMax } from "../log/raft/pure/Circles.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
-import type { Asking } from "../service/Access.ts"
+import type { Asking } from "../rpc/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
 import { pause } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
-import { type NodeId, UpdateInfo } from "./UpdateInfo.ts"
+import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 const parts = 20
 /** So each part of the clients is told every 2 seconds. */
@@ -57,7 +57,7 @@ interface Client {
 
 /**
  * Runs with the scope. Returns what a session calls for its connection: it is told until that is
- * interrupted. `mayCall`: see `ServiceRouter`.
+ * interrupted. `mayCall`: see `Server`.
  *
  * @category constructors
  * @since 0.1.0

@@ -48,13 +48,13 @@ import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import * as DiskStorage from "../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
 import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
-import type { Callers } from "../service/Access.ts"
-import { AccessServices, Refusals } from "../service/AccessServices.ts"
+import type { Callers } from "../rpc/Access.ts"
+import { AccessServices, Refusals } from "./AccessServices.ts"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
 import { LogServices } from "../log/LogServices.ts"
-import * as Admission from "../service/pure/Admission.ts"
-import { PublicServices } from "../service/PublicServices.ts"
-import { DatabaseVersion, ServiceLimits, ServiceRouter } from "../service/ServiceRouter.ts"
+import * as Admission from "../rpc/pure/Admission.ts"
+import { PublicServices } from "./PublicServices.ts"
+import { DatabaseVersion, ServiceLimits, Server } from "../rpc/Server.ts"
 import * as Address from "../transport/Address.ts"
 import {
   type Connection,
@@ -65,7 +65,7 @@ import {
 } from "../transport/Transport.ts"
 import { drain } from "./Drain.ts"
 import { Extension } from "./Extension.ts"
-import { Load } from "./Load.ts"
+import { Load } from "../rpc/Load.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import * as Collections from "./internal/collections.ts"
 import * as Offer from "./internal/offer.ts"
@@ -81,7 +81,7 @@ import { NodeTable } from "../nodes/NodeTable.ts"
 import * as Session from "../rpc/ServerConnection.ts"
 import { CurrentRefusedNames, RefusedNames } from "../rpc/RefusedNames.ts"
 import type { Stats } from "./Stats.ts"
-import { NodeId, type NodeState } from "./UpdateInfo.ts"
+import { NodeId, type NodeState } from "../rpc/UpdateInfo.ts"
 
 /**
  * @category models
@@ -247,7 +247,7 @@ const assemble = Effect.fnUntraced(function* (
       ? []
       : Array.from(DatabaseServices.requests.keys(), (name) => [name, database])
   )
-  const Router = ServiceRouter.layer(group.merge(builtIn), node, callers).pipe(
+  const Router = Server.layer(group.merge(builtIn), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
   // As far below what is retained as by default, or a full leader would wait for a snapshot for ever.
@@ -286,7 +286,7 @@ const serve = Effect.fnUntraced(function* (
   options: CloudNodeOptions,
   cluster: string
 ) {
-  const router = yield* ServiceRouter
+  const router = yield* Server
   const halt = yield* Halt
   const member = yield* LogMember
   const names = yield* Names

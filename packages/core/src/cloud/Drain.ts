@@ -19,7 +19,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import type { ServiceRouter } from "../service/ServiceRouter.ts"
+import type { Server } from "../rpc/Server.ts"
 
 /** Kept for the steps after the handlers, so that the whole fits into `drainTimeout`. */
 const closingTime = Duration.seconds(5)
@@ -65,7 +65,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
 })
 
 interface Options {
-  readonly router: ServiceRouter["Service"]
+  readonly router: Server["Service"]
   readonly announce: Effect.Effect<void>
   readonly clients: () => number
   /** Another node leads the log, if this one did. */
@@ -105,7 +105,7 @@ const explained =
 
 /** Whether all handlers ended by themselves. */
 const finish = Effect.fnUntraced(function* (
-  router: ServiceRouter["Service"],
+  router: Server["Service"],
   drainTimeout: Duration.Duration
 ) {
   const max = Duration.max(Duration.subtract(drainTimeout, closingTime), Duration.zero)

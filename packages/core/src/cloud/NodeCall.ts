@@ -4,10 +4,10 @@
  */
 import * as Effect from "effect/Effect"
 import { type Caller, LinkFailed } from "../log/RaftTransport.ts"
-import { type Refusal, VersionMismatch } from "../service/Refusal.ts"
+import { type Refusal, VersionMismatch } from "../rpc/RpcError.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import type { Unreachable } from "../nodes/ConnectionPool.ts"
-import * as Typed from "../client/internal/typed.ts"
+import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
 
 /** Nodes wait for each other as long as the longest wait of an internal service, and a little. */
 const remainingMs = 30_000
@@ -17,7 +17,9 @@ export const callNode =
   (service, payload) =>
     Effect.gen(function* () {
       const node = yield* Effect.mapError(to, notStarted)
-      const { body, codecs, target } = yield* Effect.orDie(Typed.of(service).encode(payload, node))
+      const { body, codecs, target } = yield* Effect.orDie(
+        ServiceCodec.of(service).encode(payload, node)
+      )
       const reply = yield* ask(node, { target, body, remainingMs }).pipe(
         Effect.mapError(({ started }) => new LinkFailed({ started }))
       )

@@ -14,12 +14,12 @@ import { Database } from "../database/Database.ts"
 import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
-import { PeerIdentity } from "../service/Access.ts"
+import { PeerIdentity } from "../rpc/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
-import { StatsService } from "../service/PublicServices.ts"
-import { ServiceRouter } from "../service/ServiceRouter.ts"
+import { StatsService } from "./PublicServices.ts"
+import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
-import { Load } from "./Load.ts"
+import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 import { moved } from "./pure/UpdateSchedule.ts"
 import { Stats } from "./Stats.ts"
@@ -29,7 +29,7 @@ import {
   type NodeId,
   type NodeState,
   UpdateInfo
-} from "./UpdateInfo.ts"
+} from "../rpc/UpdateInfo.ts"
 
 /**
  * Where the handler of Stats finds its answer.
@@ -60,7 +60,7 @@ export const layerStats = StatsService.toLayer(() =>
  * @category combinators
  */
 export const statsForCaller = (
-  { mayCall }: Pick<ServiceRouter["Service"], "mayCall">,
+  { mayCall }: Pick<Server["Service"], "mayCall">,
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
@@ -137,7 +137,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const log = yield* ReplicatedLog
   const member = yield* LogMember
   const loadOfNode = yield* Load
-  const router = yield* ServiceRouter
+  const router = yield* Server
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const life = yield* makeLife
   const { address, incarnation, node } = options.self

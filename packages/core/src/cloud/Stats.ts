@@ -7,7 +7,7 @@
  */
 import * as Schema from "effect/Schema"
 import { LogRole } from "../log/LogMember.ts"
-import { CollectionInfo, LoadInfo, NodeId, NodeState } from "./UpdateInfo.ts"
+import { CollectionInfo, LoadInfo, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
 
 /**
  * - `received`: public and database requests, counted on the node that got them.

@@ -17,7 +17,7 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import { Halt } from "../Halt.ts"
 import * as Schedule from "./pure/UpdateSchedule.ts"
-import { UpdateInfo } from "./UpdateInfo.ts"
+import { UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 const broadcastMax = "1 second"
 

@@ -7,7 +7,7 @@ import {
   Refusal
 } from "@distri/store/command/Refusal"
 import { Ambiguous, TooLarge, Unavailable } from "../log/ReplicatedLog.ts"
-import { Overloaded } from "../service/Refusal.ts"
+import { Overloaded } from "../rpc/RpcError.ts"
 
 /**
  * There is no room for more documents. Nothing was written; deleting still works.

@@ -6,7 +6,7 @@ import { WatchError } from "./DatabaseError.ts"
 import { packed } from "./Packed.ts"
 import { WatchPoll, WatchReply } from "./WatchPoll.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
-import * as Service from "../service/Service.ts"
+import * as Service from "../rpc/Service.ts"
 
 const decodePoll = Schema.decodeUnknownEffect(WatchPoll)
 

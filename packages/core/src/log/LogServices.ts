@@ -28,8 +28,8 @@ import {
   Unavailable,
   WrongCluster
 } from "./ReplicatedLog.ts"
-import { Overloaded } from "../service/Refusal.ts"
-import * as Service from "../service/Service.ts"
+import { Overloaded } from "../rpc/RpcError.ts"
+import * as Service from "../rpc/Service.ts"
 
 const origin = { cluster: ClusterId, log: Schema.optionalKey(LogId) }
 const otherLog = [Unavailable, LogRegressed, WrongCluster] as const

@@ -7,7 +7,7 @@
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type * as Service from "../service/Service.ts"
+import type * as Service from "../rpc/Service.ts"
 
 /**
  * No answer came. `started: false`: the request certainly did not reach a handler; in doubt, true.

@@ -16,7 +16,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { invariant } from "../invariant.ts"
-import { Overloaded } from "../service/Refusal.ts"
+import { Overloaded } from "../rpc/RpcError.ts"
 import * as KeptSnapshots from "./internal/keptSnapshots.ts"
 import * as RetainedEntries from "./internal/retainedEntries.ts"
 import {

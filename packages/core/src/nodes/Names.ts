@@ -20,7 +20,7 @@ import * as Address from "../transport/Address.ts"
 import { type Connection, type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as Rule from "./pure/Names.ts"
-import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 /**
  * Another process has the name of this node: it answers at `address`.

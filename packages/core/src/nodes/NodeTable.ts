@@ -13,7 +13,7 @@ import * as SynchronizedRef from "effect/SynchronizedRef"
 import { Halt } from "../Halt.ts"
 import { until } from "../sharedTimer.ts"
 import * as Table from "./pure/NodeTable.ts"
-import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 /**
  * @category models

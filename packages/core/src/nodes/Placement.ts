@@ -20,7 +20,7 @@ import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "./NodeTable.ts"
 import * as Rule from "./pure/Placement.ts"
-import { NodeId } from "../cloud/UpdateInfo.ts"
+import { NodeId } from "../rpc/UpdateInfo.ts"
 
 /**
  * How a request ended, for placement.

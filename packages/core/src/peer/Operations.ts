@@ -3,7 +3,7 @@ import type * as DateTime from "effect/DateTime"
 import type { DiskFailed } from "../log/storage/Disk.ts"
 import type { SealError } from "./Envelope.ts"
 import type * as Errors from "./PeerError.ts"
-import type { PeerId } from "./PeerId.ts"
+import type { PeerId } from "../transport/PeerId.ts"
 import type { CloudError } from "./Protocol.ts"
 
 /** @category models @since 0.1.0 */

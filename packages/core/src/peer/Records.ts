@@ -11,7 +11,7 @@ import * as Stream from "effect/Stream"
 import { isClientName } from "../transport/Proof.ts"
 import { contentMaxBytes } from "./Envelope.ts"
 import { InvalidName } from "./PeerError.ts"
-import { PeerId } from "./PeerId.ts"
+import { PeerId } from "../transport/PeerId.ts"
 import { printable } from "./pure/printable.ts"
 
 const issueOfName = (name: string): string | undefined => {

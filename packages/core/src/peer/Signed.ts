@@ -14,7 +14,7 @@ import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import { sha256, textOf, utf8 } from "./internal/bytes.ts"
 import { BadSignature, WrongKind } from "./PeerError.ts"
-import { PeerId } from "./PeerId.ts"
+import { PeerId } from "../transport/PeerId.ts"
 import type { PeerKeys } from "./PeerPlatform.ts"
 
 /** `payload` is JSON, and `by` the Ed25519 public key. @category schemas */

@@ -12,8 +12,8 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
-import type { VersionMismatch } from "../service/Refusal.ts"
+import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
+import type { VersionMismatch } from "./RpcError.ts"
 import type { Address } from "../transport/Address.ts"
 import {
   type Connection,
@@ -29,7 +29,7 @@ import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { inOrder } from "./internal/inOrder.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
-import * as Silence from "./internal/silence.ts"
+import * as Keepalive from "./internal/keepalive.ts"
 import { CurrentRefusedNames, nodeName, refusalOfName } from "./RefusedNames.ts"
 import * as Wire from "./Wire.ts"
 
@@ -255,8 +255,8 @@ const serve = Effect.fnUntraced(function* (
   // No request has the number 0: it only says that somebody is here.
   const speak = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
-    Silence.end(client, speak, () => heardMs, nowMs, connection.close),
-    Silence.release(client, pending, () => nowMs() - heardMs),
+    Keepalive.end(client, speak, () => heardMs, nowMs, connection.close),
+    Keepalive.release(client, pending, () => nowMs() - heardMs),
     client.lost
   ]).pipe(Effect.forkScoped)
   return client

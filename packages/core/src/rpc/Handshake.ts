@@ -6,9 +6,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { NodeId } from "../cloud/UpdateInfo.ts"
+import { NodeId } from "./UpdateInfo.ts"
 import type { Connection } from "../transport/Transport.ts"
-import { VersionMismatch } from "../service/Refusal.ts"
+import { VersionMismatch } from "./RpcError.ts"
 
 /**
  * The protocols this release speaks. A connection uses the newest that both sides know. The first

@@ -2,7 +2,7 @@
  * What a request and its answer say beside their bodies.
  */
 import * as Schema from "effect/Schema"
-import { Refusal } from "../service/Refusal.ts"
+import { Refusal } from "./RpcError.ts"
 
 /** Names and keys: a refusal repeats them, and must fit into a head itself. */
 export const nameMaxLength = 256

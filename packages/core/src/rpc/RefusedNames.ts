@@ -13,7 +13,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import type { Identity } from "../service/Access.ts"
+import type { Identity } from "./Access.ts"
 
 /** A version of the database, in its log. @category models */
 export interface Seen {

@@ -1,17 +1,17 @@
 /**
  * Serves one connection: greets, takes frames in, and sends answers back.
  *
- * Reading never waits for a handler: a request is given to the `ServiceRouter`, which responds when it
+ * Reading never waits for a handler: a request is given to the `Server`, which responds when it
  * has ended. When the connection ends, everything it asked for is cancelled (CL13).
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Received } from "../log/LogMember.ts"
-import type { PeerId } from "../peer/PeerId.ts"
+import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "./Handshake.ts"
-import { type Asking, identify, type Identity } from "../service/Access.ts"
-import type { Caller, ServiceRouter } from "../service/ServiceRouter.ts"
+import { type Asking, identify, type Identity } from "./Access.ts"
+import type { Caller, Server } from "./Server.ts"
 import { local } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
@@ -20,13 +20,13 @@ import { inOrder } from "./internal/inOrder.ts"
 import { malformed, replyMax, ServedRequests, type Taken } from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
 import type { Way } from "../nodes/Names.ts"
-import type { NodeId, UpdateInfo } from "../cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
 /** What the sessions of a node share. @category models */
 export interface SessionContext {
   readonly node: NodeId
   readonly cluster: string
-  readonly router: ServiceRouter["Service"]
+  readonly router: Server["Service"]
   /** Absent: there is room for all that the transport takes. */
   readonly room?: ConnectionRoom
   /** Counts the session of a client while it runs. */

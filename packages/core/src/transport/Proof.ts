@@ -3,7 +3,7 @@
  *
  * Only the transport handles keys and certificates. The layers above it authorize by the `Proof`.
  */
-import type { PeerId } from "../peer/PeerId.ts"
+import type { PeerId } from "./PeerId.ts"
 
 /**
  * - `Local`: there is no authentication, and only this machine can connect. The identity that the other

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { NodeId } from "../../src/cloud/UpdateInfo.ts"
+import type { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import * as Attempts from "../../src/client/pure/Attempts.ts"
 
 const node = (name: string) => name as NodeId

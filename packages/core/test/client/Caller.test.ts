@@ -10,7 +10,7 @@ import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { NoNodeAvailable, Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
-import { NotReady, Overloaded } from "../../src/service/Refusal.ts"
+import { NotReady, Overloaded } from "../../src/rpc/RpcError.ts"
 import { carried, connectionTo, losing, refusing } from "./connections.ts"
 
 const full = refusing(new Overloaded({ retryAfterMs: 100, reason: "queue" }))

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
 import * as Remote from "../../src/client/internal/documents.ts"
 import { CursorElsewhere } from "../../src/database/DatabaseError.ts"
-import { DeadlineExceeded, Draining, NotReady } from "../../src/service/Refusal.ts"
+import { DeadlineExceeded, Draining, NotReady } from "../../src/rpc/RpcError.ts"
 import { address } from "../cloud/cloud.ts"
 
 const [service, node] = ["ReadCollection", "home"]

@@ -14,7 +14,7 @@ import { Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
 import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
-import { NotReady, Overloaded } from "../../src/service/Refusal.ts"
+import { NotReady, Overloaded } from "../../src/rpc/RpcError.ts"
 import { carried, connectionTo, losing, refusing } from "./connections.ts"
 
 const lost = new UnknownOutcome({ service: "Execute", node: "a" })

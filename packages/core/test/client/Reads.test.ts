@@ -7,8 +7,8 @@ import * as TestClock from "effect/testing/TestClock"
 import type { Call } from "../../src/client/internal/documents.ts"
 import * as Reads from "../../src/client/internal/reads.ts"
 import type { ReadOptions } from "../../src/database/Documents.ts"
-import { NotReady, ServiceNotFound } from "../../src/service/Refusal.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { NotReady, ServiceNotFound } from "../../src/rpc/RpcError.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
 /** A request for many documents has `ids`, one for a single document `id`. */
 interface Payload {

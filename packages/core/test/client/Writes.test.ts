@@ -8,7 +8,7 @@ import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { type CallError, UnknownOutcome } from "../../src/client/CallError.ts"
 import type { Ask } from "../../src/client/internal/documents.ts"
 import * as Writes from "../../src/client/internal/writes.ts"
-import { DeadlineExceeded, Overloaded } from "../../src/service/Refusal.ts"
+import { DeadlineExceeded, Overloaded } from "../../src/rpc/RpcError.ts"
 
 type Answer = Effect.Effect<
   { readonly value: ReadonlyArray<unknown>; readonly doubt: CallError | undefined },

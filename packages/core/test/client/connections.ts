@@ -2,7 +2,7 @@
 import type { CarryOut } from "../../src/client/internal/caller.ts"
 import * as Effect from "effect/Effect"
 import { type ClientConnection, type Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
-import type { Refusal } from "../../src/service/Refusal.ts"
+import type { Refusal } from "../../src/rpc/RpcError.ts"
 import { nodeId } from "../cloud/support.ts"
 
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }

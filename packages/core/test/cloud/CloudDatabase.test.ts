@@ -9,7 +9,7 @@ import {
   CreateCollection,
   ReadCollection
 } from "../../src/database/DatabaseServices.ts"
-import { StatsService } from "../../src/service/PublicServices.ts"
+import { StatsService } from "../../src/cloud/PublicServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 

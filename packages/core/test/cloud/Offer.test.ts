@@ -3,7 +3,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { refused } from "../../src/cloud/internal/offer.ts"
 import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
-import * as Service from "../../src/service/Service.ts"
+import * as Service from "../../src/rpc/Service.ts"
 
 const problemOf = (...names: ReadonlyArray<string>) => {
   const text = { payload: Schema.String, success: Schema.String }

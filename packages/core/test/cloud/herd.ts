@@ -4,7 +4,7 @@
  * serves four at once.
  */
 import * as Placement from "../../src/nodes/pure/Placement.ts"
-import type { NodeId } from "../../src/cloud/UpdateInfo.ts"
+import type { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
 import { reportOf, seeded } from "./support.ts"
 

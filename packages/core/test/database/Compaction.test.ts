@@ -14,7 +14,7 @@ import type { Database } from "../../src/database/Database.ts"
 import * as Snapshots from "../../src/database/internal/snapshots.ts"
 import { LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
-import { Overloaded } from "../../src/service/Refusal.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
 import { overLog, single, writer } from "./nodes.ts"
 

@@ -25,7 +25,7 @@ import {
   type LogEntry
 } from "../../src/log/ReplicatedLog.ts"
 import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
 import { passing } from "../passing.ts"
 import { follower, overFake, writer } from "./nodes.ts"

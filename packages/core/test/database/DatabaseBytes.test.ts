@@ -8,7 +8,7 @@ import {
   GetDocument,
   ReadCollection
 } from "../../src/database/DatabaseServices.ts"
-import * as Service from "../../src/service/Service.ts"
+import * as Service from "../../src/rpc/Service.ts"
 import { Watch } from "../../src/database/WatchService.ts"
 
 const encode = (text: string) => new TextEncoder().encode(text)

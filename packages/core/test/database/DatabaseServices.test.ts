@@ -12,7 +12,7 @@ import * as Result from "effect/Result"
 import * as RpcTest from "effect/rpc/RpcTest"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
-import { Load } from "../../src/cloud/Load.ts"
+import { Load } from "../../src/rpc/Load.ts"
 import { Database } from "../../src/database/Database.ts"
 import type { WriteError } from "../../src/database/DatabaseError.ts"
 import { Halt } from "../../src/Halt.ts"
@@ -31,14 +31,14 @@ import {
   ReadCollection,
   UpdateDocument
 } from "../../src/database/DatabaseServices.ts"
-import * as Endpoint from "../../src/service/Endpoint.ts"
-import { Overloaded } from "../../src/service/Refusal.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
-import * as Service from "../../src/service/Service.ts"
-import { ServiceRouter } from "../../src/service/ServiceRouter.ts"
+import * as Endpoint from "../../src/rpc/Endpoint.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+import * as Service from "../../src/rpc/Service.ts"
+import { Server } from "../../src/rpc/Server.ts"
 import type { RequestHead } from "../../src/rpc/Wire.ts"
 import { writer } from "./nodes.ts"
-import { answerOf } from "../service/support.ts"
+import { answerOf } from "../rpc/support.ts"
 
 it.effect("[DB17] at byte level, data and replies are JSON and the collection is a parameter", () =>
   Effect.gen(function* () {
@@ -256,13 +256,13 @@ const leaderless = Effect.gen(function* () {
     explain: (_: unknown, options: object) => read(options)
   }
   const context = yield* Layer.build(
-    ServiceRouter.layer(DatabaseServices, "a").pipe(
+    Server.layer(DatabaseServices, "a").pipe(
       Layer.provide(DatabaseServices.layer),
       Layer.provide(Layer.succeed(Database, { documents } as never)),
       Layer.provide([Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto])
     )
   )
-  const router = Context.get(context, ServiceRouter)
+  const router = Context.get(context, Server)
   yield* router.open
   return router
 })

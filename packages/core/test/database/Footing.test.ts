@@ -9,7 +9,7 @@ import type { Database } from "../../src/database/Database.ts"
 import type { ChangeEvent } from "../../src/database/Documents.ts"
 import { fromStart } from "../../src/database/internal/watchStart.ts"
 import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { follower, writer } from "./nodes.ts"
 import { brief, create, put } from "./watchNode.ts"
 

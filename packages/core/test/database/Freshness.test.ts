@@ -7,7 +7,7 @@ import type { UserOperation } from "@distri/store/command/Command"
 import type { Database } from "../../src/database/Database.ts"
 import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { LogBarrier } from "../../src/log/LogServices.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { follower, writer } from "./nodes.ts"
 
 const create: UserOperation = { _tag: "CreateCollection", collection: "a" }

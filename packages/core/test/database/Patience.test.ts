@@ -13,7 +13,7 @@ import {
   type ReplicatedLog,
   Unavailable
 } from "../../src/log/ReplicatedLog.ts"
-import { Overloaded } from "../../src/service/Refusal.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
 import { overFake } from "./nodes.ts"
 

@@ -16,7 +16,7 @@ import * as WriteSession from "../../src/database/internal/writeSession.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
-import { Overloaded } from "../../src/service/Refusal.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
 import { follower, writer } from "./nodes.ts"
 

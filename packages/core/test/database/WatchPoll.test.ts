@@ -9,7 +9,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Changes from "../../src/database/internal/changes.ts"
 import type { WatchedChange, WatchPoll, WatchReply } from "../../src/database/WatchPoll.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import {
   batch,
   brief,

@@ -14,7 +14,7 @@ import type { WatchedChange } from "../../src/database/WatchPoll.ts"
 import * as Changes from "../../src/database/internal/changes.ts"
 import * as Copy from "../../src/database/internal/copy.ts"
 import * as Watch from "../../src/database/internal/watch.ts"
-import { CurrentRequest } from "../../src/service/RequestContext.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
 /** After an entry. */
 interface Moment {

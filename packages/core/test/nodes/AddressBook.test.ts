@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
 import { AddressBook } from "../../src/nodes/internal/addressBook.ts"
-import { NodeId } from "../../src/cloud/UpdateInfo.ts"
+import { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import { Address } from "../../src/transport/Address.ts"
 
 const given = Address.make("127.0.0.1:7401")

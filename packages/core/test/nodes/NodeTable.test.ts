@@ -8,7 +8,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import * as Table from "../../src/nodes/pure/NodeTable.ts"
-import { Incarnation, type UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
+import { Incarnation, type UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import { nodeId, reportOf, seeded } from "../cloud/support.ts"
 

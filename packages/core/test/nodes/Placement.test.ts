@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
 import * as Placement from "../../src/nodes/pure/Placement.ts"
-import type { NodeId, UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { nodeId, reportOf, seeded, service } from "../cloud/support.ts"
 
 const viewOf = (

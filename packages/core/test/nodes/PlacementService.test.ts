@@ -5,7 +5,7 @@ import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { type LoadReport, Placement } from "../../src/nodes/Placement.ts"
-import type { NodeId } from "../../src/cloud/UpdateInfo.ts"
+import type { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import { nodeId, reportOf } from "../cloud/support.ts"
 

@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import { inspect } from "node:util"
 import { crc32 as platformCrc32 } from "node:zlib"
 import * as Envelope from "../../src/peer/Envelope.ts"
-import { crc32 } from "../../src/peer/pure/crc32.ts"
+import { crc32 } from "../../src/crc32.ts"
 import * as EnvelopeHeader from "../../src/peer/pure/EnvelopeHeader.ts"
 
 const Crypto = Aead.layerWebCrypto.pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))

@@ -8,7 +8,7 @@ import * as ServerConnection from "../../src/rpc/ServerConnection.ts"
 import * as Body from "../../src/rpc/Body.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
-import type { NodeId, UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
+import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import type { Connection } from "../../src/transport/Transport.ts"
 import { nodeId, reportOf } from "../cloud/support.ts"
 

@@ -3,11 +3,11 @@ import * as Bytes from "effect/Bytes"
 import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
 import * as fc from "fast-check"
-import { UpdateInfo } from "../../src/cloud/UpdateInfo.ts"
+import { UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import * as Body from "../../src/rpc/Body.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
-import { Overloaded } from "../../src/service/Refusal.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 
 const newest = Wire.headsOf(Handshake.protocol.max)
 const read = (head: Uint8Array, body: Uint8Array = new Uint8Array(), heads = newest) =>

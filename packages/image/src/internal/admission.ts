@@ -5,7 +5,7 @@
  * stopped is after its caller has gone. Memory is reserved in two parts: what the caller brought
  * when the job is admitted, and what the work needs when it starts and knows.
  */
-import { Overloaded } from "@distri/core/service/Refusal"
+import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"

@@ -3,7 +3,7 @@
  *
  * A node makes a key and a certificate when it starts, and keeps them in memory only.
  */
-import { PeerId } from "@distri/core/peer/PeerId"
+import { PeerId } from "@distri/core/transport/PeerId"
 import type { Proof } from "@distri/core/transport/Proof"
 import * as crypto from "node:crypto"
 import * as tls from "node:tls"

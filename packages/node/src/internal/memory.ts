@@ -1,5 +1,5 @@
 /** Measures the heap of this process against V8's limit, and all its memory against its container's. */
-import type { Memory } from "@distri/core/cloud/Load"
+import type { Memory } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as os from "node:os"

@@ -1,5 +1,5 @@
 /** What nodes, clients and peers on Node.js need beside their network. */
-import type { Load } from "@distri/core/cloud/Load"
+import type { Load } from "@distri/core/rpc/Load"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { Cryptography } from "@distri/core/peer/PeerPlatform"
 import type { Transport } from "@distri/core/transport/Transport"

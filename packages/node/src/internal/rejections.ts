@@ -2,7 +2,7 @@
  * What becomes of a promise that is rejected while nobody waits for it. Node.js ends the process, and with
  * it all other requests; the client would carry the call that did it to the next node.
  */
-import { HandlerOwner } from "@distri/core/service/RequestContext"
+import { HandlerOwner } from "@distri/core/rpc/RequestContext"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -2,7 +2,7 @@
  * Finds out from the environment which node this process is: the same `DISTRI_NODES` on every machine, in which
  * each finds itself.
  */
-import { NodeId } from "@distri/core/cloud/UpdateInfo"
+import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Result from "effect/Result"

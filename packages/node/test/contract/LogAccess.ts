@@ -17,8 +17,8 @@ import {
   Unavailable,
   WrongCluster
 } from "@distri/core/log/ReplicatedLog"
-import { Overloaded } from "@distri/core/service/Refusal"
-import * as Service from "@distri/core/service/Service"
+import { Overloaded } from "@distri/core/rpc/RpcError"
+import * as Service from "@distri/core/rpc/Service"
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

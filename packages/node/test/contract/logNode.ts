@@ -9,7 +9,7 @@
 import { ConnectionPool } from "@distri/core/nodes/ConnectionPool"
 import { NodeTable } from "@distri/core/nodes/NodeTable"
 import * as Session from "@distri/core/rpc/ServerConnection"
-import { Incarnation, NodeId, UpdateInfo } from "@distri/core/cloud/UpdateInfo"
+import { Incarnation, NodeId, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Halt } from "@distri/core/Halt"
 import { LogMember } from "@distri/core/log/LogMember"
 import * as RaftLog from "@distri/core/log/RaftLog"
@@ -17,7 +17,7 @@ import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as MemoryStorage from "@distri/core/log/storage/MemoryStorage"
 import { protocol } from "@distri/core/rpc/Handshake"
 import { LogServices } from "@distri/core/log/LogServices"
-import { ServiceRouter } from "@distri/core/service/ServiceRouter"
+import { Server } from "@distri/core/rpc/Server"
 import { encodeNode } from "@distri/core/rpc/Wire"
 import type { Address } from "@distri/core/transport/Address"
 import { type Connection, type Listener, Transport } from "@distri/core/transport/Transport"
@@ -57,11 +57,11 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
     Layer.provide(Layer.succeedContext(around))
   )
   const log = yield* Layer.buildWithScope(Layer.fresh(Log), ofLog)
-  const Router = ServiceRouter.layer(LogServices.merge(LogAccess), node).pipe(
+  const Router = Server.layer(LogServices.merge(LogAccess), node).pipe(
     Layer.provide([LogServices.layer, LogAccess.layer]),
     Layer.provide(Layer.succeedContext(Context.merge(around, log)))
   )
-  const router = Context.get(yield* Layer.build(Layer.fresh(Router)), ServiceRouter)
+  const router = Context.get(yield* Layer.build(Layer.fresh(Router)), Server)
 
   const session = {
     node,

@@ -2,7 +2,7 @@
 import { ConnectionPool } from "@distri/core/nodes/ConnectionPool"
 import { callNode } from "@distri/core/cloud/NodeCall"
 import { NodeTable } from "@distri/core/nodes/NodeTable"
-import { NodeId } from "@distri/core/cloud/UpdateInfo"
+import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import { Halt } from "@distri/core/Halt"
 import type { LogId } from "@distri/core/log/ReplicatedLog"
 import type { Address } from "@distri/core/transport/Address"

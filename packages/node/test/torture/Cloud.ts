@@ -1,7 +1,7 @@
 /** The nodes of a tortured cloud, by name, and how they are at the moment. */
 import type { Client } from "@distri/core/client/Client"
 import type { Stats } from "@distri/core/cloud/Stats"
-import { StatsService } from "@distri/core/service/PublicServices"
+import { StatsService } from "@distri/core/cloud/PublicServices"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

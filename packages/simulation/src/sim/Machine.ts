@@ -2,7 +2,7 @@
  * A simulated machine that starts, pauses, crashes and restarts the process of one node or client. Each start
  * begins a new "life", numbered from 1.
  */
-import { Load } from "@distri/core/cloud/Load"
+import { Load } from "@distri/core/rpc/Load"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"

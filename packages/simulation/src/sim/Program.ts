@@ -2,7 +2,7 @@
  * Describes the program under test: the user's nodes and clients. They are ordinary programs, and need no
  * change if they take time, randomness and I/O from Effect.
  */
-import type { Load } from "@distri/core/cloud/Load"
+import type { Load } from "@distri/core/rpc/Load"
 import type { Transport } from "@distri/core/transport/Transport"
 import type * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"

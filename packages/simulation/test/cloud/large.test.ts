@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { StatsService } from "@distri/core/service/PublicServices"
+import { StatsService } from "@distri/core/cloud/PublicServices"
 import { Transport } from "@distri/core/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -2,15 +2,15 @@
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Request } from "../../rpc/ClientConnection.ts"
-import { isDone } from "../../rpc/internal/bodies.ts"
-import type * as Service from "../../service/Service.ts"
+import { isDone } from "../../rpc/codec/bodies.ts"
+import type * as Service from "../../rpc/Service.ts"
 import type { CallOptions, Client } from "../Client.ts"
 import type { Finish } from "./call.ts"
 import type { CarryOut } from "./caller.ts"
 import type { Ask } from "./documents.ts"
 import * as Doubt from "./doubt.ts"
 import * as Streaming from "./streaming.ts"
-import * as Typed from "./typed.ts"
+import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 
 type Calls = Pick<Client["Service"], "call" | "stream" | "upload"> & { readonly ask: Ask }
 type Given = [service: Service.Any, payload: unknown, options?: CallOptions | undefined]
@@ -22,9 +22,9 @@ export const make = (carryOut: CarryOut): Calls => {
     finish: Finish<A, unknown>,
     opened?: Request["opened"]
   ) => {
-    const typed = Typed.of(service)
+    const typed = ServiceCodec.of(service)
     const { isLoad, repeat } = typed
-    const carry = (form: Typed.Form) =>
+    const carry = (form: ServiceCodec.Form) =>
       carryOut(context, { form, typed, payload, isLoad, repeat, opened }, options, finish)
     const form = typed.encode(payload)
     return isDone(form) ? carry(form.value) : Effect.flatMap(form, carry)
@@ -45,7 +45,9 @@ export const make = (carryOut: CarryOut): Calls => {
   return {
     call: (...given: Given) =>
       Effect.withFiber(({ context }) =>
-        Typed.of(given[0]).flow === undefined ? send(context, given, resultOf) : upload(...given)
+        ServiceCodec.of(given[0]).flow === undefined
+          ? send(context, given, resultOf)
+          : upload(...given)
       ),
     ask: (...given: Given) => Effect.withFiber(({ context }) => send(context, given, withDoubt)),
     stream: (...given: Given) => Streaming.items(streamed("stream", given)),

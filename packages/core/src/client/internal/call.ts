@@ -16,7 +16,7 @@ import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Ticket } from "../../nodes/Placement.ts"
-import type { NodeId } from "../../cloud/UpdateInfo.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import {
   type ClientConnection,
   type Reply,
@@ -24,9 +24,9 @@ import {
   RequestLost
 } from "../../rpc/ClientConnection.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
-import type { Repeat } from "../../service/Access.ts"
+import type { Repeat } from "../../rpc/Access.ts"
 import { DatabaseServices } from "../../database/DatabaseServices.ts"
-import { DeadlineExceeded, type Refusal } from "../../service/Refusal.ts"
+import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
 import type { Address } from "../../transport/Address.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"
 import * as Attempts from "../pure/Attempts.ts"
@@ -35,7 +35,7 @@ import * as Seen from "../pure/Seen.ts"
 import type { Deadlines, Due } from "./deadlines.ts"
 import * as Missed from "./missed.ts"
 import type { Place, Places } from "./place.ts"
-import type { Form, Typed } from "./typed.ts"
+import type { Form, Typed } from "../../rpc/codec/ServiceCodec.ts"
 
 /** What all calls of a client share. */
 export interface Shared {

@@ -3,8 +3,8 @@
  * caller, and for what placement thinks of the node.
  */
 import type { Outcome as Placed } from "../../nodes/Placement.ts"
-import type { NodeId } from "../../cloud/UpdateInfo.ts"
-import type { Refusal } from "../../service/Refusal.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import type { Refusal } from "../../rpc/RpcError.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"
 import type { Outcome } from "../pure/Attempts.ts"
 

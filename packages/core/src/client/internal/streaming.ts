@@ -14,11 +14,11 @@ import * as Stream from "effect/Stream"
 import { millisOf } from "../../millisOf.ts"
 import type { OpenStream, Reply } from "../../rpc/ClientConnection.ts"
 import type { Decoder } from "../../rpc/Duplex.ts"
-import * as Parts from "../../service/Parts.ts"
-import type * as Service from "../../service/Service.ts"
-import { InvalidPayload } from "../../service/ServiceBytes.ts"
+import * as Parts from "../../rpc/codec/Parts.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { StreamBroken } from "../CallError.ts"
-import type { Form } from "./typed.ts"
+import type { Form } from "../../rpc/codec/ServiceCodec.ts"
 
 export interface Streamed {
   /** Makes the request, and gives the form in which a node has opened it. */

@@ -8,8 +8,8 @@
  *
  * Pure: time and randomness arrive as numbers.
  */
-import type { NodeId } from "../../cloud/UpdateInfo.ts"
-import type { Repeat } from "../../service/Access.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import type { Repeat } from "../../rpc/Access.ts"
 
 /** How an attempt ended. */
 export type Outcome =

@@ -1,9 +1,9 @@
 import type * as Rpc from "effect/rpc/Rpc"
-import * as Fingerprint from "../../service/Fingerprint.ts"
-import { type AccessKind, isCallers, type Repeat } from "../../service/Access.ts"
-import type * as Service from "../../service/Service.ts"
-import { traits } from "../../service/Service.ts"
-import { reportMaxBytes } from "../UpdateInfo.ts"
+import * as Fingerprint from "../../rpc/codec/Fingerprint.ts"
+import { type AccessKind, isCallers, type Repeat } from "../../rpc/Access.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { traits } from "../../rpc/Service.ts"
+import { reportMaxBytes } from "../../rpc/UpdateInfo.ts"
 
 /** A name stands in each request for it. */
 const nameMaxLength = 128

@@ -1,9 +1,9 @@
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { ClusterId } from "../../log/ReplicatedLog.ts"
-import { isCallers } from "../../service/Access.ts"
+import { isCallers } from "../../rpc/Access.ts"
 import * as Address from "../../transport/Address.ts"
-import { NodeId, UpdateInfo } from "../UpdateInfo.ts"
+import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /** Between a name and what others read of it there is nothing to escape. */
 const Name = Schema.String.check(

@@ -3,7 +3,7 @@ import * as Layer from "effect/Layer"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { callNode } from "../NodeCall.ts"
 import { LinkFailed, RaftTransport } from "../../log/RaftTransport.ts"
-import type { NodeId } from "../UpdateInfo.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
 
 /** The log reaches the other nodes over the connections that this node has to them anyway. */

@@ -6,8 +6,8 @@ import { Database } from "../../database/Database.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { CurrentRefusedNames, nodeName, type Seen } from "../../rpc/RefusedNames.ts"
-import { refusedNames } from "../../service/AccessServices.ts"
-import type { NodeId } from "../UpdateInfo.ts"
+import { refusedNames } from "../AccessServices.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { databaseVersion } from "./databaseVersion.ts"
 
 /** So long a node that others refuse looks for one that takes it: theirs may be an old copy. */

@@ -12,7 +12,7 @@ import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { pause } from "../../sharedTimer.ts"
 import type { NodeReport } from "../NodeReport.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
-import type { UpdateInfo } from "../UpdateInfo.ts"
+import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
 import type { Audience } from "./roster.ts"
 

@@ -20,11 +20,11 @@ import { Halt } from "../../Halt.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { meshMax } from "../../log/raft/pure/Circles.ts"
 import { DescribeCollection } from "../../database/DatabaseServices.ts"
-import * as Service from "../../service/Service.ts"
+import * as Service from "../../rpc/Service.ts"
 import * as Sha256 from "../../sha256.ts"
 import { pause } from "../../sharedTimer.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
-import { NodeId, UpdateInfo } from "../UpdateInfo.ts"
+import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /** The shared timer rounds it up to a second. */
 const askEveryMs = 750

@@ -3,7 +3,7 @@ import type * as Scope from "effect/Scope"
 import { LogMember } from "../../log/LogMember.ts"
 import { ConnectionRoom } from "../../rpc/internal/ConnectionRoom.ts"
 import type { SessionContext } from "../../rpc/ServerConnection.ts"
-import { ServiceRouter } from "../../service/ServiceRouter.ts"
+import { Server } from "../../rpc/Server.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
 import * as Announcer from "../Announcer.ts"
 import { Names } from "../../nodes/Names.ts"
@@ -14,12 +14,8 @@ import { NodeTable } from "../../nodes/NodeTable.ts"
 export const make = Effect.fnUntraced(function* (
   cluster: string,
   { counted }: NodeReport.NodeReport
-): Effect.fn.Return<
-  SessionContext,
-  never,
-  ServiceRouter | LogMember | NodeTable | Names | Scope.Scope
-> {
-  const router = yield* ServiceRouter
+): Effect.fn.Return<SessionContext, never, Server | LogMember | NodeTable | Names | Scope.Scope> {
+  const router = yield* Server
   const table = yield* NodeTable
   const { end, self, use } = yield* Names
   const take = NodeReport.take(table)

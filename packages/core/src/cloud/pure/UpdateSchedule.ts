@@ -5,7 +5,7 @@
  * waits for nothing, since every request that still comes must be sent away. What the database holds
  * decides nothing about where requests go: it goes along with the next report.
  */
-import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../UpdateInfo.ts"
+import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 const apartMs = 50
 const everyMs = 1_000

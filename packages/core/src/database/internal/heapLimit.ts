@@ -1,6 +1,6 @@
 import * as Footprint from "@distri/store/state/Footprint"
 import type { State } from "@distri/store/state/State"
-import type { Memory } from "../../cloud/Load.ts"
+import type { Memory } from "../../rpc/Load.ts"
 import { memoryShares } from "../../memoryShares.ts"
 
 /**

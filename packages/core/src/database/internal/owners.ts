@@ -3,7 +3,7 @@ import type { Operation } from "@distri/store/command/Command"
 import type { Refused } from "@distri/store/command/Refusal"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import type { Request } from "../../service/RequestContext.ts"
+import type { Request } from "../../rpc/RequestContext.ts"
 import { isOfCloud, ofCloudPrefix } from "./systemCollections.ts"
 
 /** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */

@@ -5,7 +5,7 @@ import type { ReadError } from "../DatabaseError.ts"
 import { elsewhereMinMs } from "./retryPolicy.ts"
 import { LogMember, noCloud } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { handBack, timeLeft } from "../../service/RequestContext.ts"
+import { handBack, timeLeft } from "../../rpc/RequestContext.ts"
 
 /** Asks with the time that its caller leaves. */
 export const reading = <A, E extends ReadError>(

@@ -15,7 +15,7 @@ import * as Token from "@distri/store/watch/Token"
 import { keysOf } from "@distri/store/watch/Waiting"
 import * as Watched from "@distri/store/watch/Watched"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
-import { CurrentRequest, timeLeft } from "../../service/RequestContext.ts"
+import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
 import {
   CollectionDropped,
   ResumeExpired,

@@ -3,7 +3,7 @@
  */
 import type * as Deferred from "effect/Deferred"
 import type * as Effect from "effect/Effect"
-import type { NodeId } from "../../cloud/UpdateInfo.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { type Address, is } from "../../transport/Address.ts"
 import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
 

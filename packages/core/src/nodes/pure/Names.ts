@@ -1,5 +1,5 @@
 /** Tells processes of one name apart, and says which of two has to end. */
-import type { UpdateInfo } from "../../cloud/UpdateInfo.ts"
+import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /** A process that was silent for so long loses its name. */
 export const silentAfterMs = 10_000

@@ -9,7 +9,7 @@
  * - This is the hot path: plain calls on mutable state.
  * - A node that fails or is full in one service may be fine in another, so that is kept apart.
  */
-import type { LoadInfo, NodeId, ServiceInfo } from "../../cloud/UpdateInfo.ts"
+import type { LoadInfo, NodeId, ServiceInfo } from "../../rpc/UpdateInfo.ts"
 import * as Latency from "./Latency.ts"
 import { type NodeView, staleAfterMs } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"

@@ -17,7 +17,7 @@
  * - Collections travel apart from the rest: a late report may still bring the newest ones.
  */
 import { invariant } from "../../invariant.ts"
-import type { CollectionInfo, NodeId, UpdateInfo } from "../../cloud/UpdateInfo.ts"
+import type { CollectionInfo, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /**
  * A report older than this says nothing about load, and yields to a lower incarnation.

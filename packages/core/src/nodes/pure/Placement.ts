@@ -14,7 +14,7 @@
  *
  * Sources: Mitzenmacher, "The power of two choices", "How useful is old information?".
  */
-import type { NodeId } from "../../cloud/UpdateInfo.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"

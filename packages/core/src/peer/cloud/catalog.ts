@@ -1,9 +1,9 @@
 /** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
-import type { Payload } from "../../service/Service.ts"
+import type { Payload } from "../../rpc/Service.ts"
 import { keyOf } from "../internal/bytes.ts"
 import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
 import { caller, Directory, find, transaction } from "./Directory.ts"

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Struct from "effect/Struct"
 import type { Found } from "../../database/Documents.ts"
-import type { Payload } from "../../service/Service.ts"
+import type { Payload } from "../../rpc/Service.ts"
 import { Terms } from "../Grant.ts"
 import { keyOf } from "../internal/bytes.ts"
 import {

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type { Payload } from "../../service/Service.ts"
+import type { Payload } from "../../rpc/Service.ts"
 import { Card } from "../Grant.ts"
 import {
   BadSignature,
@@ -14,7 +14,7 @@ import {
   NameInUse,
   UnknownPeer
 } from "../PeerError.ts"
-import { PeerId } from "../PeerId.ts"
+import { PeerId } from "../../transport/PeerId.ts"
 import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"

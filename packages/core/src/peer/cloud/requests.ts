@@ -1,6 +1,6 @@
 /** The node-side handlers for view requests, which are stored until the owner grants or denies them. */
 import * as Effect from "effect/Effect"
-import type { Payload } from "../../service/Service.ts"
+import type { Payload } from "../../rpc/Service.ts"
 import { keyOf } from "../internal/bytes.ts"
 import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts"
 import { PeerLimits } from "../PeerLimits.ts"

@@ -8,18 +8,18 @@ import type * as Scope from "effect/Scope"
 import { UnknownOutcome } from "../../client/CallError.ts"
 import { type CallOptions, Client } from "../../client/Client.ts"
 import * as Streaming from "../../client/internal/streaming.ts"
-import * as Typed from "../../client/internal/typed.ts"
+import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import { millisOf } from "../../millisOf.ts"
 import * as ClientConnection from "../../rpc/ClientConnection.ts"
-import { DeadlineExceeded, type Refusal } from "../../service/Refusal.ts"
-import { timeLeft } from "../../service/RequestContext.ts"
-import type * as Service from "../../service/Service.ts"
+import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
+import { timeLeft } from "../../rpc/RequestContext.ts"
+import type * as Service from "../../rpc/Service.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import { randomId } from "../internal/bytes.ts"
 import type { Path } from "../Operations.ts"
 import { PeerUnreachable } from "../PeerError.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { ConnectPeer, tooManyRelayed } from "../Protocol.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
@@ -121,7 +121,7 @@ const exchange = (
   rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "opened">
 ) =>
   Effect.gen(function* () {
-    const { encode, isLoad, learn } = Typed.of(service)
+    const { encode, isLoad, learn } = ServiceCodec.of(service)
     while (true) {
       const form = yield* encode(payload, connection)
       const reply = yield* ClientConnection.ask(connection, { ...form, ...rest, isLoad })
@@ -172,7 +172,7 @@ export const calls = (connections: Connections) => {
     )
   const upload = (...args: CallArguments) => Streaming.result(streamed("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
-    if (Typed.of(args[1]).flow !== undefined) return yield* upload(...args)
+    if (ServiceCodec.of(args[1]).flow !== undefined) return yield* upload(...args)
     const { form, reply } = yield* Effect.scoped(send(connections, args))
     return yield* form.codecs.decode(reply)
   })
@@ -193,7 +193,7 @@ const send = Effect.fnUntraced(function* (
   opened?: ClientConnection.Request["opened"]
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
-  const { repeat } = Typed.of(service)
+  const { repeat } = ServiceCodec.of(service)
   let started = false
   type Exchanged = Effect.Success<ReturnType<typeof exchange>>
   const attempt = (isLast: boolean): Effect.Effect<Exchanged, unknown, Scope.Scope> =>

@@ -6,10 +6,10 @@ import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Client } from "../../client/Client.ts"
-import { PeerIdentity } from "../../service/Access.ts"
-import { Overloaded } from "../../service/Refusal.ts"
-import type { Payload } from "../../service/Service.ts"
-import { InvalidPayload } from "../../service/ServiceBytes.ts"
+import { PeerIdentity } from "../../rpc/Access.ts"
+import { Overloaded } from "../../rpc/RpcError.ts"
+import type { Payload } from "../../rpc/Service.ts"
+import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import * as Grant from "../Grant.ts"
 import { randomId } from "../internal/bytes.ts"
 import type {
@@ -26,7 +26,7 @@ import {
   NoSuchGrant,
   NoSuchResource
 } from "../PeerError.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import * as Protocol from "../Protocol.ts"
 import { type Content, GrantId, resourceName } from "../Records.ts"

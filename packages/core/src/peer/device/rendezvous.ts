@@ -16,7 +16,7 @@ import { type Connection, DialFailed, Transport } from "../../transport/Transpor
 import { textOf, utf8 } from "../internal/bytes.ts"
 import type { Path, PeerOptions } from "../Operations.ts"
 import { IdentityMismatch, type PeerUnreachable } from "../PeerError.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerTransport } from "../PeerPlatform.ts"
 import { addressesMax, type Call, paired } from "../Protocol.ts"
 import { isRoutable } from "../pure/isRoutable.ts"

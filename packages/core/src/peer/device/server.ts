@@ -12,13 +12,13 @@ import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { Client } from "../../client/Client.ts"
-import { NodeId } from "../../cloud/UpdateInfo.ts"
+import { NodeId } from "../../rpc/UpdateInfo.ts"
 import { Halt } from "../../Halt.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
-import { defaultLimits } from "../../service/pure/AdmissionState.ts"
-import { ServiceLimits, ServiceRouter } from "../../service/ServiceRouter.ts"
+import { defaultLimits } from "../../rpc/pure/AdmissionState.ts"
+import { ServiceLimits, Server } from "../../rpc/Server.ts"
 import type { Connection } from "../../transport/Transport.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import { AnswerPeer, type Call, FollowCalls, ReadResource } from "../Protocol.ts"
 import { eachItem } from "../Records.ts"
@@ -46,10 +46,7 @@ export const start = Effect.fnUntraced(function* (
   { addresses, expect }: Rendezvous
 ) {
   const { call } = yield* Client
-  const router = yield* ServiceRouter.layer(
-    services.add(ReadResource),
-    (yield* PeerKeys).name
-  ).pipe(
+  const router = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
     Layer.provide([
       ReadResource.toLayer((piece) => Owner.read(owner, piece)),
       Layer.succeed(ServiceLimits, {
@@ -61,7 +58,7 @@ export const start = Effect.fnUntraced(function* (
     ]),
     Layer.fresh,
     Layer.build,
-    Effect.map(Context.get(ServiceRouter))
+    Effect.map(Context.get(Server))
   )
   const serve = yield* makeServe(router)
   const sessions = yield* FiberMap.make<string>()
@@ -96,7 +93,7 @@ export const start = Effect.fnUntraced(function* (
   )
 })
 
-const makeServe = Effect.fnUntraced(function* (router: ServiceRouter["Service"]) {
+const makeServe = Effect.fnUntraced(function* (router: Server["Service"]) {
   const { cloud, name } = yield* PeerKeys
   const context: ServerConnection.SessionContext = {
     node: NodeId.make(name),

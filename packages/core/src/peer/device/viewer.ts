@@ -21,13 +21,13 @@ import {
   removeFile,
   replaceFile
 } from "../../log/storage/internal/dataFolder.ts"
-import type { Success } from "../../service/Service.ts"
+import type { Success } from "../../rpc/Service.ts"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"
 import { keyOf, randomId, textOf, utf8 } from "../internal/bytes.ts"
 import type { AccessError, AccessOptions, Viewed } from "../Operations.ts"
 import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
-import type { PeerId } from "../PeerId.ts"
+import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import { errorOfEnd, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"

@@ -15,7 +15,7 @@
  * **Gotchas.** The checksum is verified before the version, so a damaged file is never reported as
  * needing a newer release. Later versions must keep the magic and the checksum at the same offsets.
  */
-import { crc32 } from "./crc32.ts"
+import { crc32 } from "../../crc32.ts"
 import { HeaderDamaged, type HeaderError, NotDistri, UnsupportedVersion } from "./EnvelopeError.ts"
 
 /** @category constants */

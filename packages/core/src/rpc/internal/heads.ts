@@ -16,7 +16,7 @@
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
-import { Refusal } from "../../service/Refusal.ts"
+import { Refusal } from "../RpcError.ts"
 import { invariant } from "../../invariant.ts"
 import { chunkBytes } from "../Body.ts"
 import { nameMaxLength, ReplyHead, RequestHead, Target } from "../Head.ts"

@@ -1,9 +1,9 @@
 /** The node's end of the requests of one connection: takes their frames in, and sends their answers. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import type { NodeId, UpdateInfo } from "../../cloud/UpdateInfo.ts"
-import type { Answer } from "../../service/Endpoint.ts"
-import type { Caller, Open, Respond, ServiceRouter } from "../../service/ServiceRouter.ts"
+import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
+import type { Answer } from "../Endpoint.ts"
+import type { Caller, Open, Respond, Server } from "../Server.ts"
 import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
 import * as Body from "../Body.ts"
 import { Duplex } from "../Duplex.ts"
@@ -27,7 +27,7 @@ interface OfNodes extends Pick<SessionContext, "onAlive" | "onLog"> {
 export class ServedRequests {
   readonly #connection: Connection
   readonly #heads: Wire.Heads
-  readonly #router: ServiceRouter["Service"]
+  readonly #router: Server["Service"]
   readonly #caller: Caller
   readonly #ofNodes: OfNodes
   readonly #ids = new Map<number, number>()
@@ -39,7 +39,7 @@ export class ServedRequests {
   constructor(
     connection: Connection,
     heads: Wire.Heads,
-    router: ServiceRouter["Service"],
+    router: Server["Service"],
     caller: Caller,
     ofNodes: OfNodes
   ) {

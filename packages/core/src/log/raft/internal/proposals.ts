@@ -1,7 +1,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import { entryBytes } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
-import { Overloaded } from "../../../service/Refusal.ts"
+import { Overloaded } from "../../../rpc/RpcError.ts"
 import { Ambiguous, Unavailable } from "../../ReplicatedLog.ts"
 
 export type Answer = number | Overloaded | Unavailable | Ambiguous

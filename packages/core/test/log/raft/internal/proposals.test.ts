@@ -6,7 +6,7 @@ import {
   Proposals
 } from "../../../../src/log/raft/internal/proposals.ts"
 import { Ambiguous, Unavailable } from "../../../../src/log/ReplicatedLog.ts"
-import { Overloaded } from "../../../../src/service/Refusal.ts"
+import { Overloaded } from "../../../../src/rpc/RpcError.ts"
 
 const noLeader = new Unavailable({ reason: "NoLeader" })
 const inDoubt = new Ambiguous({ id: "id" })

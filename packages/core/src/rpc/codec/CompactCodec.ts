@@ -1,0 +1,140 @@
+/**
+ * Encodes the typed bodies of requests and replies.
+ *
+ * The general form supports every schema. The compact form is smaller and several times faster, and supports
+ * schemas made of common parts. Whether a schema has a compact form, and its layout, depend only on what the
+ * fingerprint of a service covers: two sides with the same fingerprint always agree on the bytes.
+ */
+import * as SchemaBinary from "effect/encoding/SchemaBinary"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schema from "effect/Schema"
+import * as SchemaIssue from "effect/SchemaIssue"
+import { Reader, Writer } from "./compactBytes.ts"
+import * as CompactLayout from "./compactLayout.ts"
+import type { Layout } from "./layouts.ts"
+import { interpreted, type ObjectCode, objectCode } from "./objectCode.ts"
+
+/**
+ * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
+ * effects are usually an `Exit` already, which a caller can take without a fiber.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Codec<E = Schema.SchemaError> {
+  /** The result may be a view of a larger buffer. Copy it to keep it for long. */
+  readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
+  /** Any bytes give a valid value or an error. The value does not share memory with `bytes`. */
+  readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
+}
+
+type Plain<Encoded> = Schema.Codec<unknown, Encoded>
+
+// An internal export of Effect. Same bytes as `toCodec`, without validating twice what the form proves.
+const { toCodecDirect } = SchemaBinary as unknown as {
+  readonly toCodecDirect?: (schema: Schema.Top) => Plain<Uint8Array>
+}
+
+/**
+ * The general form: the default mode of Effect's `SchemaBinary`.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const general = (schema: Schema.Top): Codec => {
+  const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as Plain<Uint8Array>
+  return { encode: Schema.encodeEffect(codec), decode: Schema.decodeEffect(codec) }
+}
+
+/**
+ * The compact form, or `undefined` if the schema has an unsupported part.
+ *
+ * Supported are numbers, strings, booleans, `Uint8Array`, `Void`, literals, structs, records with string keys,
+ * arrays, tuples, and unions whose members a value's type or one literal property tells apart; also classes
+ * and other transformations whose encoded side is made of these.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const compact = (schema: Schema.Top): Codec | undefined => compactWith(schema, objectCode)
+
+/** @internal */
+export const compactWith = (schema: Schema.Top, objectCode: ObjectCode): Codec | undefined => {
+  const encoded = Schema.toEncoded(schema).ast
+  const layout = CompactLayout.make(encoded, { objectCode: interpreted, checks: "ignored" })
+  if (layout === undefined) return undefined
+  // Made on first use: a node has codecs for hundreds of schemas, and generating code for all takes a while.
+  let codec: Codec | undefined
+  const make = () => {
+    const direct = CompactLayout.make(schema.ast, { objectCode, checks: "included" })
+    if (direct !== undefined) return directCodec(schema, layout, direct)
+    return codecAround(schema, CompactLayout.make(encoded, { objectCode, checks: "ignored" })!)
+  }
+  return {
+    encode: (value) => (codec ??= make()).encode(value),
+    decode: (bytes) => (codec ??= make()).decode(bytes)
+  }
+}
+
+/** Validates and writes in one pass. If that fails, the schema's own codec runs, for the error of the schema. */
+const directCodec = (schema: Schema.Top, layout: Layout, direct: Layout): Codec => {
+  const { decode, encode } = codecAround(schema, layout)
+  return {
+    encode: (value) => write(direct, value) ?? encode(value),
+    decode: (bytes) => read(direct, bytes) ?? decode(bytes)
+  }
+}
+
+/** Runs the schema's own codec, and writes or reads its encoded side. */
+const codecAround = (schema: Schema.Top, layout: Layout): Codec => {
+  const toEncoded = Schema.encodeUnknownEffect(schema as unknown as Plain<unknown>)
+  const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as Plain<unknown>)
+  const writeEncoded = (encoded: unknown) =>
+    write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or changed meanwhile"))
+  return {
+    encode: (value) => Effect.flatMapEager(toEncoded(value), writeEncoded),
+    decode: (bytes) => {
+      const encoded = read(layout, bytes)
+      return encoded === undefined ? Exit.fail(malformed(bytes)) : fromEncoded(encoded.value)
+    }
+  }
+}
+
+let idle: Writer | undefined = new Writer()
+
+/** Returns `undefined` if the value does not match the layout. */
+const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undefined => {
+  // A check of the schema may call `encode` itself: the inner call gets its own writer.
+  const writer = idle ?? new Writer()
+  idle = undefined
+  try {
+    layout.write(writer, value)
+    return Exit.succeed(writer.take()) as Exit.Success<Uint8Array>
+  } catch {
+    writer.reset()
+    return undefined
+  } finally {
+    idle = writer
+  }
+}
+
+/** Returns `undefined` if the bytes do not match the layout. */
+const read = (layout: Layout, bytes: Uint8Array): Exit.Success<unknown> | undefined => {
+  const reader = new Reader(bytes)
+  try {
+    const value = layout.read(reader)
+    reader.end()
+    return Exit.succeed(value) as Exit.Success<unknown>
+  } catch {
+    return undefined
+  }
+}
+
+const malformed = (bytes: Uint8Array): Schema.SchemaError =>
+  new Schema.SchemaError(
+    new SchemaIssue.InvalidValue(
+      { expected: "the compact form of this schema" },
+      `${bytes.length} malformed bytes`
+    )
+  )

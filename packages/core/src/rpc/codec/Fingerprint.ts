@@ -1,0 +1,42 @@
+/**
+ * Names the shape of a service on the wire, so that two releases notice when it differs.
+ *
+ * The fingerprint covers the encoded side of payload, success and error. Documentation and checks
+ * that do not change the bytes do not change it. Two sides with the same fingerprint use the compact form;
+ * others compare their shapes (`Compatibility.ts`).
+ */
+import * as Hash from "effect/Hash"
+import * as Schema from "effect/Schema"
+import * as Parts from "./Parts.ts"
+import type { Any } from "../Service.ts"
+
+const cache = new WeakMap<Any, string>()
+
+/**
+ * The fingerprint of a service: 24 hexadecimal digits.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const of = (service: Any): string => {
+  const known = cache.get(service)
+  if (known !== undefined) return known
+  const { error, input, output, payload, success } = Parts.of(service)
+  const fingerprint = digits(payload, input) + digits(success, output) + digits(error)
+  cache.set(service, fingerprint)
+  return fingerprint
+}
+
+const digits = (value: Schema.Top, item?: Schema.Top): string => {
+  const text = textOf(value) + (item === undefined ? "" : textOf(item))
+  return (Hash.string(text) >>> 0).toString(16).padStart(8, "0")
+}
+
+const textOf = (schema: Schema.Top) =>
+  JSON.stringify(Schema.toRepresentation(Schema.toEncoded(schema)), covered)
+
+const covered = (key: string, value: unknown): unknown => {
+  if (key === "annotations" || key === "checks") return undefined
+  // JSON has no bigint, and `1n` is another literal than `1` and `"1"`.
+  return typeof value === "bigint" ? { bigint: String(value) } : value
+}

@@ -1,0 +1,87 @@
+/**
+ * Encodes typed bodies for a reader whose schema differs from that of the writer.
+ *
+ * Every value travels with its type, and every field with its name, so the bytes are read without a schema.
+ * The reader then decodes the value with its own. The general form would not do: it cannot read a type that
+ * became a union, and drops members of a union that it does not know. JSON would turn `undefined` into `null`.
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaGetter from "effect/SchemaGetter"
+import { declaredAs } from "./Shape.ts"
+import { type Codec, general } from "./CompactCodec.ts"
+import { type Misfit, misfitOf } from "./Misfit.ts"
+import { isOpen, mapParts } from "./schemaParts.ts"
+
+const Value: Schema.Codec<unknown> = Schema.Union([
+  Schema.Undefined,
+  Schema.Null,
+  Schema.Boolean,
+  Schema.Number,
+  Schema.BigInt,
+  Schema.String,
+  Schema.Date,
+  Schema.Uint8Array,
+  Schema.Array(Schema.suspend(() => Value)),
+  Schema.Record(
+    Schema.String,
+    Schema.suspend(() => Value)
+  )
+])
+
+/** `part`: how the paths of misfits begin. @category constructors */
+export const tolerant = (schema: Schema.Top, part: string): Codec<Schema.SchemaError | Misfit> => {
+  const values = general(Value)
+  const own = asValue(schema.ast)
+  const [toValue, fromValue] = [Schema.encodeEffect(own), Schema.decodeEffect(own)]
+  return {
+    encode: (value) => Effect.flatMap(toValue(value), values.encode),
+    decode: (bytes) =>
+      Effect.flatMap(values.decode(bytes), (value) =>
+        Effect.mapError(fromValue(value), (error) => misfitOf(part, error, value))
+      )
+  }
+}
+
+const schemaOf = (ast: SchemaAST.AST) => Schema.make<Schema.Codec<unknown>>(ast)
+
+/** The same schema, with a `Value` as its encoded side. */
+const asValue = (ast: SchemaAST.AST): Schema.Codec<unknown> =>
+  schemaOf(lowered(SchemaAST.toEncoded(ast))).pipe(Schema.decodeTo(schemaOf(ast)))
+
+const lowered: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: SchemaAST.AST) => {
+  if (isOpen(ast)) return schemaOf(ast).pipe(Schema.encode(throughJson)).ast
+  if (ast._tag === "Declaration") return declared(ast)
+  const isSymbol = ast._tag === "Symbol" || ast._tag === "UniqueSymbol"
+  return isSymbol ? Schema.toCodecJson(schemaOf(ast)).ast : mapParts(ast, lowered)
+})
+
+/** A declaration says itself how it is serialized. The values inside it keep their types. */
+const declared = (ast: SchemaAST.Declaration): SchemaAST.AST => {
+  const name = declaredAs(ast)
+  if (name === "Date" || name === "Uint8Array") return ast
+  type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
+  const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
+  const parameters = ast.typeParameters.map(schemaOf)
+  const link = toCodecJson?.(parameters) ?? toCodec?.(parameters)
+  if (link === undefined) return ast
+  // Under a key, so that a union tells a URL from a string.
+  const key = `@${name}`
+  const marked = Schema.Struct({ [key]: asValue(link.to) }).pipe(
+    Schema.decodeTo(Schema.Unknown, {
+      decode: SchemaGetter.transform((marked) => marked[key]),
+      encode: SchemaGetter.transform((value) => ({ [key]: value }))
+    }),
+    Schema.decodeTo(schemaOf(ast), link.transformation as never)
+  )
+  return (SchemaAST.isOptional(ast) ? Schema.optionalKey(marked) : marked).ast
+}
+
+const throughJson = {
+  decode: SchemaGetter.passthrough<unknown>(),
+  encode: SchemaGetter.transform(
+    (value: unknown): unknown => JSON.parse(JSON.stringify({ value })).value
+  )
+}

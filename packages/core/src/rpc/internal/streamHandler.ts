@@ -1,0 +1,63 @@
+/** Runs the handler of a service that takes or gives a stream. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import * as Stream from "effect/Stream"
+import type { Duplex, Encoder } from "../Duplex.ts"
+import * as Parts from "../codec/Parts.ts"
+import type { Draining } from "../RpcError.ts"
+import type * as Service from "../Service.ts"
+import { type Form, Refused } from "./forms.ts"
+
+/** The node's end of a call that streams. */
+export interface Streams {
+  /** Tells the caller that the handler starts. */
+  readonly open: Effect.Effect<Duplex<Refused>>
+  /** Waits until the node drains. */
+  readonly draining: Effect.Effect<Draining>
+}
+
+/** When the node drains, a short stream still comes to its end. */
+const grace = "1 second"
+
+export const run = Effect.fnUntraced(function* (
+  service: Service.Any,
+  { draining, open }: Streams,
+  { input, output }: { readonly input: Form["input"]; readonly output: Encoder<never> | undefined },
+  fields: unknown,
+  handle: (payload: unknown) => Effect.Effect<unknown, unknown>
+) {
+  const duplex = yield* open
+  // A stream that breaks interrupts the handler, which so cannot take a part for the whole (SR4).
+  const broken = yield* Deferred.make<never, Refused>()
+  const abort = (refused: Refused) => Effect.andThen(Deferred.fail(broken, refused), Effect.never)
+  const taken =
+    input && duplex.read(input, 1).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
+  const { field } = Parts.of(service)
+  const payload = field === undefined ? (taken ?? fields) : { ...(fields as {}), [field]: taken }
+
+  const handled = Effect.gen(function* () {
+    const result = yield* handle(payload)
+    if (output === undefined) return result
+    return yield* duplex.write(streamOf(service, result), output, (error) => new Refused(error))
+  })
+  const drained = Effect.gen(function* () {
+    const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(grace)))
+    if (input !== undefined) {
+      // When the handler asks for more, so that the caller learns how far it has come.
+      duplex.cut(Effect.fail(refused))
+      yield* output === undefined ? Effect.never : Effect.sleep(grace)
+    }
+    return yield* Effect.fail(refused)
+  })
+  return yield* Effect.raceAllFirst([handled, drained, Deferred.await(broken)])
+})
+
+/** As in Effect's own server, a handler gives a stream or a queue. */
+const streamOf = ({ _tag }: Service.Any, result: unknown): Stream.Stream<unknown, unknown> => {
+  if (Stream.isStream(result)) return result as Stream.Stream<unknown, unknown>
+  if (Queue.isDequeue(result)) return Stream.fromQueue(result)
+  throw new Error(
+    `the handler of ${_tag} has to return a Stream: write Stream.fromIterable(...) around an array, or Stream.fromAsyncIterable(...) around an async generator`
+  )
+}

@@ -1,0 +1,18 @@
+/**
+ * Identifies the holder of a key: the SHA-256 of its public key (SPKI), as base64url without padding.
+ */
+import * as Schema from "effect/Schema"
+
+/**
+ * @category schemas
+ * @since 0.1.0
+ */
+export const PeerId = Schema.String.check(
+  Schema.isPattern(/^[\w-]{43}$/, { expected: "the id of a peer, which findPeer(name) gives" })
+).pipe(Schema.brand("@distri/core/transport/PeerId"))
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export type PeerId = typeof PeerId.Type

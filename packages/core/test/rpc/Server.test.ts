@@ -1,0 +1,121 @@
+import { assert, it } from "@effect/vitest"
+import * as Deferred from "effect/Deferred"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as TestClock from "effect/testing/TestClock"
+import { Load } from "../../src/rpc/Load.ts"
+import { Halt } from "../../src/Halt.ts"
+import { defaultLimits } from "../../src/rpc/pure/Admission.ts"
+import * as Service from "../../src/rpc/Service.ts"
+import { ServiceLimits, Server } from "../../src/rpc/Server.ts"
+
+class One extends Service.make("One", { payload: Schema.Uint8Array, concurrency: 1 }) {}
+
+it.effect(
+  "[CL8] a request that is cancelled while its turn comes leaves its place to the next",
+  () =>
+    Effect.gen(function* () {
+      const gate = Deferred.makeUnsafe<void>()
+      const handled = One.toLayer((data) => (data.length > 0 ? Deferred.await(gate) : Exit.void))
+      const context = yield* Layer.build(
+        Server.layer(RpcGroup.make(One), "a").pipe(
+          Layer.provide([handled, Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto])
+        )
+      )
+      yield* Effect.gen(function* () {
+        const router = yield* Server
+        yield* router.open
+        const answered: Array<string> = []
+        const ask = (name: string, size: number, then = () => {}) => {
+          const identity = { _tag: "Anonymous" } as const
+          const caller = { connection: 1, identity, isLocal: true }
+          const target = { service: "One", mode: "bytes" } as const
+          const head = {
+            target,
+            size,
+            remainingMs: 1e4,
+            log: "",
+            seen: 0,
+            idempotencyKey: undefined
+          }
+          const taken = router.arrive(caller, head, () => {
+            answered.push(name)
+            then()
+            return undefined
+          })
+          assert.isTrue("id" in taken)
+          const { id } = taken as { readonly id: number }
+          router.start(id, new Uint8Array(size))
+          return id
+        }
+        ask("first", 1)
+        // Its answer makes the caller give up the next one.
+        ask("second", 0, () => router.cancel(third))
+        const third = ask("third", 0)
+        ask("fourth", 0)
+        yield* Deferred.succeed(gate, undefined)
+        yield* Effect.yieldNow
+        assert.include(answered, "fourth")
+        assert.strictEqual(router.standing().running, 0)
+      }).pipe(Effect.provide(context))
+    }).pipe(Effect.scoped)
+)
+
+class Page extends Service.make("Page", {
+  payload: Schema.Uint8Array,
+  success: Schema.Uint8Array,
+  access: "database",
+  repeat: "read"
+}) {}
+
+it.effect(
+  "[LI7] clients that do not read hold a bounded amount, and keep no other client out",
+  () => {
+    const gate = Deferred.makeUnsafe<void>()
+    const Router = Server.layer(RpcGroup.make(Page), "a").pipe(
+      Layer.provide(Page.toLayer(() => Effect.as(Deferred.await(gate), new Uint8Array(100)))),
+      Layer.provide([Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto]),
+      Layer.provide(Layer.succeed(ServiceLimits, { ...defaultLimits, heldBytesMax: 1000 }))
+    )
+    return Effect.gen(function* () {
+      const router = yield* Server
+      yield* router.open
+      const ends = [0, 1, 2, 3].map(() => Deferred.makeUnsafe<void>())
+      const pages = [0, 0, 0, 0]
+      /** Only connection 0 reads its answers. */
+      const ask = (connection: number, size: number) => {
+        const disconnect = Effect.asVoid(Deferred.succeed(ends[connection]!, undefined))
+        const taken = router.arrive(
+          { connection, disconnect, identity: { _tag: "Anonymous" }, isLocal: true },
+          {
+            target: { service: "Page", mode: "bytes" },
+            size,
+            remainingMs: 1e4,
+            log: "",
+            seen: 0,
+            idempotencyKey: undefined
+          },
+          ({ outcome }) => {
+            if (outcome !== "refused") pages[connection]!++
+            return connection === 0 ? undefined : Deferred.await(ends[connection]!)
+          }
+        )
+        if ("id" in taken) router.start(taken.id, new Uint8Array(size))
+        return "id" in taken
+      }
+      for (const connection of [1, 2, 3]) for (let nth = 0; nth < 20; nth++) ask(connection, 1)
+      yield* Deferred.succeed(gate, undefined)
+      yield* TestClock.adjust("2 seconds")
+      assert.isTrue(ask(0, 1))
+      assert.isFalse(ask(0, 500))
+      yield* TestClock.adjust("50 millis")
+      assert.deepStrictEqual(ends.map(Deferred.isDoneUnsafe), [false, true, true, true])
+      assert.deepStrictEqual(pages, [1, 16, 0, 0])
+      assert.isTrue(ask(0, 500))
+    }).pipe(Effect.provide(Router))
+  }
+)

@@ -1,0 +1,20 @@
+import * as Effect from "effect/Effect"
+import type { Target } from "../../src/rpc/Wire.ts"
+import { PeerIdentity } from "../../src/rpc/Access.ts"
+import type { Answer, Endpoint } from "../../src/rpc/Endpoint.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+
+/** What the endpoint answers to the request that the fiber works for. */
+export const answerOf = Effect.fnUntraced(function* (
+  { start }: Endpoint,
+  target: Target,
+  body: Uint8Array = new Uint8Array()
+) {
+  const request = yield* CurrentRequest
+  const identity = yield* PeerIdentity
+  return yield* Effect.callback<Answer>((resume) => {
+    start(target, body, request, identity, (answer) =>
+      resume(answer === undefined ? Effect.interrupt : Effect.succeed(answer))
+    )
+  })
+})
