@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
-import type { Call } from "../../src/client/internal/documents.ts"
-import * as Reads from "../../src/client/internal/reads.ts"
+import type { Call } from "../../src/client/internal/remoteDocuments.ts"
+import * as ReadBatcher from "../../src/client/internal/readBatcher.ts"
 import type { ReadOptions } from "../../src/database/Documents.ts"
 import { NotReady, ServiceNotFound } from "../../src/rpc/RpcError.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
@@ -35,7 +35,7 @@ const reading = (
       if (ids !== undefined) return many(ids)
       return Effect.as(pause, { found: stored(id!) ?? undefined })
     })) as unknown as Call
-  const get = Reads.make(call, () => nowMs)
+  const get = ReadBatcher.make(call, () => nowMs)
   const read = (id: string, options?: ReadOptions, collection = "a") =>
     Effect.map(get(collection, id, options), (found) =>
       Option.match(found, { onNone: () => "none", onSome: ({ document }) => document["_id"] })

@@ -1,12 +1,12 @@
 import { assert, it } from "@effect/vitest"
-import * as Seen from "../../src/client/pure/Seen.ts"
+import * as SeenVersion from "../../src/client/pure/SeenVersion.ts"
 
 const told = (
   ...answers: ReadonlyArray<readonly [log: string, version: number, nowMs?: number]>
 ) => {
   const { log, version } = answers.reduce(
-    (seen, [log, version, nowMs = 1000]) => Seen.later(seen, { log, version }, nowMs),
-    Seen.nothing
+    (seen, [log, version, nowMs = 1000]) => SeenVersion.later(seen, { log, version }, nowMs),
+    SeenVersion.nothing
   )
   return [log, version]
 }

@@ -6,8 +6,8 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { type CallError, UnknownOutcome } from "../../src/client/CallError.ts"
-import type { Ask } from "../../src/client/internal/documents.ts"
-import * as Writes from "../../src/client/internal/writes.ts"
+import type { Ask } from "../../src/client/internal/remoteDocuments.ts"
+import * as WriteBatcher from "../../src/client/internal/writeBatcher.ts"
 import { DeadlineExceeded, Overloaded } from "../../src/rpc/RpcError.ts"
 
 type Answer = Effect.Effect<
@@ -25,7 +25,7 @@ const sending = Effect.fnUntraced(function* (
       sent.push({ count: (commands as ReadonlyArray<Uint8Array>).length, timeout })
       return answer(commands)
     })) as unknown as Ask
-  return { sent, write: yield* Writes.make(ask) }
+  return { sent, write: yield* WriteBatcher.make(ask) }
 })
 
 const written = (id: string) => ({ _tag: "Written", version: 1, matched: 1, modified: 1, id })

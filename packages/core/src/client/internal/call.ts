@@ -29,9 +29,9 @@ import { DatabaseServices } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
 import type { Address } from "../../transport/Address.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"
-import * as Attempts from "../pure/Attempts.ts"
+import * as RetryPolicy from "../pure/RetryPolicy.ts"
 import * as RetryBudget from "../pure/RetryBudget.ts"
-import * as Seen from "../pure/Seen.ts"
+import * as SeenVersion from "../pure/SeenVersion.ts"
 import type { Deadlines, Due } from "./deadlines.ts"
 import * as Missed from "./missed.ts"
 import type { Place, Places } from "./place.ts"
@@ -45,7 +45,7 @@ export interface Shared {
   readonly nowMs: () => number
   /** From 0 to 1. */
   readonly random: () => number
-  seen: Seen.Seen
+  seen: SeenVersion.Seen
 }
 
 /** A call as it is asked for. */
@@ -96,7 +96,7 @@ export class Call<A, E> implements Request, Due {
   readonly #context: Context.Context<never>
   readonly #finish: Finish<A, E>
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
-  #state: Attempts.State
+  #state: RetryPolicy.State
   #form: Form
   /** The node that is asked, while it has not answered. */
   #at: ClientConnection | undefined
@@ -127,7 +127,7 @@ export class Call<A, E> implements Request, Due {
     this.isLoad = wanted.call.isLoad
     this.opened = wanted.call.opened
     this.deadlineMs = wanted.deadlineMs
-    this.#state = Attempts.initial(wanted.repeat, {
+    this.#state = RetryPolicy.initial(wanted.repeat, {
       isOwn: DatabaseServices.requests.has(wanted.service)
     })
     this.#form = wanted.call.form
@@ -201,7 +201,7 @@ export class Call<A, E> implements Request, Due {
 
   get mayLeave(): (() => boolean) | undefined {
     // Who has nowhere else to go waits for a node that only pauses.
-    return this.#ticket !== undefined && Attempts.leavesSilent(this.#state)
+    return this.#ticket !== undefined && RetryPolicy.leavesSilent(this.#state)
       ? this.#shared.places.hasChoice
       : undefined
   }
@@ -224,7 +224,7 @@ export class Call<A, E> implements Request, Due {
     const { load, refusal } = reply.head
     if (refusal !== undefined && !this.#isOver) return this.#refused(reply, refusal)
     if (load.version !== shared.seen.version || load.log !== shared.seen.log)
-      shared.seen = Seen.later(shared.seen, load, shared.nowMs())
+      shared.seen = SeenVersion.later(shared.seen, load, shared.nowMs())
     // The last reply of a stream.
     if (this.#isOver) return
     this.#ticket?.done(
@@ -283,7 +283,7 @@ export class Call<A, E> implements Request, Due {
     if (this.#wanted.node !== undefined) return this.#end(Effect.fail(error))
     const now = nowMs()
     const graceMs = places.isReached() ? Infinity : this.#wanted.startMs + unreachableMaxMs
-    const [state, decision] = Attempts.step(this.#state, node, outcome, {
+    const [state, decision] = RetryPolicy.step(this.#state, node, outcome, {
       remainingMs: Math.min(this.#wanted.deadlineMs, graceMs) - now,
       random: random(),
       spend: () => RetryBudget.spend(budget, now)

@@ -6,7 +6,7 @@ import type { Outcome as Placed } from "../../nodes/Placement.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Refusal } from "../../rpc/RpcError.ts"
 import { type CallError, UnknownOutcome } from "../CallError.ts"
-import type { Outcome } from "../pure/Attempts.ts"
+import type { Outcome } from "../pure/RetryPolicy.ts"
 
 export class Missed {
   readonly node: NodeId | undefined

@@ -15,7 +15,7 @@ import { ExecuteAll } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import * as Doubt from "./doubt.ts"
-import type { Answered, Ask } from "./documents.ts"
+import type { Answered, Ask } from "./remoteDocuments.ts"
 import { Gathering, giveUp, isAwaited, type Operation } from "./gathering.ts"
 
 /** Of many that begin together, some are on their way while the first are answered. */

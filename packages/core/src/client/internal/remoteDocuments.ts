@@ -31,9 +31,9 @@ import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
-import * as Reads from "./reads.ts"
-import { freshness } from "./reads.ts"
-import * as Writes from "./writes.ts"
+import * as ReadBatcher from "./readBatcher.ts"
+import { freshness } from "./readBatcher.ts"
+import * as WriteBatcher from "./writeBatcher.ts"
 
 /** `Client.call`. */
 export type Call = <S extends Service.Any>(
@@ -72,7 +72,7 @@ export const make = Effect.fnUntraced(function* (call: Call, ask: Ask) {
       )
       return checked(query.filter, read)
     },
-    get: Reads.make(call, nowMs),
+    get: ReadBatcher.make(call, nowMs),
     count: (collection, filter, { timeout, ...fresh } = {}) =>
       checked(
         filter,
@@ -95,7 +95,7 @@ export const make = Effect.fnUntraced(function* (call: Call, ask: Ask) {
 /** Numbers its writes in a session, unless the caller names them. */
 const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => number) {
   const random = yield* SecureRandom.SecureRandom
-  const write = yield* Writes.make(ask)
+  const write = yield* WriteBatcher.make(ask)
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
 
   /** `timeout`, or what is left to the request that the fiber works for, if that is less. */
@@ -123,7 +123,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => n
         if (ticket === undefined) return resume(slow(named, { timeout }))
         const ms = leftMs(timeout, request)
         const untilMs = nowMs() + ms
-        const ended = (exit: Writes.Answer) =>
+        const ended = (exit: WriteBatcher.Answer) =>
           resume(
             session.ended(ticket, exit)
               ? slow(named, { timeout: Math.max(0, untilMs - nowMs()) })

@@ -17,7 +17,7 @@ import { millisOf } from "../../millisOf.ts"
 import { GetDocument, GetDocuments } from "../../database/DatabaseServices.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import type { CallError } from "../CallError.ts"
-import type { Call } from "./documents.ts"
+import type { Call } from "./remoteDocuments.ts"
 import { Gathering, giveUp, isAwaited, type Operation } from "./gathering.ts"
 
 /** A node finds so many documents in less than a millisecond. */

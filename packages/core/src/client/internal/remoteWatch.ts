@@ -13,7 +13,7 @@ import { Watch } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
-import type { Call } from "./documents.ts"
+import type { Call } from "./remoteDocuments.ts"
 
 type Failure = WatchError | CallError
 
