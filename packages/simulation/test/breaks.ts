@@ -2,8 +2,8 @@
  * Searches for every injected bug within its seed budget, and prints a Markdown table of the rules that
  * detected them. Exits with 1 if a bug goes undetected, or is detected by an unexpected rule.
  */
-import { isBreak } from "../src/raft/Breaks.ts"
-import { builds, find, type Switch, switches } from "./raft/builds.ts"
+import { isBreak } from "../src/consensus/Breaks.ts"
+import { builds, find, type Switch, switches } from "./consensus/builds.ts"
 import { complain, parsed, wholeOf } from "./simulate/commandLine.ts"
 
 const help = `Searches seeds until each build with one rule broken is found.

@@ -41,7 +41,7 @@ import * as Redacted from "effect/Redacted"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { hash } from "node:crypto"
-import type { Services } from "../sim/Program.ts"
+import type { Services } from "../program/Program.ts"
 import * as SimCryptography from "./cryptography.ts"
 
 type Keyed = Transport | Exclude<Cryptography, SecureRandom>

@@ -1,8 +1,8 @@
 /** Checks that the simulator detects injected bugs. Otherwise a passing run would prove nothing. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/sim/Sim.ts"
-import type { Fault } from "../../src/sim/Fault.ts"
+import * as Sim from "../../src/program/Sim.ts"
+import type { Fault } from "../../src/program/Fault.ts"
 import { type CloudBreaks, cloudOptions } from "./cloud.ts"
 import { makeCrowd } from "./crowd.ts"
 

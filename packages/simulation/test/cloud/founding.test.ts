@@ -1,8 +1,8 @@
 /** Crashes the founder of an in-memory cloud during bootstrap. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import type { Fault } from "../../src/sim/Fault.ts"
-import * as Sim from "../../src/sim/Sim.ts"
+import type { Fault } from "../../src/program/Fault.ts"
+import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 
 describe("when the founder of an in-memory cloud crashes", () => {

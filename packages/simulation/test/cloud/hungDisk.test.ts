@@ -7,7 +7,7 @@ import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
-import * as Sim from "../../src/sim/Sim.ts"
+import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import type { CloudClient } from "./workload.ts"
 

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
-import * as Sim from "../../src/sim/Sim.ts"
+import * as Sim from "../../src/program/Sim.ts"
 
 it.effect(
   "[LI21] [LI22] replicas know of each other through the leader, and the next one",

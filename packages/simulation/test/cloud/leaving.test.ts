@@ -1,8 +1,8 @@
 /** Checks that a graceful shutdown of in-memory nodes preserves acknowledged writes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import type { Fault } from "../../src/sim/Fault.ts"
-import * as Sim from "../../src/sim/Sim.ts"
+import type { Fault } from "../../src/program/Fault.ts"
+import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 
 const stops = (at: number, node: string): Fault => ({ kind: "restart", at, node, downMs: 1_000 })

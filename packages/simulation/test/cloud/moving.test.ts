@@ -1,8 +1,8 @@
 /** Nodes that come back at other addresses, while clients write. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import type { Move } from "../../src/sim/Fault.ts"
-import * as Sim from "../../src/sim/Sim.ts"
+import type { Move } from "../../src/program/Fault.ts"
+import * as Sim from "../../src/program/Sim.ts"
 import { type CloudRun, cloudOptions } from "./cloud.ts"
 
 const move = (

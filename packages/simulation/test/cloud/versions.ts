@@ -3,7 +3,7 @@
  * every version that any client received before the read began, a `session` read those that its own client
  * received, and a `bounded` read those that any client received more than `maxLag` earlier.
  */
-import type { Check } from "../../src/sim/Check.ts"
+import type { Check } from "../../src/program/Check.ts"
 
 export type Consistency = "linearizable" | "session" | "bounded" | "local"
 

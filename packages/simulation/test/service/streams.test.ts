@@ -7,7 +7,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import type { Fault } from "../../src/sim/Fault.ts"
+import type { Fault } from "../../src/program/Fault.ts"
 import { join, story } from "../peer/story.ts"
 import { fails, type Offer, served } from "./story.ts"
 

@@ -1,9 +1,9 @@
 /** The command line options and help text of `simulate cloud`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
-import type { Fault } from "../../src/sim/Fault.ts"
-import type { FaultPlan } from "../../src/sim/FaultPlan.ts"
-import { faultsProblem, namesOf } from "../../src/sim/Options.ts"
+import type { Fault } from "../../src/program/Fault.ts"
+import type { FaultPlan } from "../../src/program/FaultPlan.ts"
+import { faultsProblem, namesOf } from "../../src/program/Options.ts"
 import {
   breakNames,
   type CloudBreaks,

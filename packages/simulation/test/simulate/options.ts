@@ -1,11 +1,11 @@
 /** The command line options and help text of `simulate raft`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
-import { type Breaks, brokenRules, isBreak } from "../../src/raft/Breaks.ts"
-import type { Fault } from "../../src/raft/Fault.ts"
-import { faultProblem, machineNames } from "../../src/raft/faultProblem.ts"
-import type { RunOptions } from "../../src/raft/Report.ts"
-import { isSchedule, schedules } from "../../src/raft/Schedule.ts"
+import { type Breaks, brokenRules, isBreak } from "../../src/consensus/Breaks.ts"
+import type { Fault } from "../../src/consensus/Fault.ts"
+import { faultProblem, machineNames } from "../../src/consensus/faultProblem.ts"
+import type { RunOptions } from "../../src/consensus/Report.ts"
+import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
 
 export const help = `Runs raft on a simulated network, disk and clock, and checks all rules after every event.
