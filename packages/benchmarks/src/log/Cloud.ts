@@ -40,9 +40,9 @@ export const start = async (
   )
 }
 
-/** Resolves when it is ready. The same place again is the same node, restarted. */
-export const startNode = async (place: Omit<Node, "process">, program = file): Promise<Node> => {
-  const { address, data, seeds } = place
+/** Resolves when the node is ready. The same options again restart the same node. */
+export const startNode = async (options: Omit<Node, "process">, program = file): Promise<Node> => {
+  const { address, data, seeds } = options
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
   // Options for this process, a profile for example, are for the nodes too.

@@ -41,8 +41,9 @@ export interface Options {
   /** The name of the cloud. */
   readonly cluster: string
   /**
-   * Default 64 MiB; the folder takes two more than its entries need. Smaller ones are filled sooner,
-   * each at the price of two syncs. More than 1 GiB counts as 1 GiB: a start reads a segment into memory.
+   * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries
+   * need. Smaller segments fill up sooner, and each new segment costs two syncs. More than 1 GiB counts as
+   * 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
   /** Deliberate bugs, for tests only. */
@@ -75,12 +76,12 @@ export const layer = (
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { directory, breaks = {} } = options
+  const { directory, mutations = {} } = options
   const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
-  const folder = { disk: brokenDisk(yield* Disk, breaks), directory }
-  const { incarnation, held, ends } = yield* openFolder(folder, options, breaks)
-  const snapshots = SnapshotFiles.make(folder, held?.state)
-  const log = yield* RecordedLog.make(folder, segmentBytes, ends, held?.state, snapshots.name)
+  const folder = { disk: mutateDisk(yield* Disk, mutations), directory }
+  const { incarnation, recovered, tail } = yield* openFolder(folder, options, mutations)
+  const snapshots = SnapshotFiles.make(folder, recovered?.state)
+  const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
   return LogStorage.of({
     durability: "disk",
     incarnation,

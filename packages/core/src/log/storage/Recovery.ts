@@ -233,14 +233,14 @@ const readSegment = Effect.fnUntraced(function* (
   mutations: Mutations
 ) {
   const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
-  const page = decodePage(bytes)
-  if (page === undefined) return damage(name, 0, "its first page is none of this program")
-  if ("newer" in page) return yield* newer(folder, name, page.newer)
-  // The page has 32 bits for the length, and earlier releases made longer segments.
-  if (page.bytes !== bytes.length % 2 ** 32)
-    return damage(name, bytes.length, "it has another length")
-  const { found, ending } = scanSegment(bytes, page.salt, breaks.tornTailAccepted)
-  replay.highest = 0
+  const header = decodeSegmentHeader(bytes)
+  if (header === undefined) return damage(name, 0, "invalid segment header")
+  if ("newer" in header) return yield* newer(folder, name, header.newer)
+  // The header has 32 bits for the length, and earlier releases made longer segments.
+  if (header.bytes !== bytes.length % 2 ** 32)
+    return damage(name, bytes.length, "the file size differs from the segment header")
+  const { found, ending } = scanSegment(bytes, header.salt, mutations.tornTailAccepted)
+  replay.highestIndex = 0
   for (const record of found) {
     if (record.header.format > format) return yield* newer(folder, name, record.header.format)
     const matchesFileName = record.at > pageBytes || segmentName(record.header.number) === name
