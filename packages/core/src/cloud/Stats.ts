@@ -6,8 +6,7 @@
  * cancelled + handedBack + queued + running`.
  */
 import * as Schema from "effect/Schema"
-import { LogRole } from "../log/LogMember.ts"
-import { CollectionInfo, LoadInfo, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
+import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
 
 /**
  * - `received`: public and database requests, counted on the node that got them.

@@ -5,19 +5,10 @@
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import type { JoinAnswer, JoinQuestion } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
-
-/**
- * What part a node has in its log. `replica`: it copies what members have, and counts for nothing.
- *
- * @category models
- * @since 0.1.0
- */
-export const LogRole = Schema.Literals(["leader", "voter", "learner", "replica"])
-/** @category models */
-export type LogRole = typeof LogRole.Type
+import type { Received } from "../rpc/ServerConnection.ts"
+import type { LogRole } from "../rpc/UpdateInfo.ts"
 
 /**
  * How the log stands, as this node sees it.
@@ -42,13 +33,6 @@ export interface LogStatus {
    */
   readonly survives: number
 }
-
-/**
- * The answer to a frame of messages: `issue` says why the connection should be closed.
- *
- * @category models
- */
-export type Received = undefined | { readonly issue: string }
 
 /**
  * @category services

@@ -17,10 +17,11 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as ClientConnection from "../rpc/ClientConnection.ts"
 import { encodeNode, MalformedFrame } from "../rpc/Wire.ts"
 import * as Address from "../transport/Address.ts"
-import { type Connection, type ConnectionLost, Transport } from "../transport/Transport.ts"
+import { type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as Rule from "./pure/Names.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
+import type { Way } from "../rpc/ServerConnection.ts"
 
 /**
  * Another process has the name of this node: it answers at `address`.
@@ -50,16 +51,6 @@ export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNot
   override get message() {
     return `the node at ${this.address} is of a release that knows no names, and would not find "${this.name}"; start this one without a name, at the address that it had, until all nodes are upgraded`
   }
-}
-
-/**
- * A connection of a node to this one. `heardMs`: when it last said something, by the monotonic clock.
- *
- * @category models
- */
-export interface Way {
-  readonly connection: Connection
-  readonly heardMs: () => number
 }
 
 /**

@@ -7,7 +7,6 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import type { Received } from "../log/LogMember.ts"
 import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "./Handshake.ts"
 import { type Asking, identify, type Identity } from "./Access.ts"
@@ -19,8 +18,24 @@ import type { ConnectionRoom } from "./internal/ConnectionRoom.ts"
 import { inOrder } from "./internal/inOrder.ts"
 import { malformed, replyMax, ServedRequests, type Taken } from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
-import type { Way } from "../nodes/Names.ts"
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
+
+/**
+ * The answer to a frame of messages: `issue` says why the connection should be closed.
+ *
+ * @category models
+ */
+export type Received = undefined | { readonly issue: string }
+
+/**
+ * A connection of a node to this one. `heardMs`: when it last said something, by the monotonic clock.
+ *
+ * @category models
+ */
+export interface Way {
+  readonly connection: Connection
+  readonly heardMs: () => number
+}
 
 /** What the sessions of a node share. @category models */
 export interface SessionContext {

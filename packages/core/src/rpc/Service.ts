@@ -24,7 +24,6 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import type { Database } from "../database/Database.ts"
 import type { AccessKind, Callers, Concurrency, Repeat } from "./Access.ts"
 import * as Parts from "./codec/Parts.ts"
 import * as JsonCodec from "./codec/JsonCodec.ts"
@@ -63,6 +62,11 @@ export const ServiceTraits = Context.Reference<Traits | undefined>(
   "@distri/core/service/ServiceTraits",
   { defaultValue: () => undefined }
 )
+
+/** Matches the service `Database` by its key, because `rpc` does not import `database`. */
+interface Database {
+  readonly key: `@distri/core/database/Database,${string}`
+}
 
 /**
  * What a node gives to every handler, so that no layer has to provide it. To the types of Effect it is a

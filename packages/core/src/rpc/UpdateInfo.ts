@@ -14,7 +14,16 @@
  */
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
-import { LogRole } from "../log/LogMember.ts"
+
+/**
+ * What part a node has in its log. `replica`: it copies what members have, and counts for nothing.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export const LogRole = Schema.Literals(["leader", "voter", "learner", "replica"])
+/** @category models */
+export type LogRole = typeof LogRole.Type
 
 /**
  * How large a report may be, as JSON.

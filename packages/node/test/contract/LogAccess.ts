@@ -2,7 +2,8 @@
  * A node's `ReplicatedLog` as services, so that another process can put it to the test: each member
  * of the contract is one of them. What is endless comes in pages.
  */
-import { LogMember, LogRole } from "@distri/core/log/LogMember"
+import { LogMember } from "@distri/core/log/LogMember"
+import { LogRole } from "@distri/core/rpc/UpdateInfo"
 import {
   Ambiguous,
   Compacted,

@@ -2,7 +2,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
 import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
 import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
-import type { LogMember, LogStatus, Received } from "../LogMember.ts"
+import type { LogMember, LogStatus } from "../LogMember.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import * as Frame from "../raft/pure/Frame.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
@@ -10,6 +10,7 @@ import type { Core } from "../raft/RaftNode.ts"
 import * as Leave from "./leave.ts"
 import type { Hearsay } from "./bootstrap.ts"
 import type { Steward } from "./autopilot.ts"
+import type { Received } from "../../rpc/ServerConnection.ts"
 
 interface Options {
   readonly cluster: ClusterId
