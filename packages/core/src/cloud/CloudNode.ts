@@ -27,61 +27,45 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
-import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { ConnectionPool } from "../nodes/ConnectionPool.ts"
 import type * as Collection from "../database/Collection.ts"
 import { Database } from "../database/Database.ts"
+import { DatabaseServices } from "../database/DatabaseServices.ts"
 import { Halt } from "../Halt.ts"
-import { LogMember, noCloud } from "../log/LogMember.ts"
-import { memoryShares } from "../memoryShares.ts"
-import { millisOf } from "../millisOf.ts"
+import { LogServices } from "../log/LogServices.ts"
 import * as RaftLog from "../log/RaftLog.ts"
 import { ClusterId, type Unavailable } from "../log/ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import * as DiskStorage from "../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
 import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
-import type { Callers } from "../rpc/Access.ts"
-import { AccessServices, Refusals } from "./AccessServices.ts"
-import { DatabaseServices } from "../database/DatabaseServices.ts"
-import { LogServices } from "../log/LogServices.ts"
-import * as Admission from "../rpc/pure/Admission.ts"
-import { PublicServices } from "./PublicServices.ts"
-import { DatabaseVersion, ServiceLimits, Server } from "../rpc/Server.ts"
-import * as Address from "../transport/Address.ts"
-import {
-  type Connection,
-  type Listener,
-  type ListenFailed,
-  type Transport,
-  transportOf
-} from "../transport/Transport.ts"
-import { drain } from "./Drain.ts"
-import { Extension } from "./Extension.ts"
-import { Load } from "../rpc/Load.ts"
-import { databaseVersion } from "./internal/databaseVersion.ts"
-import * as Collections from "./internal/collections.ts"
-import * as Offer from "./internal/offer.ts"
-import * as Options from "./internal/options.ts"
-import * as RaftTransport from "./internal/raftTransport.ts"
-import * as Refusing from "./internal/refusing.ts"
-import * as Reporting from "./internal/reporting.ts"
-import * as Roster from "./internal/roster.ts"
-import * as Sessions from "./internal/sessions.ts"
+import { memoryShares } from "../memoryShares.ts"
+import { ConnectionPool } from "../nodes/ConnectionPool.ts"
 import { Names, type NamesNotKnown, type NameTaken } from "../nodes/Names.ts"
-import * as NodeReport from "./NodeReport.ts"
 import { NodeTable } from "../nodes/NodeTable.ts"
-import * as Session from "../rpc/ServerConnection.ts"
+import type { Callers } from "../rpc/Access.ts"
+import { Load } from "../rpc/Load.ts"
+import * as Admission from "../rpc/pure/Admission.ts"
 import { CurrentRefusedNames, RefusedNames } from "../rpc/RefusedNames.ts"
-import type { Stats } from "./Stats.ts"
+import { DatabaseVersion, ServiceLimits, Server } from "../rpc/Server.ts"
 import { NodeId, type NodeState } from "../rpc/UpdateInfo.ts"
+import * as Address from "../transport/Address.ts"
+import { type ListenFailed, type Transport, transportOf } from "../transport/Transport.ts"
+import { AccessServices } from "./AccessServices.ts"
+import { Extension } from "./Extension.ts"
+import { databaseVersion } from "./internal/databaseVersion.ts"
+import { startNode } from "./internal/lifecycle.ts"
+import * as Roster from "./internal/roster.ts"
+import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validation.ts"
+import { layerRaftTransport } from "./NodeCall.ts"
+import * as NodeReport from "./NodeReport.ts"
+import { PublicServices } from "./PublicServices.ts"
+import type { Stats } from "./Stats.ts"
 
 /**
  * @category models
@@ -207,11 +191,11 @@ const assemble = Effect.fnUntraced(function* (
   const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
     Roster.ReadRoster
   )
-  const refused = Offer.refused(group?.requests, builtIn.requests) ?? Options.refused(options)
-  if (refused !== undefined) return yield* Effect.die(new Error(refused))
+  const issue = servicesIssue(group?.requests, builtIn.requests) ?? optionsIssue(options)
+  if (issue !== undefined) return yield* Effect.die(new Error(issue))
   const transport = yield* transportOf("a CloudNode")
   const listen = yield* Effect.fromResult(Address.parse(options.listen))
-  const advertised = yield* Effect.fromResult(Options.advertised(options.advertise))
+  const advertised = yield* Effect.fromResult(parseAdvertised(options.advertise))
   const seeds = yield* Effect.fromResult(Address.seeds(options.seeds ?? []))
   const listener = yield* transport.listen(listen)
   const address = advertised ?? listener.address
@@ -230,13 +214,13 @@ const assemble = Effect.fnUntraced(function* (
   const shares = memoryShares(memory?.heapBytes)
   const { retainedMaxBytes = shares.log, segmentBytes = shares.log } = options.log ?? {}
   const Log = RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node }).pipe(
-    Layer.provide(RaftTransport.layer),
+    Layer.provide(layerRaftTransport),
     Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
   )
   const Handlers = Layer.mergeAll(
     DatabaseServices.layer,
     LogServices.layer,
-    Layer.provide(AccessServices.layer(node), RaftTransport.layer),
+    Layer.provide(AccessServices.layer(node), layerRaftTransport),
     NodeReport.layerStats,
     Roster.layer,
     yield* Extension
@@ -252,7 +236,7 @@ const assemble = Effect.fnUntraced(function* (
   )
   // As far below what is retained as by default, or a full leader would wait for a snapshot for ever.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
-  return Layer.effect(CloudNode, serve(listener, options, cluster)).pipe(
+  return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(Router),
     Layer.provide(Handlers),
     Layer.provideMerge(Database.layer({ home: address, compactAfterBytes, memory })),
@@ -278,129 +262,5 @@ const storageOf = Effect.fnUntraced(function* (
   return Layer.provide(
     DiskStorage.layer({ directory: data, node, cluster, segmentBytes }),
     Layer.succeed(Disk, disk.value)
-  )
-})
-
-const serve = Effect.fnUntraced(function* (
-  listener: Listener,
-  options: CloudNodeOptions,
-  cluster: string
-) {
-  const router = yield* Server
-  const halt = yield* Halt
-  const member = yield* LogMember
-  const names = yield* Names
-  const { node } = names.self
-  const drainTimeout = Duration.millis(millisOf(options.drainTimeout ?? "25 seconds"))
-  const report = yield* NodeReport.make({
-    self: names.self,
-    capacity: options.capacity
-  })
-  const stats = NodeReport.statsForCaller(router, report.stats)
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
-
-  const session = yield* Sessions.make(cluster, report)
-  const applied = yield* Refusing.start(node)
-  let connections = 0
-  const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
-  yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
-
-  const tell = yield* Reporting.startReporting(report, yield* Roster.start(node))
-  yield* report.setState("catchingUp")
-  // What stops the node now ends its start too, and not only what comes after that.
-  yield* Effect.raceAllFirst([
-    Effect.andThen(catchUp, applied),
-    halt.stopped,
-    names.taken,
-    names.notKnown
-  ])
-  yield* Effect.forkScoped(halt.guard(Effect.orDie(names.taken)))
-  const missing = member.missing()
-  if (missing.length > 0)
-    yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
-  // Before the first client comes. Without a key there are no names to refuse clients by.
-  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
-  yield* router.open
-  yield* report.setState("ready")
-  yield* tell
-
-  const collections = options.collections ?? []
-  // Without types it may be one alone, and a collection is a class.
-  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
-
-  yield* Effect.forkScoped(lastWords(halt, report))
-  // Added last, so that it runs first.
-  yield* Effect.addFinalizer(() =>
-    drain({
-      router,
-      announce: Effect.andThen(report.setState("draining"), tell),
-      clients: report.clients,
-      handOver: Effect.ignore(member.handOver),
-      leave: Effect.ignore(leaving(member, node, options)),
-      drainTimeout
-    }).pipe(Effect.andThen(report.setState("stopped")))
-  )
-  return CloudNode.of({
-    node,
-    address: names.self.address as Address.Address,
-    state: report.state,
-    stats: report.stats,
-    leave: member.leave,
-    halted: halt.stopped
-  })
-})
-
-/** Says why the node stops, if it has to. */
-const lastWords = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
-  Effect.tapDefect(halt.stopped, (defect) =>
-    Effect.andThen(
-      report.setState("failed"),
-      Effect.logFatal(
-        isBrokenRule(defect)
-          ? "a rule of this node is broken; it stops"
-          : "this node cannot go on; it stops",
-        defect
-      )
-    )
-  )
-
-/** Each package has a class of its own for them. */
-const isBrokenRule = (defect: unknown): boolean =>
-  defect instanceof Error && defect.name === "InvariantViolation"
-
-/** What a node that stops does with its vote. */
-const leaving = (
-  { end, status }: LogMember["Service"],
-  node: string,
-  { data, leaveOnStop = data === undefined ? true : undefined }: CloudNodeOptions
-): Effect.Effect<void, Unavailable> => {
-  if (leaveOnStop !== undefined) return leaveOnStop ? end : Effect.void
-  // On a disk a voter keeps its vote, unless that is the only one: no write could succeed before it is back.
-  // One without a vote says that it leaves, so that it is not given one now.
-  return Effect.flatMap(status, ({ role, voters }) =>
-    role === "replica" || (voters.length === 1 && voters[0] === node) ? end : Effect.void
-  )
-}
-
-/** A node that is not where it should be by then serves all the same. */
-const catchUpMax = "1 minute"
-
-/**
- * Waits until this node has the vote that it is to have, and what the log had when it asked. Where
- * nobody is there to ask, not for long: services need no log.
- */
-const catchUp = Effect.gen(function* () {
-  const { barrier } = yield* Database
-  const { alone, settled } = yield* LogMember
-  yield* Effect.andThen(settled, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
-    Effect.raceFirst(alone),
-    Effect.timeoutOrElse({
-      duration: catchUpMax,
-      orElse: () =>
-        Effect.logWarning(
-          "this node serves without having caught up: the log has no leader, or too few voters answer"
-        )
-    }),
-    Effect.ignore
   )
 })

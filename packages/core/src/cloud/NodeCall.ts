@@ -3,11 +3,14 @@
  * themselves.
  */
 import * as Effect from "effect/Effect"
-import { type Caller, LinkFailed } from "../log/RaftTransport.ts"
-import { type Refusal, VersionMismatch } from "../rpc/RpcError.ts"
+import * as Layer from "effect/Layer"
+import { type Caller, LinkFailed, RaftTransport } from "../log/RaftTransport.ts"
+import { type Unreachable, ConnectionPool } from "../nodes/ConnectionPool.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
-import type { Unreachable } from "../nodes/ConnectionPool.ts"
 import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
+import { type Refusal, VersionMismatch } from "../rpc/RpcError.ts"
+import type { NodeId } from "../rpc/UpdateInfo.ts"
+import type { Address } from "../transport/Address.ts"
 
 /** Nodes wait for each other as long as the longest wait of an internal service, and a little. */
 const remainingMs = 30_000
@@ -40,3 +43,30 @@ const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
 
 const mayHaveStarted = (refusal: Refusal): boolean =>
   refusal._tag === "ServiceFailed" || ("started" in refusal && refusal.started === true)
+
+/** The log reaches the other nodes over the connections that this node has to them anyway. */
+export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPool> = Layer.effect(
+  RaftTransport,
+  Effect.map(ConnectionPool, (links) =>
+    RaftTransport.of({
+      known: Effect.map(links.addresses, (addresses) => Array.from(addresses)),
+      at: (address) => callNode(links.to(address as Address)),
+      nodeAt: links.nodeAt,
+      call: (node) => callNode(links.node(node)),
+      post: (node, frame) =>
+        links.node(node).pipe(
+          Effect.mapError(() => new LinkFailed({ started: false })),
+          Effect.flatMap((link) =>
+            Effect.mapError(link.post(frame), ({ started }) => new LinkFailed({ started }))
+          )
+        ),
+      offer: (node, frame) =>
+        links
+          .connected()
+          .get(node as NodeId)
+          ?.offer(frame) === true,
+      isConnected: (node) => links.connected().has(node as NodeId),
+      heard: (node) => links.heard(node)
+    })
+  )
+)

@@ -31,7 +31,7 @@ import * as Queue from "effect/Queue"
 import * as References from "effect/References"
 import * as Scope from "effect/Scope"
 import { flushCompileCache } from "node:module"
-import * as RaftTransport from "../../../core/src/cloud/internal/raftTransport.ts"
+import { layerRaftTransport } from "@distri/core/cloud/NodeCall"
 import * as DistriNode from "../../src/DistriNode.ts"
 import { LogAccess } from "./LogAccess.ts"
 import { cluster, type Order, type Place } from "./LogProcess.ts"
@@ -53,7 +53,7 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
   const around = yield* Layer.build(Layer.fresh(Around))
   const Log = RaftLog.layer({ cluster, node, retainedMaxBytes }).pipe(
     Layer.provide(storageOf(place)),
-    Layer.provide(RaftTransport.layer),
+    Layer.provide(layerRaftTransport),
     Layer.provide(Layer.succeedContext(around))
   )
   const log = yield* Layer.buildWithScope(Layer.fresh(Log), ofLog)

@@ -1,14 +1,14 @@
 import { assert, it } from "@effect/vitest"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { refused } from "../../src/cloud/internal/offer.ts"
+import { servicesIssue } from "../../src/cloud/internal/validation.ts"
 import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
 import * as Service from "../../src/rpc/Service.ts"
 
 const problemOf = (...names: ReadonlyArray<string>) => {
   const text = { payload: Schema.String, success: Schema.String }
   const own = RpcGroup.make(...names.map((name) => Service.make(name, text)))
-  return refused(own.requests, DatabaseServices.requests)
+  return servicesIssue(own.requests, DatabaseServices.requests)
 }
 const many = (count: number) => Array.from({ length: count }, (_, at) => `orders.item${at}`)
 
@@ -28,7 +28,7 @@ it.each<readonly [options: object, problem: string | undefined]>([
   [{ repeat: "keyed", concurrency: "cores", callers: () => undefined }, undefined]
 ])("a service with %o: %s", (options, problem) => {
   const own = RpcGroup.make(Service.make("Shout", options))
-  const told = refused(own.requests, DatabaseServices.requests)
+  const told = servicesIssue(own.requests, DatabaseServices.requests)
   if (problem === undefined) assert.isUndefined(told)
   else assert.include(told, problem)
 })

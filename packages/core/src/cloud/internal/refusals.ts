@@ -18,7 +18,7 @@ const lookEvery = Schedule.spaced("20 millis")
  * From now on this node refuses whom its copy of the database refuses, and ends when the cloud refuses it.
  * Returns what ends once it has applied what it knew of the log when it started.
  */
-export const start = Effect.fnUntraced(function* (node: NodeId) {
+export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running, version } = yield* Database
   const { guard } = yield* Halt
   const links = yield* ConnectionPool

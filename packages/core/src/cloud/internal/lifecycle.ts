@@ -1,0 +1,195 @@
+/**
+ * Takes a node through its states, once `CloudNode.layer` has built its parts: accepts connections, catches
+ * up with the log, reports `ready`, and drains when the scope closes.
+ */
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import type * as Collection from "../../database/Collection.ts"
+import { Database } from "../../database/Database.ts"
+import { Halt } from "../../Halt.ts"
+import { LogMember, noCloud } from "../../log/LogMember.ts"
+import type { Unavailable } from "../../log/ReplicatedLog.ts"
+import { millisOf } from "../../millisOf.ts"
+import { Names } from "../../nodes/Names.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import { ConnectionRoom } from "../../rpc/internal/ConnectionRoom.ts"
+import { Server } from "../../rpc/Server.ts"
+import * as Session from "../../rpc/ServerConnection.ts"
+import type * as Address from "../../transport/Address.ts"
+import { type Connection, type Listener, transportOf } from "../../transport/Transport.ts"
+import { ConnectionsMax } from "../../transport/TransportLimits.ts"
+import { Refusals } from "../AccessServices.ts"
+import * as Announcer from "../Announcer.ts"
+import { drain } from "../Drain.ts"
+import * as NodeReport from "../NodeReport.ts"
+import * as Collections from "./collections.ts"
+import { enforceRefusals } from "./refusals.ts"
+import * as Reporting from "./reporting.ts"
+import * as Roster from "./roster.ts"
+
+/** The fields of `CloudNodeOptions` that the lifecycle reads. */
+interface Options {
+  readonly capacity?: number
+  readonly collections?: ReadonlyArray<Collection.Any>
+  readonly data?: string | undefined
+  readonly drainTimeout?: Duration.Input
+  readonly leaveOnStop?: boolean | undefined
+}
+
+/** Returns the `CloudNode` service once the node is ready. Closing the scope drains the node. */
+export const startNode = Effect.fnUntraced(function* (
+  listener: Listener,
+  options: Options,
+  cluster: string
+) {
+  const router = yield* Server
+  const halt = yield* Halt
+  const member = yield* LogMember
+  const names = yield* Names
+  const { node } = names.self
+  const drainTimeout = Duration.millis(millisOf(options.drainTimeout ?? "25 seconds"))
+  const report = yield* NodeReport.make({
+    self: names.self,
+    capacity: options.capacity
+  })
+  const stats = NodeReport.statsForCaller(router, report.stats)
+  yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
+
+  const session = yield* makeConnectionContext(cluster, report)
+  const applied = yield* enforceRefusals(node)
+  let connections = 0
+  const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
+  yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
+
+  const tell = yield* Reporting.startReporting(report, yield* Roster.start(node))
+  yield* report.setState("catchingUp")
+  // What stops the node now ends its start too, and not only what comes after that.
+  yield* Effect.raceAllFirst([
+    Effect.andThen(catchUp, applied),
+    halt.stopped,
+    names.taken,
+    names.notKnown
+  ])
+  yield* Effect.forkScoped(halt.guard(Effect.orDie(names.taken)))
+  const missing = member.missing()
+  if (missing.length > 0)
+    yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
+  // Before the first client comes. Without a key there are no names to refuse clients by.
+  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
+  yield* router.open
+  yield* report.setState("ready")
+  yield* tell
+
+  const collections = options.collections ?? []
+  // Without types it may be one alone, and a collection is a class.
+  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
+
+  yield* Effect.forkScoped(lastWords(halt, report))
+  // Added last, so that it runs first.
+  yield* Effect.addFinalizer(() =>
+    drain({
+      router,
+      announce: Effect.andThen(report.setState("draining"), tell),
+      clients: report.clients,
+      handOver: Effect.ignore(member.handOver),
+      leave: Effect.ignore(leaving(member, node, options)),
+      drainTimeout
+    }).pipe(Effect.andThen(report.setState("stopped")))
+  )
+  return {
+    node,
+    address: names.self.address as Address.Address,
+    state: report.state,
+    stats: report.stats,
+    leave: member.leave,
+    halted: halt.stopped
+  }
+})
+
+/** Says why the node stops, if it has to. */
+const lastWords = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
+  Effect.tapDefect(halt.stopped, (defect) =>
+    Effect.andThen(
+      report.setState("failed"),
+      Effect.logFatal(
+        isBrokenRule(defect)
+          ? "a rule of this node is broken; it stops"
+          : "this node cannot go on; it stops",
+        defect
+      )
+    )
+  )
+
+/** Each package has a class of its own for them. */
+const isBrokenRule = (defect: unknown): boolean =>
+  defect instanceof Error && defect.name === "InvariantViolation"
+
+/** What a node that stops does with its vote. */
+const leaving = (
+  { end, status }: LogMember["Service"],
+  node: string,
+  { data, leaveOnStop = data === undefined ? true : undefined }: Options
+): Effect.Effect<void, Unavailable> => {
+  if (leaveOnStop !== undefined) return leaveOnStop ? end : Effect.void
+  // On a disk a voter keeps its vote, unless that is the only one: no write could succeed before it is back.
+  // One without a vote says that it leaves, so that it is not given one now.
+  return Effect.flatMap(status, ({ role, voters }) =>
+    role === "replica" || (voters.length === 1 && voters[0] === node) ? end : Effect.void
+  )
+}
+
+/** A node that is not where it should be by then serves all the same. */
+const catchUpMax = "1 minute"
+
+/**
+ * Waits until this node has the vote that it is to have, and what the log had when it asked. Where
+ * nobody is there to ask, not for long: services need no log.
+ */
+const catchUp = Effect.gen(function* () {
+  const { barrier } = yield* Database
+  const { alone, settled } = yield* LogMember
+  yield* Effect.andThen(settled, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
+    Effect.raceFirst(alone),
+    Effect.timeoutOrElse({
+      duration: catchUpMax,
+      orElse: () =>
+        Effect.logWarning(
+          "this node serves without having caught up: the log has no leader, or too few voters answer"
+        )
+    }),
+    Effect.ignore
+  )
+})
+
+/** What all connections of this node share. */
+const makeConnectionContext = Effect.fnUntraced(function* (
+  cluster: string,
+  { counted }: NodeReport.NodeReport
+): Effect.fn.Return<
+  Session.SessionContext,
+  never,
+  Server | LogMember | NodeTable | Names | Scope.Scope
+> {
+  const router = yield* Server
+  const table = yield* NodeTable
+  const { end, self, use } = yield* Names
+  const take = NodeReport.take(table)
+  return {
+    node: self.node,
+    cluster,
+    router,
+    counted,
+    room: new ConnectionRoom(yield* ConnectionsMax),
+    announce: yield* Announcer.make(self.node, router.mayCall),
+    onLog: (yield* LogMember).receive,
+    onReport: (from, report, way) =>
+      from === report.node
+        ? Effect.andThen(use(way, report), take(from, report))
+        : take(from, report),
+    onEnd: end,
+    onAlive: (from) => table.heard?.(from)
+  }
+})
