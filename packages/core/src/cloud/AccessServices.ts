@@ -11,20 +11,20 @@ import { NodeId } from "../rpc/UpdateInfo.ts"
 import * as Collection from "../database/Collection.ts"
 import { Database } from "../database/Database.ts"
 import { ReadError, WriteError } from "../database/DatabaseError.ts"
-import { ofCloudPrefix } from "../database/internal/systemCollections.ts"
+import { systemPrefix } from "../database/internal/systemCollections.ts"
 import { LogMember } from "../log/LogMember.ts"
 import { RaftTransport } from "../log/RaftTransport.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
 import { nodeName } from "../rpc/RefusedNames.ts"
 import { isClientName } from "../transport/Proof.ts"
 import type { Identity } from "../rpc/Access.ts"
-import { goElsewhere, reading } from "../database/internal/redirect.ts"
+import { redirectUnavailable, serveRead } from "../database/internal/redirect.ts"
 import { LeaveLog } from "../log/LogServices.ts"
 import { handBack, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 
 /** Where the names are kept: each is the id of a document. */
-export const refusedNames = `${ofCloudPrefix}refused`
+export const refusedNames = `${systemPrefix}refused`
 
 /** Made when the cloud begins: later its clients may have used up the number of collections. */
 export class Refusals extends Collection.make(refusedNames, {
@@ -137,7 +137,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
               // without the others applies it.
               yield* Effect.andThen(write, write)
             },
-            Effect.tapErrorTag("Unavailable", goElsewhere)
+            Effect.tapErrorTag("Unavailable", redirectUnavailable)
           ),
           "distri/Allow": Effect.fnUntraced(
             function* ({ name }) {
@@ -147,10 +147,10 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
               )
             },
             Effect.catchTag("CollectionNotFound", () => Effect.void),
-            Effect.tapErrorTag("Unavailable", goElsewhere)
+            Effect.tapErrorTag("Unavailable", redirectUnavailable)
           ),
           "distri/ListRefused": () =>
-            reading((wait) =>
+            serveRead((wait) =>
               Effect.gen(function* () {
                 const names: Array<string> = []
                 let cursor: string | undefined

@@ -33,7 +33,7 @@ import { forCallers } from "./internal/systemCollections.ts"
 import { packed } from "./Packed.ts"
 import type { Asking } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
-import { askElsewhere, goElsewhere, reading } from "./internal/redirect.ts"
+import { redirectAmbiguous, redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 import { Watch } from "./WatchService.ts"
@@ -331,10 +331,10 @@ export class DatabaseServices extends RpcGroup.make(
           idempotencyKey,
           timeout: yield* timeLeft
         }).pipe(
-          Effect.tapErrorTag("Unavailable", goElsewhere),
+          Effect.tapErrorTag("Unavailable", redirectUnavailable),
           // Without a key no other node could tell it from another write.
           Effect.tapErrorTag("Ambiguous", () =>
-            idempotencyKey === undefined ? Effect.void : askElsewhere
+            idempotencyKey === undefined ? Effect.void : redirectAmbiguous
           )
         )
       })
@@ -349,8 +349,8 @@ export class DatabaseServices extends RpcGroup.make(
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: () =>
           Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (asked) => openSession(...asked)).pipe(
-            Effect.tapErrorTag("Unavailable", goElsewhere),
-            Effect.tapErrorTag("Ambiguous", () => askElsewhere)
+            Effect.tapErrorTag("Unavailable", redirectUnavailable),
+            Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
           ),
         Execute: ({ operation }) => execute(operation),
         ExecuteAll: Effect.fnUntraced(
@@ -360,32 +360,32 @@ export class DatabaseServices extends RpcGroup.make(
             const elsewhere = answers.find((answer) => answer._tag === "Unavailable")
             // What took effect here takes effect once, and is told again there.
             const started = answers.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
-            if (elsewhere !== undefined) yield* goElsewhere(elsewhere, started)
-            if (answers.some(({ _tag }) => _tag === "Ambiguous")) yield* askElsewhere
+            if (elsewhere !== undefined) yield* redirectUnavailable(elsewhere, started)
+            if (answers.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
             return answers
           },
-          Effect.tapErrorTag("Unavailable", goElsewhere)
+          Effect.tapErrorTag("Unavailable", redirectUnavailable)
         ),
         ReadCollection: ({ query, ...options }) =>
-          reading((wait) => documents.read(query, { ...options, ...wait })),
+          serveRead((wait) => documents.read(query, { ...options, ...wait })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
           const now = request && getNow?.(collection, id, options, request)
           if (now !== undefined) return Effect.mapEager(now, toFound)
           return Effect.map(
-            reading((wait) => documents.get(collection, id, { ...options, ...wait })),
+            serveRead((wait) => documents.get(collection, id, { ...options, ...wait })),
             toFound
           )
         },
         "distri/GetDocuments": ({ collection, ids, ...options }) =>
-          reading((wait) => getAll(collection, ids, { ...options, ...wait })),
+          serveRead((wait) => getAll(collection, ids, { ...options, ...wait })),
         CountDocuments: ({ collection, filter, ...options }) =>
-          reading((wait) => documents.count(collection, filter, { ...options, ...wait })),
+          serveRead((wait) => documents.count(collection, filter, { ...options, ...wait })),
         ExplainQuery: ({ query, ...options }) =>
-          reading((wait) => documents.explain(query, { ...options, ...wait })),
+          serveRead((wait) => documents.explain(query, { ...options, ...wait })),
         "distri/DescribeCollection": ({ collection }) =>
-          reading((wait) => documents.describe!(collection, wait)),
-        Watch: (request) => Effect.tapErrorTag(poll(request), "Unavailable", goElsewhere)
+          serveRead((wait) => documents.describe!(collection, wait)),
+        Watch: (request) => Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable)
       })
     })
   )

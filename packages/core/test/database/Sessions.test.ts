@@ -276,7 +276,7 @@ it.effect("[DB29] results that nobody acknowledges stay within their limit", () 
 
 it("[ST7] only the name of a ticket is one", () => {
   const ticket = { session: "01ABC", seq: 7, ack: 3 }
-  assert.deepStrictEqual(WriteSession.named(WriteSession.nameOf(ticket)), { ...ticket, ack: 0 })
+  assert.deepStrictEqual(WriteSession.ticketOf(WriteSession.keyOf(ticket)), { ...ticket, ack: 0 })
   for (const key of [
     "",
     "session",
@@ -289,7 +289,7 @@ it("[ST7] only the name of a ticket is one", () => {
     "session/x/1.5",
     "session/x/-1"
   ])
-    assert.isUndefined(WriteSession.named(key), key)
+    assert.isUndefined(WriteSession.ticketOf(key), key)
 })
 
 it.effect("[DB18] opening a session takes no longer than the write may", () =>

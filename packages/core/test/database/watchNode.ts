@@ -12,7 +12,7 @@ import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { ChangeEvent, Documents } from "../../src/database/Documents.ts"
 import type { WatchedChange } from "../../src/database/WatchPoll.ts"
 import * as Changes from "../../src/database/internal/changes.ts"
-import * as Copy from "../../src/database/internal/copy.ts"
+import { makeAppliedState } from "../../src/database/internal/replica.ts"
 import * as Watch from "../../src/database/internal/watch.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
@@ -70,7 +70,7 @@ export const makeNode = Effect.fnUntraced(function* (
   limits?: Parameters<typeof Changes.make>[0],
   home = "here"
 ) {
-  const copy = yield* Copy.make()
+  const copy = yield* makeAppliedState()
   const changes = yield* Changes.make(limits)
   const read = reader(log, copy.state)
   const watching = yield* Watch.make({

@@ -15,7 +15,7 @@ import type { Written } from "@distri/store/command/Result"
 import { parse as parseFilter } from "@distri/store/filter/Filter"
 import { CursorExpired, type ReadError, type WriteError } from "../../database/DatabaseError.ts"
 import type { Documents, ReadOptions, WriteOptions } from "../../database/Documents.ts"
-import { withIds } from "../../database/internal/withIds.ts"
+import { withIds } from "../../database/internal/writes.ts"
 import * as WriteSession from "../../database/internal/writeSession.ts"
 import { millisOf } from "../../millisOf.ts"
 import {
@@ -109,7 +109,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => n
     timeout: Duration.Input
   ) =>
     Effect.flatMap(CurrentRequest, (request) =>
-      write(WriteSession.nameOf(ticket), encoded(operation, ticket), leftMs(timeout, request))
+      write(WriteSession.keyOf(ticket), encoded(operation, ticket), leftMs(timeout, request))
     )
 
   /** With an open session, sends the write at once, and waits for its answer only. */
@@ -129,7 +129,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => n
               ? slow(named, { timeout: Math.max(0, untilMs - nowMs()) })
               : exit
           )
-        const abandon = write.begin(WriteSession.nameOf(ticket), encoded(named, ticket), ms, ended)
+        const abandon = write.begin(WriteSession.keyOf(ticket), encoded(named, ticket), ms, ended)
         return Effect.suspend(() => {
           session.ended(ticket, Exit.interrupt())
           return abandon
@@ -150,7 +150,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => n
           ? call(Execute, { operation: named }, { timeout: left })
           : numbered(named, ticket, left)
       )
-    const ticket = WriteSession.named(idempotencyKey)
+    const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
       ? call(Execute, { operation: named }, { timeout, idempotencyKey })
       : numbered(named, ticket, timeout)

@@ -12,9 +12,9 @@ import type { Added, CollectionClient, Decoding, OnUndecodable } from "../Collec
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { ChangeEvent, Documents, Found, PageOptions, WriteOptions } from "../Documents.ts"
 import { addAll } from "./addAll.ts"
-import { create } from "./creating.ts"
+import { create } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
-import * as Replacing from "./replacing.ts"
+import * as ReplaceDocument from "./replaceDocument.ts"
 import { namesOf } from "./schemaFields.ts"
 import * as TypedOperations from "./typedOperations.ts"
 
@@ -28,7 +28,7 @@ export const make = <S extends DocumentSchema, E>(
   const codec = DocumentCodec.make(collection, definition.document)
   const names = namesOf(definition.document.ast)
   const operations = TypedOperations.make(collection, definition.document, codec, names)
-  const replace = Replacing.make(documents, collection, names)
+  const replace = ReplaceDocument.make(documents, collection, names)
   const write = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,
     options?: WriteOptions

@@ -16,8 +16,7 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogTime } from "@distri/store/value/LogIndex"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
-import type * as Copies from "./copy.ts"
-import * as LogPast from "./logPast.ts"
+import type { Replica } from "./replica.ts"
 
 /** A session that was silent for this long ends. */
 const sessionIdleMs = 60 * 60_000
@@ -30,11 +29,8 @@ const lookEveryMs = 1000
 /** How often one look proposes what is due: up to 50,000 documents. */
 const roundsMax = 50
 
-/** This node's copy. */
-type Copy = Pick<Effect.Success<ReturnType<typeof Copies.make>>, "applied" | "state">
-
 /** Looks after the database for as long as the scope is open. `sweep`: this node's own leftovers. */
-export const run = Effect.fnUntraced(function* (copy: Copy, sweep: Effect.Effect<void>) {
+export const run = Effect.fnUntraced(function* (copy: Replica, sweep: Effect.Effect<void>) {
   const log = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
 
@@ -44,7 +40,7 @@ export const run = Effect.fnUntraced(function* (copy: Copy, sweep: Effect.Effect
     yield* copy.applied(index)
   })
 
-  const past = LogPast.make(keyLifeMs)
+  const past = makeLogTimeHistory(keyLifeMs)
 
   const look = Effect.gen(function* () {
     const monotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
@@ -95,4 +91,35 @@ const oldestKey = ({ keyOrder, keys }: State): number => {
   const first = Tree.first(keyOrder)
   const remembered = first === undefined ? undefined : Tree.get(keys, first[1])
   return remembered === undefined ? Infinity : remembered.time
+}
+
+/** One time a minute is enough to tell hours. */
+const everyMs = 60_000
+
+/**
+ * What the log's time was some while ago, by this node's monotonic clock: what is not younger than
+ * that has lain still for as long.
+ *
+ * The log's time comes from the wall clock of whoever leads, and jumps with it. Two times of the log
+ * say nothing about how long it was between them.
+ */
+const makeLogTimeHistory = (keepMs: number) => {
+  const noted: Array<{ readonly atMs: number; readonly time: LogTime }> = []
+  return {
+    /** `time` has been reached by `atMs`. */
+    note: (atMs: number, time: LogTime): void => {
+      const last = noted.at(-1)
+      if (last !== undefined && atMs - last.atMs < everyMs) return
+      noted.push({ atMs, time })
+      while (noted.length > 1 && noted[1]!.atMs <= atMs - keepMs) noted.shift()
+    },
+    /**
+     * The last time before the one that had been reached by `atMs`, as far as this node was there. Not
+     * that one itself: it is all that a log says for hours whose leader's clock was set back.
+     */
+    timeBefore: (atMs: number): LogTime | undefined => {
+      const reached = noted.findLast((known) => known.atMs <= atMs)
+      return reached === undefined ? undefined : LogTime.make(reached.time - 1)
+    }
+  }
 }

@@ -14,25 +14,36 @@ import type { Result as Outcome, Written } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
-import { Ambiguous, TooLarge, type Unavailable } from "../../log/ReplicatedLog.ts"
-import { canGoElsewhere, hopeMs, inTimeMs } from "./retryPolicy.ts"
+import {
+  Ambiguous,
+  TooLarge,
+  type Unavailable,
+  type AppendError,
+  ReplicatedLog
+} from "../../log/ReplicatedLog.ts"
 import type { WriteError } from "../DatabaseError.ts"
-import * as Appending from "./appending.ts"
+import { limitError, type Limits, needsNoRoom } from "./limits.ts"
 import type { Pacer } from "./pacer.ts"
-import type * as Replica from "./replica.ts"
+import type { Replica } from "./replica.ts"
+import {
+  canGoElsewhere,
+  hopeMs,
+  inTimeMs,
+  hope,
+  isLeaderless,
+  isPostponed,
+  patience,
+  persistence
+} from "./retryPolicy.ts"
 
 /** Puts operations into the log, and waits for what they come to on `copy`. */
-export const make = Effect.fnUntraced(function* (
-  copy: Effect.Success<ReturnType<typeof Replica.make>>,
-  limits: Appending.Limits,
-  pacer: Pacer
-) {
-  const placed = yield* Appending.make(copy, limits)
+export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits, pacer: Pacer) {
+  const placed = yield* makeAppender(copy, limits)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
   /** What the entry at `index` came to, once `copy` has it. */
-  const resultOf = (state: State, at: LogIndex, proposal: Appending.Proposal, inDoubt: boolean) =>
+  const resultOf = (state: State, at: LogIndex, proposal: Proposal, inDoubt: boolean) =>
     answer(copy.resultAt(at) ?? recall(state, proposal.command.sender), proposal.id, inDoubt)
 
   const one = Effect.fnUntraced(function* (
@@ -40,7 +51,7 @@ export const make = Effect.fnUntraced(function* (
     sender: Sender,
     id: string,
     timeout: Duration.Input,
-    from: Appending.Caller
+    from: Caller
   ): Effect.fn.Return<Written, WriteError> {
     yield* copy.running
     const caller = inTime(from, timeout)
@@ -70,22 +81,24 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
+export type Propose = Effect.Success<ReturnType<typeof make>>
+
 type Outcomes = ReadonlyArray<Result.Result<Written, WriteError>>
 
 const together = (
-  copy: Effect.Success<ReturnType<typeof Replica.make>>,
-  placed: Effect.Success<ReturnType<typeof Appending.make>>,
+  copy: Replica,
+  placed: Effect.Success<ReturnType<typeof makeAppender>>,
   nowMs: () => number,
   resultOf: (
     after: State,
     place: LogIndex,
-    proposal: Appending.Proposal,
+    proposal: Proposal,
     inDoubt: boolean
   ) => Result.Result<Written, WriteError>
 ) => {
   const outcomes = (
-    proposals: ReadonlyArray<Appending.Proposal>,
-    places: ReadonlyArray<Result.Result<Appending.Placed, WriteError>>
+    proposals: ReadonlyArray<Proposal>,
+    places: ReadonlyArray<Result.Result<Placed, WriteError>>
   ): Outcomes => {
     const after = copy.current()
     return places.map((each, at): Result.Result<Written, WriteError> => {
@@ -100,13 +113,13 @@ const together = (
   }
 
   const all = (
-    proposals: ReadonlyArray<Appending.Proposal>,
+    proposals: ReadonlyArray<Proposal>,
     timeout: Duration.Input,
     limited: (left: Effect.Effect<Outcomes>) => Effect.Effect<Outcomes>
   ): Effect.Effect<Outcomes> =>
     Effect.flatMap(placed.together(proposals, inTimeMs(timeout)), (tried) => {
       // The leader has applied them by the time that it tells their places.
-      if (tried.every(Appending.isPlaced) && lastOf(tried) <= copy.current().index)
+      if (tried.every(isPlaced) && lastOf(tried) <= copy.current().index)
         return Effect.succeed(outcomes(proposals, tried))
       const caller = inTime("afar", timeout)
       return limited(
@@ -119,7 +132,7 @@ const together = (
     })
 
   return (
-    proposals: ReadonlyArray<Appending.Proposal>,
+    proposals: ReadonlyArray<Proposal>,
     timeout: Duration.Input
   ): Effect.Effect<Outcomes, Unavailable> => {
     const startMs = nowMs()
@@ -139,21 +152,16 @@ const together = (
 /** The log ends a wait to a tick. A caller with so much time needs no timer of its own. */
 const looseMinMs = 4000
 
-const lastOf = (places: ReadonlyArray<Result.Result<Appending.Placed, WriteError>>): LogIndex =>
+const lastOf = (places: ReadonlyArray<Result.Result<Placed, WriteError>>): LogIndex =>
   places.reduce<number>((last, each) => {
     const place = Result.isSuccess(each) ? each.success.place : 0
     return typeof place === "number" ? Math.max(last, place) : last
   }, 0) as LogIndex
 
-type Copy = Pick<Effect.Success<ReturnType<typeof Replica.make>>, "applied" | "progress">
+type Copy = Pick<Replica, "applied" | "progress">
 
 /** The copy once it has `index`, or a failure as soon as its caller is better off elsewhere. */
-const appliedFor = (
-  copy: Copy,
-  caller: Appending.Caller,
-  index: LogIndex,
-  timeout: Duration.Input
-) => {
+const appliedFor = (copy: Copy, caller: Caller, index: LogIndex, timeout: Duration.Input) => {
   const applied = copy.applied(index)
   return caller === "inside"
     ? applied
@@ -171,13 +179,10 @@ const standsStill = (copy: Copy, ms: number): Effect.Effect<never, Cause.Timeout
   })
 
 /** A caller without the time to go elsewhere is treated as one that cannot. */
-const inTime = (caller: Appending.Caller, timeout: Duration.Input): Appending.Caller =>
+const inTime = (caller: Caller, timeout: Duration.Input): Caller =>
   canGoElsewhere(timeout) ? caller : "inside"
 
-const encoded = (
-  command: Command,
-  id: string
-): Work.Work<Result.Result<Appending.Proposal, WriteError>> => {
+const encoded = (command: Command, id: string): Work.Work<Result.Result<Proposal, WriteError>> => {
   const data = CommandCodec.encode(command)
   // What no node could read back would stop all of them, for good.
   return Work.andThen(decode(data), (read) => Result.map(read, () => ({ id, command, data })))
@@ -209,4 +214,129 @@ const answer = (
   // It says that this attempt did not run, and nothing of the one before.
   if (inDoubt && unremembered.includes(outcome._tag)) return Result.fail(new Ambiguous({ id }))
   return outcome._tag === "Written" ? Result.succeed(outcome) : refusal(outcome)
+}
+
+/** Whether the caller of a write can ask another node in time ("afar") or only this one ("inside"). */
+export type Caller = "inside" | "afar"
+
+/** A checked command, its bytes for the log, and the id that makes repeating it safe. */
+export interface Proposal {
+  readonly id: string
+  readonly command: Command
+  readonly data: Uint8Array
+}
+
+/** Where a command is in the log, or what it came to before. */
+export interface Placed {
+  readonly place: LogIndex | Outcome
+  /** An earlier attempt may be in the log as well. */
+  readonly inDoubt: boolean
+}
+
+/** What a first try came to: an answer, why it failed, or nothing where there was none. */
+export type Tried = Result.Result<Placed, WriteError> | AppendError | undefined
+
+export const isPlaced = (tried: Tried): tried is Result.Result<Placed, WriteError> =>
+  Result.isResult(tried)
+
+/** Puts commands into the log, unless they were answered before or there is no room for them. */
+const makeAppender = Effect.fnUntraced(function* (copy: Replica, limits: Limits) {
+  const log = yield* ReplicatedLog
+
+  /** The answer, if it does not take the log to know it. */
+  const sooner = ({ command }: Proposal): Result.Result<Placed, WriteError> | undefined => {
+    const before = copy.current()
+    // Answered before: the log need not carry it again.
+    const known = recall(before, command.sender)
+    if (known !== undefined) return Result.succeed({ place: known, inDoubt: false })
+    const refused = limitError(before, command, limits)
+    if (refused !== undefined && needsNoRoom(command.operation)) return undefined
+    return refused === undefined ? undefined : Result.fail(refused)
+  }
+
+  const one = (
+    proposal: Proposal,
+    timeout: Duration.Input,
+    caller: Caller
+  ): Effect.Effect<Placed, WriteError> => {
+    const known = sooner(proposal)
+    return known === undefined ? placed(log, proposal, timeout, caller) : Effect.fromResult(known)
+  }
+
+  /**
+   * The first try of each. While this node leads they enter the log together, in one wait that ends with
+   * the deadline, or a tick of the log later.
+   */
+  const together = (
+    proposals: ReadonlyArray<Proposal>,
+    deadline: Duration.Input
+  ): Effect.Effect<ReadonlyArray<Tried>> => {
+    const known = proposals.map(sooner)
+    const asked = proposals.filter((_, at) => known[at] === undefined)
+    const appended = asked.length === 0 ? undefined : log.appendAll?.(asked, deadline)
+    if (appended === undefined) return Effect.succeed(known)
+    return Effect.map(appended, (answers) => {
+      let next = 0
+      return known.map((place): Tried => {
+        if (place !== undefined) return place
+        const answer = answers[next++]
+        return typeof answer === "number"
+          ? Result.succeed({ place: answer, inDoubt: false })
+          : answer
+      })
+    })
+  }
+
+  /** Goes on with those that need more than the first try, one by one. */
+  const finish = (
+    proposals: ReadonlyArray<Proposal>,
+    tried: ReadonlyArray<Tried>,
+    timeout: Duration.Input,
+    caller: Caller
+  ): Effect.Effect<ReadonlyArray<Result.Result<Placed, WriteError>>> =>
+    Effect.forEach(
+      tried,
+      (first, at) =>
+        isPlaced(first)
+          ? Effect.succeed(first)
+          : Effect.result(placed(log, proposals[at]!, timeout, caller, first)),
+      { concurrency: "unbounded" }
+    )
+  return { one, together, finish }
+})
+
+/**
+ * Appends the command, and goes on trying as long as that may help. `first`: how the first attempt
+ * ended, if there was one.
+ */
+const placed = (
+  log: ReplicatedLog["Service"],
+  { data, id }: Proposal,
+  timeout: Duration.Input,
+  caller: Caller,
+  first?: AppendError
+): Effect.Effect<Placed, WriteError> => {
+  const once = log.append(data, { id, deadline: timeout })
+  // Repeating it is safe: the id stays the same.
+  const append = (schedule: typeof patience, begun: typeof once = once) =>
+    Effect.catchIf(begun, isPostponed, () =>
+      Effect.retry(once, { while: isPostponed, schedule: schedule(timeout) })
+    )
+  const again = () =>
+    caller === "inside"
+      ? Effect.retry(append(patience), persistence(timeout))
+      : Effect.retry(append(hope), {
+          while: (error) => error._tag !== "Unavailable" || !isLeaderless(error),
+          schedule: persistence(timeout)
+        })
+  return append(patience, first === undefined ? once : Effect.fail(first)).pipe(
+    Effect.map((place): Placed => ({ place, inDoubt: false })),
+    Effect.catchTag("Ambiguous", () =>
+      again().pipe(
+        Effect.map((place): Placed => ({ place, inDoubt: true })),
+        // An earlier attempt may be in the log, whatever a later one is refused for.
+        Effect.mapError(() => new Ambiguous({ id }))
+      )
+    )
+  )
 }

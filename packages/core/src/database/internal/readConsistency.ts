@@ -9,7 +9,7 @@ import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
 import { isPassing, patience } from "./retryPolicy.ts"
-import type * as Replica from "./replica.ts"
+import type { Replica } from "./replica.ts"
 
 /** What a session or a watch stands on at this node. */
 export interface Footing {
@@ -110,7 +110,7 @@ export const make = Effect.fnUntraced(function* (copy: Copy) {
   return { barrier, confirmed, footing, followed: () => followed, stateFor, stateNow }
 })
 
-type Copy = Effect.Success<ReturnType<typeof Replica.make>>
+type Copy = Replica
 type Log = ReplicatedLog["Service"]
 
 /** Waits for what the caller has seen, of which it may say any number. */

@@ -4,30 +4,29 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { ReadRefusal, type ReadRefused } from "@distri/store/command/Refusal"
 import { pageDefault, pageMaxBytes } from "@distri/store/command/Limits"
-import { get } from "@distri/store/query/Search"
-import * as Tally from "@distri/store/query/Tally"
+import { ReadRefusal, type ReadRefused } from "@distri/store/command/Refusal"
 import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
+import { get } from "@distri/store/query/Search"
+import * as Tally from "@distri/store/query/Tally"
 import type { State } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
-import { Overloaded } from "../../rpc/RpcError.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
+import { Overloaded } from "../../rpc/RpcError.ts"
 import { CursorElsewhere, CursorExpired, type ReadError } from "../DatabaseError.ts"
 import type { Found, PageOptions, ReadOptions } from "../Documents.ts"
-import * as Cursors from "./cursors.ts"
-import * as ReadConsistency from "./readConsistency.ts"
 import * as Pacer from "./pacer.ts"
-import type * as SnapshotCursors from "./snapshotCursors.ts"
-import type * as Replica from "./replica.ts"
+import * as ReadConsistency from "./readConsistency.ts"
+import type { Replica } from "./replica.ts"
+import * as SnapshotCursors from "./snapshotCursors.ts"
 import type { SnapshotPage } from "./watchStart.ts"
 
 /** Answers reads from `copy`. `home` names this node in the cursors of its snapshots. */
 export const make = Effect.fnUntraced(function* (
-  copy: Effect.Success<ReturnType<typeof Replica.make>>,
+  copy: Replica,
   pins: ReturnType<typeof SnapshotCursors.make>,
   home: string
 ) {
@@ -40,7 +39,7 @@ export const make = Effect.fnUntraced(function* (
   const { followed, stateFor } = freshness
 
   /** The state that the cursor's snapshot kept. */
-  const pinned = Effect.fnUntraced(function* (pin: Cursors.Pin) {
+  const pinned = Effect.fnUntraced(function* (pin: SnapshotCursors.Pin) {
     if (pin.home !== home) return yield* new CursorElsewhere({ home: pin.home })
     const state = pins.get(pin.id, yield* Clock.currentTimeMillis)
     return state ?? (yield* new CursorExpired())
@@ -51,7 +50,7 @@ export const make = Effect.fnUntraced(function* (
     options: PageOptions = {}
   ): Effect.fn.Return<SnapshotPage, ReadError> {
     const { cursor: text, limit = pageDefault, mode = "live" } = options
-    const cursor = text === undefined ? undefined : Cursors.decode(cluster, text)
+    const cursor = text === undefined ? undefined : SnapshotCursors.decode(cluster, text)
     if (text !== undefined && cursor === undefined) return yield* refusal({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : pinned(cursor.pin)
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
@@ -70,7 +69,7 @@ export const make = Effect.fnUntraced(function* (
         return yield* new Overloaded({ retryAfterMs: 1000, reason: "memory" })
     }
     const place = { resume: next, ...(pin !== undefined && { pin }) }
-    return { found, next: Cursors.encode(cluster, place), ...version }
+    return { found, next: SnapshotCursors.encode(cluster, place), ...version }
   })
 
   return {

@@ -8,13 +8,13 @@ import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { handBack, timeLeft } from "../../rpc/RequestContext.ts"
 
 /** Asks with the time that its caller leaves. */
-export const reading = <A, E extends ReadError>(
+export const serveRead = <A, E extends ReadError>(
   ask: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
 ) =>
   Effect.flatMap(timeLeft, (left) =>
     ask({ timeout: Duration.min(left, waitMax) }).pipe(
       Effect.tapError((error: ReadError) =>
-        error._tag === "Unavailable" ? goElsewhere(error) : Effect.void
+        error._tag === "Unavailable" ? redirectUnavailable(error) : Effect.void
       )
     )
   )
@@ -27,7 +27,10 @@ const waitMax = Duration.seconds(5)
  * have stopped for good. A caller with no time left for that gets the reason. `started`: some of the request
  * may have happened.
  */
-export const goElsewhere = Effect.fnUntraced(function* ({ reason }: Unavailable, started = false) {
+export const redirectUnavailable = Effect.fnUntraced(function* (
+  { reason }: Unavailable,
+  started = false
+) {
   if (reason === "Joining") {
     const member = yield* Effect.serviceOption(LogMember)
     const missing = member._tag === "Some" ? member.value.missing() : []
@@ -48,7 +51,7 @@ export const goElsewhere = Effect.fnUntraced(function* ({ reason }: Unavailable,
  * What is in doubt here can be asked about at any node, and takes effect once: by the number or the key
  * that it has. Here it waited for a leader, and found none.
  */
-export const askElsewhere = Effect.gen(function* () {
+export const redirectAmbiguous = Effect.gen(function* () {
   const left = yield* timeLeft
   if (Duration.isGreaterThan(left, leftMin))
     return yield* handBack("it cannot say whether a write took effect", { started: true })

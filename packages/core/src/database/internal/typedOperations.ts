@@ -8,7 +8,7 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../Collection.ts"
 import type { Operations, UpdateOptions } from "../CollectionClient.ts"
 import { invalid, type DocumentCodec } from "./documentCodec.ts"
-import * as Replacing from "./replacing.ts"
+import * as ReplaceDocument from "./replaceDocument.ts"
 import { difference, type Names, schemaAt } from "./schemaFields.ts"
 
 export const make = <S extends DocumentSchema>(
@@ -51,7 +51,7 @@ export const make = <S extends DocumentSchema>(
   const replace: Operations<S>["replace"] = (document, options) =>
     Effect.map(codec.encode(document), (encoded) => {
       const changes = names === undefined ? undefined : difference(names, encoded)
-      return Replacing.operation(collection, encoded, changes, options)
+      return ReplaceDocument.operation(collection, encoded, changes, options)
     })
 
   return {

@@ -9,35 +9,32 @@ import { isUserOperation, type Sender, type UserOperation } from "@distri/store/
 import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
-import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { WriteError } from "../DatabaseError.ts"
 import type { WriteOptions } from "../Documents.ts"
-import { anyone, expired, ofCloud, ownerOf, owns } from "./owners.ts"
-import { withIds } from "./withIds.ts"
-import type * as Appending from "./appending.ts"
+import type { Limits } from "./limits.ts"
 import * as Pacer from "./pacer.ts"
-import * as Proposing from "./propose.ts"
-import type * as Replica from "./replica.ts"
+import * as Propose from "./propose.ts"
+import type { Replica } from "./replica.ts"
+import { systemWriteError } from "./systemCollections.ts"
 import * as WriteSession from "./writeSession.ts"
 
 const system = { _tag: "System" } as const
 
 /** Writes in sessions and under keys, so that each takes effect once. */
-export const make = Effect.fnUntraced(function* (
-  copy: Effect.Success<ReturnType<typeof Replica.make>>,
-  limits: Appending.Limits
-) {
+export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits) {
   const random = yield* SecureRandom.SecureRandom
 
   const pacer = yield* Pacer.make
-  const propose = yield* Proposing.make(copy, limits, pacer)
+  const propose = yield* Propose.make(copy, limits, pacer)
 
   /** A repeated request has the same id, and opens the same session. */
   const open = Effect.fnUntraced(function* (
     id: string | undefined,
     timeout: Duration.Input,
-    caller: Appending.Caller
+    caller: Propose.Caller
   ) {
     const owner = yield* ownerFor(caller)
     const session = id ?? (yield* random.ulid)
@@ -59,15 +56,15 @@ export const make = Effect.fnUntraced(function* (
         : write(operation, ticket, left, "inside")
     )
   const executeFor =
-    (caller: Appending.Caller) =>
+    (caller: Propose.Caller) =>
     (
       operation: UserOperation,
       { idempotencyKey: key, timeout = "10 seconds" }: WriteOptions = {}
     ): Effect.Effect<Written, WriteError> => {
-      const refused = caller === "afar" ? ofCloud(operation) : undefined
+      const refused = caller === "afar" ? systemWriteError(operation) : undefined
       if (refused !== undefined) return refuse(refused)
       if (key === undefined) return writeUnnamed(operation, timeout)
-      const ticket = WriteSession.named(key)
+      const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
       return Effect.flatMap(CurrentRequest, (request) =>
         caller === "inside" || owns(copy.current(), ownerOf(request), ticket.session)
@@ -84,13 +81,11 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-type Propose = Effect.Success<ReturnType<typeof Proposing.make>>
-
-type Read = Result.Result<Appending.Proposal, WriteError>
+type Read = Result.Result<Propose.Proposal, WriteError>
 
 /** Writes as their caller encoded them, proposed together. */
 const makeExecuteAll =
-  (copy: Effect.Success<ReturnType<typeof Replica.make>>, propose: Propose, pacer: Pacer.Pacer) =>
+  (copy: Replica, propose: Propose.Propose, pacer: Pacer.Pacer) =>
   (
     commands: ReadonlyArray<Uint8Array>,
     timeout: Duration.Input
@@ -120,14 +115,14 @@ const makeExecuteAll =
 /** One write, under a key or with a number in a session. */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
-  propose: Propose,
+  propose: Propose.Propose,
   pacer: Pacer.Pacer
 ) =>
   Effect.fnUntraced(function* (
     operation: UserOperation,
     by: WriteSession.Ticket | string,
     timeout: Duration.Input,
-    caller: Appending.Caller
+    caller: Propose.Caller
   ) {
     const named = yield* withIds(random, operation)
     const owner = yield* ownerFor(caller)
@@ -135,13 +130,13 @@ const makeWrite = (
       Work.andThen(Checked.checkInSteps(named), (refused): Result.Result<Sender, WriteError> =>
         refused === undefined
           ? Result.succeed(senderOf(named, by, owner))
-          : Proposing.refusal(refused)
+          : Propose.refusal(refused)
       )
     )
     const sender = yield* Effect.fromResult(checked)
     const unknown = Checked.checkSender(sender)
     if (unknown !== undefined) return yield* refuse(unknown)
-    const id = typeof by === "string" ? by : WriteSession.nameOf(by)
+    const id = typeof by === "string" ? by : WriteSession.keyOf(by)
     return yield* propose.one(named, sender, id, timeout, caller)
   })
 
@@ -155,19 +150,19 @@ const senderOf = (
     : { _tag: "Session", ...by }
 
 /** What a handler writes is the program's own, whoever calls: two callers may ask for the same payment. */
-const ownerFor = (caller: Appending.Caller): Effect.Effect<string> =>
+const ownerFor = (caller: Propose.Caller): Effect.Effect<string> =>
   caller === "afar" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(anyone)
 
-const refuse = (refused: Refused) => Effect.fromResult(Proposing.refusal(refused))
+const refuse = (refused: Refused) => Effect.fromResult(Propose.refusal(refused))
 
 /** A command as its caller encoded it: a user's, and in a session of the caller's own. */
 const readCommand = (data: Uint8Array, state: State, owner: string): Work.Work<Read> =>
-  Work.andThen(Proposing.decode(data), (decoded): Work.Work<Read> => {
+  Work.andThen(Propose.decode(data), (decoded): Work.Work<Read> => {
     if (Result.isFailure(decoded)) return Result.fail(decoded.failure)
     const command = decoded.success
     const { operation, sender } = command
     if (sender._tag !== "Session" || !isUserOperation(operation))
-      return Proposing.refusal({
+      return Propose.refusal({
         _tag: "InvalidCommand",
         path: sender._tag === "Session" ? "operation" : "sender",
         issue: "this is how users write in their sessions, and nothing else is written so"
@@ -176,10 +171,43 @@ const readCommand = (data: Uint8Array, state: State, owner: string): Work.Work<R
       const refused =
         invalid ??
         Checked.checkSender(sender) ??
-        ofCloud(operation) ??
+        systemWriteError(operation) ??
         (owns(state, owner, sender.session) ? undefined : expired(sender.session))
       return refused === undefined
-        ? Result.succeed({ id: WriteSession.nameOf(sender), command, data })
-        : Proposing.refusal(refused)
+        ? Result.succeed({ id: WriteSession.keyOf(sender), command, data })
+        : Propose.refusal(refused)
     })
   })
+
+/** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */
+const anyone = "anyone"
+
+/** A caller has keys and sessions of its own, so a guessed key reaches no other caller's write. */
+const ownerOf = ({ sent }: Request): string => sent?.owner ?? anyone
+
+/** Whether `owner` has opened the session. One that is not known here is the log's to judge. */
+const owns = ({ sessions }: State, owner: string, session: string): boolean => {
+  const known = Tree.get(sessions, session)
+  return known === undefined || known.owner === owner
+}
+
+const expired = (session: string): Refused => ({ _tag: "SessionExpired", session })
+
+/** Gives an id to each document that is added without one: applying may not draw any. */
+export const withIds = (
+  random: SecureRandom.SecureRandom["Service"],
+  operation: UserOperation
+): Effect.Effect<UserOperation> => {
+  if (operation._tag === "Batch")
+    return Effect.map(
+      Effect.forEach(operation.operations, (single) => withIds(random, single)),
+      (operations) => ({ ...operation, operations: operations as typeof operation.operations })
+    )
+  const unnamed =
+    operation._tag === "AddDocument" &&
+    operation.newId === undefined &&
+    operation.document["_id"] === undefined
+  return unnamed
+    ? Effect.map(random.ulid, (newId) => ({ ...operation, newId }))
+    : Effect.succeed(operation)
+}

@@ -26,11 +26,11 @@ import * as Collection from "../../database/Collection.ts"
 import { DocumentDecodeError } from "../../database/CollectionError.ts"
 import { Database } from "../../database/Database.ts"
 import { ReadError, WatchError, WriteError } from "../../database/DatabaseError.ts"
-import { ofCloudPrefix } from "../../database/internal/systemCollections.ts"
+import { systemPrefix } from "../../database/internal/systemCollections.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { PeerIdentity } from "../../rpc/Access.ts"
-import { askElsewhere, goElsewhere } from "../../database/internal/redirect.ts"
+import { redirectAmbiguous, redirectUnavailable } from "../../database/internal/redirect.ts"
 import { ExpiresMs } from "../Grant.ts"
 import { PeerId } from "../../transport/PeerId.ts"
 import { Addresses, Call, type DatabaseError } from "../Protocol.ts"
@@ -51,26 +51,26 @@ const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array
 export type SealedShare = typeof SealedShare.Type
 
 export const collections = {
-  peers: Collection.make(`${ofCloudPrefix}peers`, {
+  peers: Collection.make(`${systemPrefix}peers`, {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
     indexes: [by("name", true)]
   }),
   /** The invites that were used. */
-  invites: Collection.make(`${ofCloudPrefix}invites`, {
+  invites: Collection.make(`${systemPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
   /** The catalog. `_id` is `keyOf(owner, name)`. */
-  resources: Collection.make(`${ofCloudPrefix}resources`, {
+  resources: Collection.make(`${systemPrefix}resources`, {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
     indexes: [by("owner")]
   }),
   /** `_id` is `keyOf(owner, viewer, name)`, the same as the `slot` of a grant. */
-  requests: Collection.make(`${ofCloudPrefix}requests`, {
+  requests: Collection.make(`${systemPrefix}requests`, {
     document: Schema.Struct({ _id, ...Struct.omit(ResourceRequest.fields, ["id"]), until }),
     indexes: [by("owner"), by("viewer")],
     expires: "until"
   }),
-  grants: Collection.make(`${ofCloudPrefix}grants`, {
+  grants: Collection.make(`${systemPrefix}grants`, {
     document: Schema.Struct({
       _id: GrantId,
       slot: Schema.String,
@@ -90,12 +90,12 @@ export const collections = {
     expires: "until"
   }),
   /** The shares of active grants. */
-  shares: Collection.make(`${ofCloudPrefix}shares`, {
+  shares: Collection.make(`${systemPrefix}shares`, {
     document: Schema.Struct({ _id: GrantId, share: SealedShare, until }),
     expires: "until"
   }),
   /** The `TakeView` replies of the last 2 minutes, for retries. `_id` is `keyOf(viewer, grant, nonce)`. */
-  views: Collection.make(`${ofCloudPrefix}views`, {
+  views: Collection.make(`${systemPrefix}views`, {
     document: Schema.Struct({
       _id,
       share: SealedShare,
@@ -106,12 +106,12 @@ export const collections = {
     expires: "until"
   }),
   /** Connection requests between peers. `_id` is the session id, and `answer` the callee's addresses. */
-  calls: Collection.make(`${ofCloudPrefix}calls`, {
+  calls: Collection.make(`${systemPrefix}calls`, {
     document: Schema.Struct({ _id, ...Call.fields, answer: Schema.NullOr(Addresses), until }),
     expires: "until"
   }),
   /** The data keys of `Vault`, each encrypted once for each line of the cloud key file. */
-  keys: Collection.make(`${ofCloudPrefix}keys`, {
+  keys: Collection.make(`${systemPrefix}keys`, {
     document: Schema.Struct({ _id, sealed: Schema.Array(Schema.Uint8Array) })
   })
 }
@@ -231,9 +231,9 @@ const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Dire
         })
       )
     case "Unavailable":
-      return Effect.andThen(goElsewhere(error), error)
+      return Effect.andThen(redirectUnavailable(error), error)
     case "Ambiguous":
-      return Effect.andThen(askElsewhere, error)
+      return Effect.andThen(redirectAmbiguous, error)
     case "Overloaded":
     case "DatabaseFull":
       return Effect.fail(error)
