@@ -8,21 +8,31 @@
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Random from "effect/Random"
+import * as Scope from "effect/Scope"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { NodeTable } from "./NodeTable.ts"
-import type { NodeId } from "../rpc/UpdateInfo.ts"
+import {
+  type ClientConnection,
+  open as openConnection,
+  type OpenError
+} from "../rpc/ClientConnection.ts"
 import type { Hello } from "../rpc/Handshake.ts"
+import { CurrentRefusedNames, nodeName } from "../rpc/RefusedNames.ts"
+import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
-import type { Transport } from "../transport/Transport.ts"
-import { AddressBook, type Entry } from "./internal/addressBook.ts"
-import * as Dial from "./internal/dial.ts"
-import type * as ClientConnection from "../rpc/ClientConnection.ts"
+import { Transport, DialFailed } from "../transport/Transport.ts"
+import { AddressBook, type Entry, backoffError } from "./internal/addressBook.ts"
+import { Names } from "./Names.ts"
+import { NodeTable } from "./NodeTable.ts"
 
 /** Who this process is, and where it finds the first nodes. @category models */
-export interface LinksOptions {
+export interface ConnectionPoolOptions {
   /** Addresses to begin with. One that answers is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
   readonly hello: Pick<Hello, "cluster" | "node">
@@ -31,7 +41,7 @@ export interface LinksOptions {
 /** An address and why it cannot be reached now. @category models */
 export interface Unreachable {
   readonly address: Address.Address
-  readonly why: ClientConnection.OpenError
+  readonly why: OpenError
 }
 
 /**
@@ -42,7 +52,7 @@ export class ConnectionPool extends Context.Service<
   ConnectionPool,
   {
     /** The nodes that are connected now. */
-    readonly connected: () => ReadonlyMap<NodeId, ClientConnection.ClientConnection>
+    readonly connected: () => ReadonlyMap<NodeId, ClientConnection>
     /** Every address known: given, registered or reported. */
     readonly addresses: Effect.Effect<ReadonlySet<Address.Address>>
     readonly register: (address: Address.Address) => Effect.Effect<void>
@@ -53,43 +63,39 @@ export class ConnectionPool extends Context.Service<
     /** Closes the connections to all other nodes, once their requests are answered. */
     readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
-    readonly to: (
-      address: Address.Address
-    ) => Effect.Effect<ClientConnection.ClientConnection, ClientConnection.OpenError>
+    readonly to: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
     /**
      * The connection to the node of this name, wherever it is now; dialled if there is none. Fails with what
      * each of its addresses answered.
      */
-    readonly node: (
-      name: string
-    ) => Effect.Effect<ClientConnection.ClientConnection, ReadonlyArray<Unreachable>>
+    readonly node: (name: string) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
     /**
      * Connects to one more node that is not in `exclude`, trying them one after the other. Fails
      * with what each answered when none can be reached.
      */
     readonly another: (
       exclude: ReadonlySet<NodeId>
-    ) => Effect.Effect<ClientConnection.ClientConnection, ReadonlyArray<Unreachable>>
+    ) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
   }
 >()("@distri/core/nodes/ConnectionPool") {
   static readonly layer = (
-    options: LinksOptions
+    options: ConnectionPoolOptions
   ): Layer.Layer<ConnectionPool, never, NodeTable | Transport> =>
     Layer.effect(ConnectionPool, make(options))
 }
 
 /** After so long without an answer the next address is tried, too. */
-const silentAfter = "1 second"
+const nextAddressAfter = "1 second"
 
-const make = Effect.fnUntraced(function* (options: LinksOptions) {
+const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const book = new AddressBook(options.seeds)
-  const dial = yield* Dial.make(options.hello, book, nowMs)
+  const dial = yield* makeDial(options.hello, book, nowMs)
 
   /** Adds what the table has learned since. Who has been silent for long was perhaps only not asked. */
-  const learn = Effect.map(SubscriptionRef.get(table.nodes), (nodes) => {
+  const syncAddresses = Effect.map(SubscriptionRef.get(table.nodes), (nodes) => {
     const now = nowMs()
     // Where one node was, another one may be now.
     const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
@@ -101,13 +107,13 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
   })
 
   /** The first of them that answers, tried one after the other. One that keeps silent holds up none. */
-  const firstOf = Effect.fnUntraced(function* (
+  const dialFirst = Effect.fnUntraced(function* (
     entries: ReadonlyArray<Entry>,
     isWanted: (node: NodeId) => boolean
   ) {
     const unreachable: Array<Unreachable> = []
-    const silent: Array<Entry> = []
-    const ask = (entry: Entry) =>
+    const pending: Array<Entry> = []
+    const tryDial = (entry: Entry) =>
       dial(entry).pipe(
         Effect.tapError((why) =>
           Effect.sync(() => unreachable.push({ address: entry.address, why }))
@@ -115,48 +121,215 @@ const make = Effect.fnUntraced(function* (options: LinksOptions) {
         Effect.filterOrFail(({ node }) => isWanted(node))
       )
     for (const entry of entries) {
-      const answer = yield* Effect.timeoutOption(Effect.result(ask(entry)), silentAfter)
-      if (answer._tag === "None") silent.push(entry)
+      const answer = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
+      if (answer._tag === "None") pending.push(entry)
       else if (answer.value._tag === "Success") return answer.value.success
     }
-    if (silent.length === 0) return yield* Effect.fail(unreachable)
-    return yield* Effect.mapError(Effect.raceAll(silent.map(ask)), () => unreachable)
+    if (pending.length === 0) return yield* Effect.fail(unreachable)
+    return yield* Effect.mapError(Effect.raceAll(pending.map(tryDial)), () => unreachable)
   })
 
   const another = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
-    yield* learn
-    const isKnown = (node: NodeId) => exclude.has(node) || book.links.has(node)
+    yield* syncAddresses
+    const isKnown = (node: NodeId) => exclude.has(node) || book.connections.has(node)
     const free = book.entries.filter(
-      ({ link, node }) => link === undefined && (node === undefined || !isKnown(node))
+      ({ connection, node }) => connection === undefined && (node === undefined || !isKnown(node))
     )
     // In random order, or every client would crowd the first node of the list; those that failed
     // come last.
     const candidates = (yield* Random.shuffle(free)).toSorted((a, b) => a.failures - b.failures)
-    return yield* firstOf(candidates, () => true)
+    return yield* dialFirst(candidates, () => true)
   })
 
   const node = Effect.fnUntraced(function* (name: string) {
-    const open = book.links.get(name as NodeId)
+    const open = book.connections.get(name as NodeId)
     if (open !== undefined) return open
-    yield* learn
-    return yield* firstOf(book.placesOf(name, nowMs()), (found) => found === name)
+    yield* syncAddresses
+    return yield* dialFirst(book.entriesOf(name, nowMs()), (found) => found === name)
   })
 
   return ConnectionPool.of({
-    connected: () => book.links,
+    connected: () => book.connections,
     node,
     nodeAt: (address) => book.nodeAt(address),
-    addresses: Effect.map(learn, () => new Set(book.entries.map(({ address }) => address))),
+    addresses: Effect.map(syncAddresses, () => new Set(book.entries.map(({ address }) => address))),
     register: (address) => Effect.sync(() => book.keep(address)),
     heard: (node) => {
-      const [home] = book.placesOf(node, nowMs())
-      if (home !== undefined) book.heard(home, nowMs())
+      const [advertised] = book.entriesOf(node, nowMs())
+      if (advertised !== undefined) book.heard(advertised, nowMs())
     },
     keepOnly: Effect.fnUntraced(function* (isNeeded) {
-      for (const { link, release } of book.entries)
-        if (link !== undefined && release !== undefined && !isNeeded(link.node)) yield* release
+      for (const { connection, release } of book.entries)
+        if (connection !== undefined && release !== undefined && !isNeeded(connection.node))
+          yield* release
     }),
     to: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
     another
   })
 })
+
+/** How long a new connection may keep silent about its node before it counts as useless. */
+const firstReportTimeout = "5 seconds"
+/** A connection that breaks sooner does not shorten the pause before the next one. */
+const stableAfter = "5 seconds"
+
+const mismatches: ReadonlySet<string> = new Set([
+  "VersionMismatch",
+  "FrameTooLarge",
+  "HelloRefused"
+])
+
+/** There is another cloud, another key, another release or another kind of server. */
+const isMismatch = (why: OpenError): boolean =>
+  why._tag === "DialFailed" ? why.isMismatch === true : mismatches.has(why._tag)
+
+/** Returns the function that connects to an address. Concurrent callers share one dial. */
+const makeDial = Effect.fnUntraced(function* (
+  hello: Pick<Hello, "cluster" | "node">,
+  book: AddressBook,
+  nowMs: () => number
+) {
+  const open = yield* makeOpen(hello, book, nowMs)
+  const { told } = yield* CurrentRefusedNames
+  const isOwnName = (why: OpenError) =>
+    why._tag === "HelloRefused" && hello.node !== undefined && why.name === nodeName(hello.node)
+  const scope = yield* Effect.scope
+
+  const start = (entry: Entry, dialing: Deferred.Deferred<ClientConnection, OpenError>) =>
+    open(entry).pipe(
+      Effect.tapError((why) =>
+        Effect.suspend(() => {
+          const isFirstMismatch = entry.why === undefined || !isMismatch(entry.why)
+          book.failed(entry, why, nowMs())
+          if (isOwnName(why)) told.openUnsafe()
+          // A client hears it from its calls.
+          return isFirstMismatch && hello.node !== undefined && isMismatch(why)
+            ? Effect.logWarning(`this node gets nothing from ${entry.address}: ${why.message}`)
+            : Effect.void
+        })
+      ),
+      Effect.onExit((exit) =>
+        Effect.sync(() => {
+          entry.dialing = undefined
+          Deferred.doneUnsafe(dialing, exit)
+        })
+      )
+    )
+
+  return (entry: Entry): Effect.Effect<ClientConnection, OpenError> =>
+    Effect.suspend(() => {
+      if (entry.connection !== undefined) return Effect.succeed(entry.connection)
+      if (entry.dialing !== undefined) return Deferred.await(entry.dialing)
+      const why = backoffError(entry, nowMs())
+      if (why !== undefined) return Effect.fail(why)
+      const dialing = Deferred.makeUnsafe<ClientConnection, OpenError>()
+      entry.dialing = dialing
+      // Forked: a caller that gives up must not end the dial for the others.
+      return Effect.andThen(Effect.forkIn(start(entry, dialing), scope), Deferred.await(dialing))
+    })
+})
+
+/** The ways in which a connection ends. */
+const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: () => number) {
+  const table = yield* NodeTable
+  const scope = yield* Effect.scope
+
+  const lost = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+    Effect.suspend(() => {
+      const wasOpen = entry.connection === connection
+      book.disconnected(entry, connection, nowMs())
+      const { address } = entry
+      const why = new DialFailed({ address, reason: "the connection broke a moment ago" })
+      if (wasOpen) book.failed(entry, why, nowMs())
+      return Effect.andThen(table.broke(connection.node), Scope.close(child, Exit.void))
+    })
+
+  /**
+   * The node is leaving: it gets nothing more from here, and once it has answered what it had, the
+   * connection is closed from this side. So no request meets a closing connection.
+   */
+  const leave = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+    Effect.suspend(() => {
+      if (entry.connection !== connection) return Effect.void
+      const { address } = entry
+      book.failed(entry, new DialFailed({ address, reason: "the node is shutting down" }), nowMs())
+      return release(entry, connection, child)
+    })
+
+  const release = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+    Effect.suspend(() => {
+      book.disconnected(entry, connection, nowMs())
+      const close = Effect.andThen(connection.settled, Scope.close(child, Exit.void))
+      return Effect.asVoid(Effect.forkIn(close, scope))
+    })
+
+  return { leave, lost, release }
+})
+
+const makeOpen = Effect.fnUntraced(function* (
+  hello: Pick<Hello, "cluster" | "node">,
+  book: AddressBook,
+  nowMs: () => number
+) {
+  const table = yield* NodeTable
+  /** Only of nodes. */
+  const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
+  const transport = yield* Transport
+  const refusedNames = yield* CurrentRefusedNames
+  const scope = yield* Effect.scope
+  const { leave, lost, release } = yield* makeDisconnect(book, nowMs)
+
+  return Effect.fnUntraced(function* (entry: Entry) {
+    const child = yield* Scope.fork(scope)
+    const firstReport = yield* Deferred.make<void>()
+    let connection: ClientConnection | undefined
+    let leaving = false
+    let refused: DialFailed | undefined
+    const drop = Effect.suspend(() => {
+      leaving = true
+      return connection === undefined ? Effect.void : leave(entry, connection, child)
+    })
+    const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
+      const why = names?.refuses(info)
+      if (why !== undefined && info.node === from) {
+        refused = new DialFailed({ address: entry.address, reason: why })
+        yield* drop
+      }
+      yield* Deferred.succeed(firstReport, undefined)
+      if (why !== undefined) return
+      // A node knows itself better than the others do.
+      if (info.node === hello.node) return yield* names?.heardOfSelf(info, from) ?? Effect.void
+      yield* table.report(info, ageMs)
+      // Nodes need each other to the end: a log goes on with who is leaving until it has left.
+      if (hello.node !== undefined) return
+      // The node speaks of itself first of all.
+      if (info.node !== from || info.state !== "draining") return
+      yield* drop
+    })
+    connection = yield* openConnection(entry.address, hello, onNode, table.heard).pipe(
+      // Before its first report nothing can be placed on the node.
+      Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
+      Scope.provide(child),
+      Effect.provideService(Transport, transport),
+      Effect.provideService(CurrentRefusedNames, refusedNames),
+      Effect.onError(() => Scope.close(child, Exit.void))
+    )
+    if (refused !== undefined) return yield* Effect.andThen(Scope.close(child, Exit.void), refused)
+    // First of all it hears which process this is.
+    if (names !== undefined) yield* Effect.ignore(connection.tell(names.self))
+    book.connected(entry, connection)
+    yield* Effect.forkIn(Effect.delay(resetBackoff(entry, connection), stableAfter), scope)
+    const watching = yield* Effect.forkIn(
+      Effect.andThen(connection.lost, lost(entry, connection, child)),
+      scope
+    )
+    entry.release = Effect.andThen(Fiber.interrupt(watching), release(entry, connection, child))
+    if (leaving) yield* leave(entry, connection, child)
+    return connection
+  })
+})
+
+const resetBackoff = (entry: Entry, connection: ClientConnection) =>
+  Effect.sync(() => {
+    if (entry.connection === connection) entry.failures = 0
+  })

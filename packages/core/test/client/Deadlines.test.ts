@@ -4,26 +4,26 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
-import * as Deadlines from "../../src/client/internal/deadlines.ts"
+import { type Expirable, makeDeadlines } from "../../src/client/internal/call.ts"
 
 it.effect("the end of one call may end others, and the rest still end in time", () =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
-    const deadlines = yield* Deadlines.make(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+    const deadlines = yield* makeDeadlines(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
     const ended: Array<string> = []
-    const add = (name: string, deadlineMs: number, others: () => ReadonlyArray<Deadlines.Due>) => {
-      const due: Deadlines.Due = {
+    const add = (name: string, deadlineMs: number, others: () => ReadonlyArray<Expirable>) => {
+      const entry: Expirable = {
         deadlineMs,
-        place: -1,
+        timerIndex: -1,
         expire: () => {
           ended.push(name)
           for (const other of others()) deadlines.delete(other)
         }
       }
-      deadlines.add(due)
-      return due
+      deadlines.add(entry)
+      return entry
     }
-    const twins: ReadonlyArray<Deadlines.Due> = [
+    const twins: ReadonlyArray<Expirable> = [
       add("first", 100, () => twins),
       add("second", 100, () => twins)
     ]
@@ -40,12 +40,12 @@ it.effect("calls end in time also when their client has ended", () =>
     const clock = yield* Clock.Clock
     const scope = yield* Scope.make()
     const deadlines = yield* Scope.provide(
-      Deadlines.make(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6),
+      makeDeadlines(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6),
       scope
     )
     const ended: Array<number> = []
     const add = (deadlineMs: number) =>
-      deadlines.add({ deadlineMs, place: -1, expire: () => void ended.push(deadlineMs) })
+      deadlines.add({ deadlineMs, timerIndex: -1, expire: () => void ended.push(deadlineMs) })
     add(100)
     yield* Scope.close(scope, Exit.void)
     yield* TestClock.adjust("100 millis")

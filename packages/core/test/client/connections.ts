@@ -1,5 +1,5 @@
 /** Connections to nodes that are not there, for tests of what a client does with their answers. */
-import type { CarryOut } from "../../src/client/internal/caller.ts"
+import type { RunCall } from "../../src/client/internal/call.ts"
 import * as Effect from "effect/Effect"
 import { type ClientConnection, type Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
 import type { Refusal } from "../../src/rpc/RpcError.ts"
@@ -38,11 +38,13 @@ export const connectionTo = (
   }) as Partial<ClientConnection> as ClientConnection
 
 /** Carries a call out, and gives its answer as it came, with what is in doubt about it. */
-export const carried = (
-  carryOut: CarryOut,
-  call: Parameters<CarryOut>[1],
-  options: Parameters<CarryOut>[2]
+export const rawCall = (
+  runCall: RunCall,
+  call: Parameters<RunCall>[1],
+  options: Parameters<RunCall>[2]
 ) =>
   Effect.withFiber(({ context }) =>
-    carryOut(context, call, options, (reply, _, doubt) => Effect.succeed({ ...reply, doubt }))
+    runCall(context, call, options, (reply, _, unknownOutcome) =>
+      Effect.succeed({ ...reply, unknownOutcome })
+    )
   )

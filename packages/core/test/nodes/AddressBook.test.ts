@@ -14,9 +14,9 @@ const makeBook = () => {
   const book = new AddressBook([given])
   book.reported(reported, NodeId.make("reported"), 0)
   const entry = book.entry(other, 0)
-  const link = { node: NodeId.make("other") } as ClientConnection
-  book.connected(entry, link)
-  return { book, entry, link }
+  const connection = { node: NodeId.make("other") } as ClientConnection
+  book.connected(entry, connection)
+  return { book, entry, connection }
 }
 
 const addresses = ({ entries }: AddressBook) => entries.map(({ address }) => address)
@@ -35,20 +35,20 @@ it("[CL1] forgets an address that was only reported, a day after it was last hea
 it("[SE12] a node is first where it says that it is, and never where another one answers", () => {
   const { book, entry } = makeBook()
   const moved = NodeId.make("moved")
-  const placesOf = (node: string) => book.placesOf(node, 0).map(({ address }) => address)
-  assert.deepStrictEqual(placesOf(moved), [])
+  const entriesOf = (node: string) => book.entriesOf(node, 0).map(({ address }) => address)
+  assert.deepStrictEqual(entriesOf(moved), [])
   book.reported(given, moved, 0)
   book.reported(reported, moved, 0)
-  assert.deepStrictEqual(placesOf(moved), [reported, given])
+  assert.deepStrictEqual(entriesOf(moved), [reported, given])
   book.reported(entry.address, moved, 0)
   assert.strictEqual(book.nodeAt(entry.address), "other")
   // Without a name of its own a node has its address as name.
-  assert.deepStrictEqual(placesOf("127.0.0.1:7404"), [Address.make("127.0.0.1:7404")])
+  assert.deepStrictEqual(entriesOf("127.0.0.1:7404"), [Address.make("127.0.0.1:7404")])
 })
 
 it("[CL1] keeps all addresses while it reaches nobody", () => {
-  const { book, entry, link } = makeBook()
-  book.disconnected(entry, link, hourMs)
+  const { book, entry, connection } = makeBook()
+  book.disconnected(entry, connection, hourMs)
   book.forget(100 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
 })

@@ -17,13 +17,13 @@ import { reportOf } from "../cloud/support.ts"
 
 it.effect("[CL1] a node of which nothing was heard for long is still an address to try", () =>
   Effect.gen(function* () {
-    const links = yield* ConnectionPool
+    const pool = yield* ConnectionPool
     const table = yield* NodeTable
     const info = reportOf(2, { address: "127.0.0.1:7402" })
     yield* table.report(info, 60_000)
     const view = SubscriptionRef.getUnsafe(table.nodes).get(info.node)
     assert.strictEqual(view?.status, "down")
-    const addresses = [...(yield* links.addresses)]
+    const addresses = [...(yield* pool.addresses)]
     assert.deepStrictEqual(
       addresses,
       ["127.0.0.1:7401", "127.0.0.1:7402"].map((text) => Address.make(text))
@@ -33,10 +33,10 @@ it.effect("[CL1] a node of which nothing was heard for long is still an address 
 
 it.effect("a node that reports no address is not dialled", () =>
   Effect.gen(function* () {
-    const links = yield* ConnectionPool
+    const pool = yield* ConnectionPool
     const info = reportOf(2, { address: "somewhere" })
     yield* (yield* NodeTable).report(info)
-    assert.deepStrictEqual(yield* Effect.flip(links.node(info.node)), [])
+    assert.deepStrictEqual(yield* Effect.flip(pool.node(info.node)), [])
   }).pipe(Effect.scoped, Effect.provide(Client))
 )
 
@@ -48,9 +48,9 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
   const dial = () => Effect.fail(dials++ === 0 ? absent : mismatch)
   const lines: Array<string> = []
   return Effect.gen(function* () {
-    const links = yield* ConnectionPool
+    const pool = yield* ConnectionPool
     for (let round = 0; round < 3; round++) {
-      yield* Effect.flip(links.to(address))
+      yield* Effect.flip(pool.to(address))
       yield* TestClock.adjust("10 seconds")
     }
     assert.deepStrictEqual(lines, [`this node gets nothing from ${address}: ${mismatch.message}`])
@@ -84,8 +84,8 @@ it.effect("[CL1] an address where nothing answers holds up none of the others", 
   return Effect.gen(function* () {
     const listener = yield* (yield* Transport).listen(here)
     yield* Effect.forkScoped(listener.run(greet))
-    const links = yield* ConnectionPool
-    const found = yield* Effect.forkChild(links.another(new Set()))
+    const pool = yield* ConnectionPool
+    const found = yield* Effect.forkChild(pool.another(new Set()))
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual(dialled, [silent, here])
     assert.strictEqual(found.pollUnsafe()?._tag, "Success")

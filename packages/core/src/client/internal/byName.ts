@@ -3,28 +3,26 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import type { Request } from "../../rpc/ClientConnection.ts"
-import { singly } from "../../rpc/Duplex.ts"
-import { type Flow, flowOf } from "../../rpc/codec/Parts.ts"
 import { StatsService } from "../../cloud/PublicServices.ts"
-import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { Watch } from "../../database/WatchService.ts"
+import type { Request } from "../../rpc/ClientConnection.ts"
+import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
+import { type Flow, flowOf } from "../../rpc/codec/Parts.ts"
+import type { Codecs, Form } from "../../rpc/codec/ServiceCodec.ts"
+import { singly } from "../../rpc/Duplex.ts"
 import { ServiceError } from "../CallError.ts"
 import type { CallOptions, Client } from "../Client.ts"
-import type { Finish } from "./call.ts"
-import type { CarryOut } from "./caller.ts"
-import * as Doubt from "./doubt.ts"
+import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts"
 import * as Streaming from "./streaming.ts"
-import type { Codecs, Form } from "../../rpc/codec/ServiceCodec.ts"
 
 type Calls = Pick<Client["Service"], "sendData" | "sendDataWithParams" | "streamData">
 type Params = ReadonlyArray<string>
 type Given = [data: unknown, service: string, params: Params, options?: CallOptions | undefined]
 
-export const make = (carryOut: CarryOut): Calls => {
+export const make = (runCall: RunCall): Calls => {
   const send = <A>(
     [body, service, params, options]: Given,
-    finish: Finish<A, unknown>,
+    decodeReply: DecodeReply<A, unknown>,
     flow?: Flow,
     opened?: Request["opened"]
   ) =>
@@ -41,7 +39,12 @@ export const make = (carryOut: CarryOut): Calls => {
           : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
       // These are no load. Of other services their name does not say it.
       const isLoad = !flow && service !== Watch._tag && service !== StatsService._tag
-      return carryOut(context, { form: { target, body, codecs }, isLoad, opened }, options, finish)
+      return runCall(
+        context,
+        { form: { target, body, codecs }, isLoad, opened },
+        options,
+        decodeReply
+      )
     })
   const streamed = (gives: boolean, [data, service, params, options]: Given) => {
     const input = Stream.isStream(data) ? data : undefined
@@ -64,10 +67,10 @@ export const make = (carryOut: CarryOut): Calls => {
   } as Calls
 }
 
-const resultOf: Finish<unknown, unknown> = (reply, { codecs, target }, doubt) => {
-  if (doubt === undefined || reply.head.outcome === "success") return codecs.decode(reply)
+const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
+  if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)
   const error = parseJson(reply.body)
-  const outcome = Doubt.outcomeOf(target.service, doubt, error)
+  const outcome = resolveUnknownOutcome(target.service, unknownOutcome, error)
   return outcome === error ? codecs.decode(reply) : Effect.fail(outcome)
 }
 

@@ -3,29 +3,27 @@ import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { isDone } from "../../rpc/codec/bodies.ts"
+import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import type * as Service from "../../rpc/Service.ts"
 import type { CallOptions, Client } from "../Client.ts"
-import type { Finish } from "./call.ts"
-import type { CarryOut } from "./caller.ts"
-import type { Ask } from "./remoteDocuments.ts"
-import * as Doubt from "./doubt.ts"
+import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts"
+import type { CallDetailed } from "./remoteDocuments.ts"
 import * as Streaming from "./streaming.ts"
-import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 
-type Calls = Pick<Client["Service"], "call" | "stream" | "upload"> & { readonly ask: Ask }
+type Calls = Pick<Client["Service"], "call" | "stream" | "upload"> & { readonly ask: CallDetailed }
 type Given = [service: Service.Any, payload: unknown, options?: CallOptions | undefined]
 
-export const make = (carryOut: CarryOut): Calls => {
+export const make = (runCall: RunCall): Calls => {
   const send = <A>(
     context: Context.Context<never>,
     [service, payload, options]: Given,
-    finish: Finish<A, unknown>,
+    decodeReply: DecodeReply<A, unknown>,
     opened?: Request["opened"]
   ) => {
     const typed = ServiceCodec.of(service)
     const { isLoad, repeat } = typed
     const carry = (form: ServiceCodec.Form) =>
-      carryOut(context, { form, typed, payload, isLoad, repeat, opened }, options, finish)
+      runCall(context, { form, typed, payload, isLoad, repeat, opened }, options, decodeReply)
     const form = typed.encode(payload)
     return isDone(form) ? carry(form.value) : Effect.flatMap(form, carry)
   }
@@ -49,18 +47,21 @@ export const make = (carryOut: CarryOut): Calls => {
           ? send(context, given, resultOf)
           : upload(...given)
       ),
-    ask: (...given: Given) => Effect.withFiber(({ context }) => send(context, given, withDoubt)),
+    ask: (...given: Given) =>
+      Effect.withFiber(({ context }) => send(context, given, withUnknownOutcome)),
     stream: (...given: Given) => Streaming.items(streamed("stream", given)),
     upload
   } as Calls
 }
 
-const resultOf: Finish<unknown, unknown> = (reply, { codecs, target }, doubt) => {
+const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   const decoded = codecs.decode(reply)
-  return doubt === undefined
+  return unknownOutcome === undefined
     ? decoded
-    : Effect.mapError(decoded, (error) => Doubt.outcomeOf(target.service, doubt, error))
+    : Effect.mapError(decoded, (error) =>
+        resolveUnknownOutcome(target.service, unknownOutcome, error)
+      )
 }
 
-const withDoubt: Finish<unknown, unknown> = (reply, form, doubt) =>
-  Effect.map(resultOf(reply, form, doubt), (value) => ({ value, doubt }))
+const withUnknownOutcome: DecodeReply<unknown, unknown> = (reply, form, unknownOutcome) =>
+  Effect.map(resultOf(reply, form, unknownOutcome), (value) => ({ value, unknownOutcome }))

@@ -18,7 +18,7 @@ import { GetDocument, GetDocuments } from "../../database/DatabaseServices.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import type { CallError } from "../CallError.ts"
 import type { Call } from "./remoteDocuments.ts"
-import { Gathering, giveUp, isAwaited, type Operation } from "./gathering.ts"
+import { BatchScheduler, giveUp, isAwaited, type Operation } from "./batchScheduler.ts"
 
 /** A node finds so many documents in less than a millisecond. */
 const requestMax = 64
@@ -64,7 +64,7 @@ class Reads {
   #begun: Array<Group> = []
   /** The last one of each collection. */
   readonly #open = new Map<string, Group>()
-  readonly #gathering = new Gathering(
+  readonly #scheduler = new BatchScheduler(
     () => this.#sendBegun(),
     () => this.#begun.length > 0
   )
@@ -93,7 +93,7 @@ class Reads {
     if (joins) return void last.reads.push(read)
     const { context, currentDispatcher } = fiber
     if (this.#begun.length === 0)
-      this.#gathering.begin((task) => currentDispatcher.scheduleTask(task, 0))
+      this.#scheduler.begin((task) => currentDispatcher.scheduleTask(task, 0))
     const untilMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
     const group = { collection, options, context, deadlineMs, untilMs, reads: [read] }
     this.#begun.push(group)
@@ -120,7 +120,7 @@ class Reads {
 
   #request(group: Group, reads: ReadonlyArray<Read>): void {
     const request = Effect.runForkWith(group.context)(this.#found(group, reads))
-    this.#gathering.follow(request, reads, (exit) => this.#answer(group, reads, exit))
+    this.#scheduler.follow(request, reads, (exit) => this.#answer(group, reads, exit))
   }
 
   #found(

@@ -42,20 +42,20 @@ export type Call = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallError>
 
-/** `doubt`: why an earlier attempt of the call may have run, if one may. */
+/** `unknownOutcome`: why an earlier attempt of the call may have run, if one may. */
 export interface Answered<S extends Service.Any> {
   readonly value: Service.Success<S>
-  readonly doubt: CallError | undefined
+  readonly unknownOutcome: CallError | undefined
 }
 
 /** As `Call`. */
-export type Ask = <S extends Service.Any>(
+export type CallDetailed = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>,
   options?: CallOptions
 ) => Effect.Effect<Answered<S>, Service.Error<S> | CallError>
 
-export const make = Effect.fnUntraced(function* (call: Call, ask: Ask) {
+export const make = Effect.fnUntraced(function* (call: Call, ask: CallDetailed) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const documents: Omit<Documents<CallError>, "watch"> = {
@@ -93,7 +93,7 @@ export const make = Effect.fnUntraced(function* (call: Call, ask: Ask) {
 })
 
 /** Numbers its writes in a session, unless the caller names them. */
-const writer = Effect.fnUntraced(function* (call: Call, ask: Ask, nowMs: () => number) {
+const writer = Effect.fnUntraced(function* (call: Call, ask: CallDetailed, nowMs: () => number) {
   const random = yield* SecureRandom.SecureRandom
   const write = yield* WriteBatcher.make(ask)
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))

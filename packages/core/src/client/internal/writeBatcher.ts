@@ -14,9 +14,9 @@ import type { WriteError } from "../../database/DatabaseError.ts"
 import { ExecuteAll } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
-import * as Doubt from "./doubt.ts"
-import type { Answered, Ask } from "./remoteDocuments.ts"
-import { Gathering, giveUp, isAwaited, type Operation } from "./gathering.ts"
+import { resolveUnknownOutcome } from "./call.ts"
+import type { Answered, CallDetailed } from "./remoteDocuments.ts"
+import { BatchScheduler, giveUp, isAwaited, type Operation } from "./batchScheduler.ts"
 
 /** Of many that begin together, some are on their way while the first are answered. */
 const requestMax = 32
@@ -38,7 +38,7 @@ interface Write extends Operation<Answer> {
 }
 
 /** Runs with the scope. Returns what sends one write, encoded as a command, and waits for its answer. */
-export const make = Effect.fnUntraced(function* (ask: Ask) {
+export const make = Effect.fnUntraced(function* (ask: CallDetailed) {
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new Writes(ask, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
     dispatcher.scheduleTask(task, 0)
@@ -55,17 +55,17 @@ export const make = Effect.fnUntraced(function* (ask: Ask) {
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class Writes {
-  readonly #ask: Ask
+  readonly #ask: CallDetailed
   readonly #fork: Fork
   readonly #soon: (task: () => void) => void
   #begun: Array<Write> = []
-  readonly #gathering = new Gathering(
+  readonly #scheduler = new BatchScheduler(
     () => this.#sendBegun(),
     () => this.#begun.length > 0
   )
   #isClosed = false
 
-  constructor(ask: Ask, fork: Fork, soon: (task: () => void) => void) {
+  constructor(ask: CallDetailed, fork: Fork, soon: (task: () => void) => void) {
     this.#ask = ask
     this.#fork = fork
     this.#soon = soon
@@ -84,7 +84,7 @@ class Writes {
     }
     const write: Write = { key, command, timeoutMs, answer, abandon: undefined }
     this.#begun.push(write)
-    if (this.#begun.length === 1) this.#gathering.begin(this.#soon)
+    if (this.#begun.length === 1) this.#scheduler.begin(this.#soon)
     return giveUp(write)
   }
 
@@ -93,7 +93,7 @@ class Writes {
     this.#isClosed = true
     for (const { answer } of this.#begun) answer?.(closed)
     this.#begun = []
-    return this.#gathering.interruptAll
+    return this.#scheduler.interruptAll
   })
 
   #sendBegun(): void {
@@ -106,7 +106,7 @@ class Writes {
     const commands = writes.map(({ command }) => command)
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
     const request = this.#fork(this.#ask(ExecuteAll, { commands }, { timeout }))
-    this.#gathering.follow(request, writes, (exit) => {
+    this.#scheduler.follow(request, writes, (exit) => {
       for (const [at, write] of writes.entries()) write.answer?.(answerOf(exit, at, write))
     })
   }
@@ -144,12 +144,12 @@ const answerOf = (
   { key }: Write
 ): Answer => {
   if (Exit.isSuccess(exit)) {
-    const { doubt, value } = exit.value
+    const { unknownOutcome, value } = exit.value
     const outcome = value[at]
     if (outcome?._tag === "Written") return Exit.succeed(outcome)
     return outcome === undefined
       ? unknown(key, "a node that answered less than it was asked")
-      : Exit.fail(named(Doubt.outcomeOf(service, doubt, outcome), key))
+      : Exit.fail(named(resolveUnknownOutcome(service, unknownOutcome, outcome), key))
   }
   const { cause } = exit
   if (Cause.hasInterruptsOnly(cause)) return unknown(key, "this client")

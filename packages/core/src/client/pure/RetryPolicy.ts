@@ -11,29 +11,34 @@
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Repeat } from "../../rpc/Access.ts"
 
-/** How an attempt ended. */
-export type Outcome =
-  /** No connection, dial failed, or lost before sending. */
-  | { readonly _tag: "NotSent" }
-  /** Draining, NotReady: not started. */
-  | { readonly _tag: "TurnedAway" }
-  /** Overloaded: not started. */
-  | { readonly _tag: "Overloaded"; readonly retryAfterMs: number }
-  /** VersionMismatch, ServiceNotFound: this node can never serve it. */
-  | { readonly _tag: "Unfit" }
-  /** The node handed back what it had begun. */
-  | { readonly _tag: "Unknown" }
-  /** The node was lost or silent after sending. */
-  | { readonly _tag: "Lost" }
+/** How an attempt at a node failed. These are Placement's outcomes, with the details that retries need. */
+export type NodeOutcome =
   /**
-   * No node was left to try. `final`: those that are there will never serve it. `retryAfterMs`: when
-   * the first of those that were not asked, since they are full, has room.
+   * - `NotSent`: the connection was lost before the request was sent.
+   * - `NodeLost`: the connection was lost, or the node stopped responding, after the request was sent.
+   * - `Aborted`: the node started the request, then asked the client to try another node.
    */
-  | { readonly _tag: "NobodyLeft"; readonly final: boolean; readonly retryAfterMs?: number }
+  | { readonly _tag: "Failed"; readonly reason: "NotSent" | "NodeLost" | "Aborted" }
+  /** The node was full and did not start the request. */
+  | { readonly _tag: "Overloaded"; readonly retryAfterMs: number }
+  /** The node did not start the request. `permanent`: it lacks the service, or has another version. */
+  | { readonly _tag: "Refused"; readonly permanent: boolean }
+
+export type Outcome =
+  | NodeOutcome
+  /**
+   * No node was left to try. `permanent`: waiting cannot help. `retryAfterMs`: if nodes were skipped
+   * because they are full, the time until the first of them has room.
+   */
+  | {
+      readonly _tag: "NoNodeAvailable"
+      readonly permanent: boolean
+      readonly retryAfterMs?: number
+    }
 
 export type Decision =
   /** Try another node at once, not one of `exclude`. */
-  | { readonly _tag: "Elsewhere" }
+  | { readonly _tag: "TryAnotherNode" }
   /** Wait, then try any node again. */
   | { readonly _tag: "Wait"; readonly ms: number }
   /** Nobody can serve it: the last refusal is the answer. */
@@ -46,7 +51,7 @@ export interface State {
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
   /** Nodes that can never serve this call. */
-  readonly unfit: ReadonlySet<NodeId>
+  readonly incompatible: ReadonlySet<NodeId>
   readonly waits: number
   readonly resends: number
   /** Nodes that were lost while they had the call. */
@@ -56,14 +61,14 @@ export interface State {
   readonly retryAfterMs: number
 }
 
-const nobody: ReadonlySet<NodeId> = new Set()
+const noNodes: ReadonlySet<NodeId> = new Set()
 
-/** `isOwn`: the service is one of the database's, which end no node. */
-export const initial = (repeat: Repeat, { isOwn = false } = {}): State => ({
+/** `isDatabase`: the service is one of the database's, which end no node. */
+export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => ({
   repeat,
-  lossesMax: isOwn ? Infinity : 2,
-  exclude: nobody,
-  unfit: nobody,
+  lossesMax: isDatabase ? Infinity : 2,
+  exclude: noNodes,
+  incompatible: noNodes,
   waits: 0,
   resends: 0,
   losses: 0,
@@ -75,7 +80,7 @@ export const initial = (repeat: Repeat, { isOwn = false } = {}): State => ({
  * one does: by then a silent node is suspect, so the next attempt gets one only where there is no
  * other, and waits for it.
  */
-export const leavesSilent = ({ repeat, resends }: State): boolean =>
+export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0
 
 const backoffMinMs = 10
@@ -95,39 +100,44 @@ export const step = (
     readonly spend: () => boolean
   }
 ): readonly [State, Decision] => {
-  const without = node === undefined ? state.exclude : new Set([...state.exclude, node])
-  const elsewhere: Decision = { _tag: "Elsewhere" }
+  const exclude = node === undefined ? state.exclude : new Set([...state.exclude, node])
+  const tryAnother: Decision = { _tag: "TryAnotherNode" }
   switch (outcome._tag) {
-    case "NotSent":
-    case "TurnedAway":
-      return [{ ...state, exclude: without }, elsewhere]
     case "Overloaded": {
       const retryAfterMs = sooner(state.retryAfterMs, outcome.retryAfterMs)
-      return [{ ...state, exclude: without, retryAfterMs }, elsewhere]
+      return [{ ...state, exclude, retryAfterMs }, tryAnother]
     }
-    case "Unfit": {
-      const unfit = node === undefined ? state.unfit : new Set([...state.unfit, node])
-      return [{ ...state, exclude: without, unfit }, elsewhere]
+    case "Refused": {
+      if (!outcome.permanent) return [{ ...state, exclude }, tryAnother]
+      const incompatible =
+        node === undefined ? state.incompatible : new Set([...state.incompatible, node])
+      return [{ ...state, exclude, incompatible }, tryAnother]
     }
-    case "Lost":
-    case "Unknown": {
-      const losses = state.losses + (outcome._tag === "Lost" ? 1 : 0)
+    case "Failed": {
+      if (outcome.reason === "NotSent") return [{ ...state, exclude }, tryAnother]
+      const losses = state.losses + (outcome.reason === "NodeLost" ? 1 : 0)
       if (state.repeat === "once" || losses >= state.lossesMax)
         return [state, { _tag: "Ambiguous" }]
-      const next = { ...state, exclude: without, resends: state.resends + 1, losses }
+      const next = { ...state, exclude, resends: state.resends + 1, losses }
       const free = state.resends === 0
-      return [next, free || context.spend() ? elsewhere : { _tag: "Ambiguous" }]
+      return [next, free || context.spend() ? tryAnother : { _tag: "Ambiguous" }]
     }
-    case "NobodyLeft": {
+    case "NoNodeAvailable": {
       // When every refusal was final, waiting cannot help.
-      const unfit = state.unfit.size > 0 && state.unfit.size === state.exclude.size
-      const hopeless = unfit || outcome.final
+      const allIncompatible =
+        state.incompatible.size > 0 && state.incompatible.size === state.exclude.size
+      const isPermanent = allIncompatible || outcome.permanent
       const ms = waitMs(
         { ...state, retryAfterMs: sooner(state.retryAfterMs, outcome.retryAfterMs ?? 0) },
         context.random
       )
-      if (hopeless || ms >= context.remainingMs) return [state, { _tag: "GiveUp" }]
-      const next = { ...state, exclude: state.unfit, waits: state.waits + 1, retryAfterMs: 0 }
+      if (isPermanent || ms >= context.remainingMs) return [state, { _tag: "GiveUp" }]
+      const next = {
+        ...state,
+        exclude: state.incompatible,
+        waits: state.waits + 1,
+        retryAfterMs: 0
+      }
       return [next, { _tag: "Wait", ms }]
     }
   }

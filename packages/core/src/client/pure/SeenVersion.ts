@@ -4,19 +4,19 @@
  * @category models
  * @since 0.1.0
  */
-export interface Seen {
+export interface SeenVersion {
   readonly log: string
   readonly version: number
   /** The log that was followed before, and when it was left. */
-  readonly left: string
-  readonly leftMs: number
+  readonly previousLog: string
+  readonly switchedAtMs: number
 }
 
 /**
  * @category constructors
  * @since 0.1.0
  */
-export const nothing: Seen = { log: "", version: 0, left: "", leftMs: 0 }
+export const initial: SeenVersion = { log: "", version: 0, previousLog: "", switchedAtMs: 0 }
 
 /**
  * After an answer of a node with this log and version.
@@ -28,17 +28,17 @@ export const nothing: Seen = { log: "", version: 0, left: "", leftMs: 0 }
  * @category combinators
  * @since 0.1.0
  */
-export const later = (
-  seen: Seen,
+export const update = (
+  seen: SeenVersion,
   { log, version }: { readonly log: string; readonly version: number },
   nowMs: number
-): Seen => {
+): SeenVersion => {
   // A node that has not reached the writer yet, or has stopped following it, names no log.
   if (log === "") return seen
   if (log === seen.log) return version > seen.version ? { ...seen, version } : seen
-  if (log === seen.left && nowMs - seen.leftMs < backAfterMs) return seen
-  return { log, version, left: seen.log, leftMs: nowMs }
+  if (log === seen.previousLog && nowMs - seen.switchedAtMs < switchBackAfterMs) return seen
+  return { log, version, previousLog: seen.log, switchedAtMs: nowMs }
 }
 
 /** More than a follower takes to ask the writer again. */
-const backAfterMs = 60_000
+const switchBackAfterMs = 60_000

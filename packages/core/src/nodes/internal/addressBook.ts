@@ -11,8 +11,8 @@ export interface Entry {
   readonly address: Address
   /** The node that answered there, or that reported the address. */
   node: NodeId | undefined
-  link: ClientConnection | undefined
-  /** Closes `link` once its requests are answered. The node does not count as lost. */
+  connection: ClientConnection | undefined
+  /** Closes `connection` once its requests are answered. The node does not count as lost. */
   release?: Effect.Effect<void>
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
   failures: number
@@ -22,16 +22,16 @@ export interface Entry {
   usedMs: number
 }
 
-const pauseMinMs = 100
-const pauseMaxMs = 5000
+const backoffMinMs = 100
+const backoffMaxMs = 5000
 /** Long enough for a machine that is mended tomorrow. */
 const forgetAfterMs = 24 * 3600 * 1000
 
 export class AddressBook {
   readonly #entries = new Map<Address, Entry>()
-  readonly #links = new Map<NodeId, ClientConnection>()
+  readonly #connections = new Map<NodeId, ClientConnection>()
   /** What each node said last of itself. */
-  readonly #homes = new Map<string, Address>()
+  readonly #advertised = new Map<string, Address>()
 
   constructor(seeds: ReadonlyArray<Address>) {
     for (const seed of seeds) this.keep(seed)
@@ -42,8 +42,8 @@ export class AddressBook {
   }
 
   /** The connections that can be used, by node. */
-  get links(): ReadonlyMap<NodeId, ClientConnection> {
-    return this.#links
+  get connections(): ReadonlyMap<NodeId, ClientConnection> {
+    return this.#connections
   }
 
   /** Much cheaper than parsing `address` again. */
@@ -63,16 +63,16 @@ export class AddressBook {
   /** A report says that `node` is there. Which node answered there is known better. */
   reported(address: Address, node: NodeId, nowMs: number): void {
     const entry = this.entry(address, nowMs)
-    if (entry.link === undefined) entry.node = node
-    this.#homes.set(node, address)
-    this.#use(entry, nowMs)
+    if (entry.connection === undefined) entry.node = node
+    this.#advertised.set(node, address)
+    this.#touch(entry, nowMs)
   }
 
   /** Where `node` may be: first the address that it reports. A name of which nothing was heard may be one. */
-  placesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
-    const home = this.#homes.get(node) ?? (is(node) ? node : undefined)
-    if (home === undefined) return []
-    const first = this.entry(home, nowMs)
+  entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
+    const advertised = this.#advertised.get(node) ?? (is(node) ? node : undefined)
+    if (advertised === undefined) return []
+    const first = this.entry(advertised, nowMs)
     first.node ??= node as NodeId
     const others = this.entries.filter((entry) => entry !== first && entry.node === node)
     return [first, ...others.toSorted((a, b) => a.failures - b.failures)]
@@ -83,12 +83,13 @@ export class AddressBook {
    * may come back.
    */
   forget(nowMs: number): void {
-    if (this.#links.size === 0) return
-    for (const [address, { dialing, link, usedMs }] of this.#entries) {
-      const isIdle = link === undefined && dialing === undefined
+    if (this.#connections.size === 0) return
+    for (const [address, { dialing, connection, usedMs }] of this.#entries) {
+      const isIdle = connection === undefined && dialing === undefined
       if (isIdle && nowMs - usedMs > forgetAfterMs) this.#entries.delete(address)
     }
-    for (const [node, home] of this.#homes) if (!this.#entries.has(home)) this.#homes.delete(node)
+    for (const [node, advertised] of this.#advertised)
+      if (!this.#entries.has(advertised)) this.#advertised.delete(node)
   }
 
   /** The entry of `address`; a new one when it was not known. */
@@ -98,7 +99,7 @@ export class AddressBook {
     const entry: Entry = {
       address,
       node: undefined,
-      link: undefined,
+      connection: undefined,
       dialing: undefined,
       failures: 0,
       nextDialMs: 0,
@@ -109,22 +110,23 @@ export class AddressBook {
     return entry
   }
 
-  connected(entry: Entry, link: ClientConnection): void {
-    entry.node = link.node
-    entry.link = link
+  connected(entry: Entry, connection: ClientConnection): void {
+    entry.node = connection.node
+    entry.connection = connection
     entry.why = undefined
-    this.#links.set(link.node, link)
+    this.#connections.set(connection.node, connection)
   }
 
-  disconnected(entry: Entry, link: ClientConnection, nowMs: number): void {
-    this.#use(entry, nowMs)
-    if (entry.link === link) entry.link = undefined
-    if (this.#links.get(link.node) === link) this.#links.delete(link.node)
+  disconnected(entry: Entry, connection: ClientConnection, nowMs: number): void {
+    this.#touch(entry, nowMs)
+    if (entry.connection === connection) entry.connection = undefined
+    if (this.#connections.get(connection.node) === connection)
+      this.#connections.delete(connection.node)
   }
 
   /** Somebody is there: it may be dialled at once. */
   heard(entry: Entry, nowMs: number): void {
-    this.#use(entry, nowMs)
+    this.#touch(entry, nowMs)
     entry.failures = 0
     entry.nextDialMs = 0
   }
@@ -132,15 +134,15 @@ export class AddressBook {
   /** Starts a pause, longer each time. */
   failed(entry: Entry, why: OpenError, nowMs: number): void {
     entry.why = why
-    entry.nextDialMs = nowMs + Math.min(pauseMinMs * 2 ** entry.failures, pauseMaxMs)
+    entry.nextDialMs = nowMs + Math.min(backoffMinMs * 2 ** entry.failures, backoffMaxMs)
     entry.failures++
   }
 
-  #use(entry: Entry, nowMs: number): void {
+  #touch(entry: Entry, nowMs: number): void {
     entry.usedMs = Math.max(entry.usedMs, nowMs)
   }
 }
 
 /** Why `entry` is not dialled now, during its pause. */
-export const pausing = ({ nextDialMs, why }: Entry, nowMs: number): OpenError | undefined =>
+export const backoffError = ({ nextDialMs, why }: Entry, nowMs: number): OpenError | undefined =>
   nextDialMs > nowMs ? why : undefined

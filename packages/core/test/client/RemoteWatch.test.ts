@@ -9,7 +9,7 @@ import * as fc from "fast-check"
 import { UnknownOutcome } from "../../src/client/CallError.ts"
 import type { CallOptions } from "../../src/client/Client.ts"
 import type { Call } from "../../src/client/internal/remoteDocuments.ts"
-import * as Watching from "../../src/client/internal/remoteWatch.ts"
+import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import type { NodeView } from "../../src/nodes/NodeTable.ts"
 import type { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import type { ChangeEvent, ResumeToken, WatchSpec } from "../../src/database/Documents.ts"
@@ -71,7 +71,7 @@ const cloud = Effect.fnUntraced(function* (
     { info: reportOf(at, { address }), status: "up", heardAtMs: 0 } as NodeView
   ])
   const table = { nodes: yield* SubscriptionRef.make(new Map(views)) } as never
-  const watch = Watching.watch(call, (query, options) => nodes[0]!.read(query, options), table)
+  const watch = RemoteWatch.watch(call, (query, options) => nodes[0]!.read(query, options), table)
 
   const watched = Effect.fnUntraced(function* (spec: WatchSpec) {
     const events: Array<ChangeEvent> = []

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
-import * as Remote from "../../src/client/internal/remoteDocuments.ts"
+import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
 import { CursorElsewhere } from "../../src/database/DatabaseError.ts"
 import { DeadlineExceeded, Draining, NotReady } from "../../src/rpc/RpcError.ts"
 import { address } from "../cloud/cloud.ts"
@@ -20,8 +20,8 @@ it.effect.each([
     const call = ((_service, _payload, { node } = {}) =>
       Effect.fail(
         node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
-      )) as Remote.Call
-    const { read } = yield* Remote.make(call, () => Effect.never)
+      )) as RemoteDocuments.Call
+    const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
     const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
     assert.strictEqual(error._tag, expected)
   }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
@@ -38,8 +38,8 @@ it.effect("[DB19] a snapshot is read on when only the connection to its node was
           ? Effect.fail(new UnknownOutcome({ service, node: "home" }))
           : Effect.succeed(page)
       )
-    }) as Remote.Call
-    const { read } = yield* Remote.make(call, () => Effect.never)
+    }) as RemoteDocuments.Call
+    const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
     assert.strictEqual((yield* read({ collection: "a" }, { cursor: "c" })).version, page.version)
   }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
 )

@@ -5,8 +5,8 @@ const told = (
   ...answers: ReadonlyArray<readonly [log: string, version: number, nowMs?: number]>
 ) => {
   const { log, version } = answers.reduce(
-    (seen, [log, version, nowMs = 1000]) => SeenVersion.later(seen, { log, version }, nowMs),
-    SeenVersion.nothing
+    (seen, [log, version, nowMs = 1000]) => SeenVersion.update(seen, { log, version }, nowMs),
+    SeenVersion.initial
   )
   return [log, version]
 }

@@ -9,20 +9,20 @@ const context = (overrides: Partial<Parameters<typeof RetryPolicy.step>[3]> = {}
   spend: () => false,
   ...overrides
 })
-const begun: RetryPolicy.Outcome = { _tag: "Unknown" }
-const lost: RetryPolicy.Outcome = { _tag: "Lost" }
-const nobody: RetryPolicy.Outcome = { _tag: "NobodyLeft", final: false }
+const begun: RetryPolicy.Outcome = { _tag: "Failed", reason: "Aborted" }
+const lost: RetryPolicy.Outcome = { _tag: "Failed", reason: "NodeLost" }
+const noNodes: RetryPolicy.Outcome = { _tag: "NoNodeAvailable", permanent: false }
 
 describe("Attempts", () => {
   it.each<RetryPolicy.Outcome>([
-    { _tag: "NotSent" },
-    { _tag: "TurnedAway" },
+    { _tag: "Failed", reason: "NotSent" },
+    { _tag: "Refused", permanent: false },
     { _tag: "Overloaded", retryAfterMs: 100 }
   ])("[CL14] what did not start goes elsewhere at once and costs nothing: $_tag", (outcome) => {
     let state = RetryPolicy.initial("once")
     for (const name of ["a", "b", "c", "d"]) {
       const [next, decision] = RetryPolicy.step(state, node(name), outcome, context())
-      assert.strictEqual(decision._tag, "Elsewhere")
+      assert.strictEqual(decision._tag, "TryAnotherNode")
       state = next
     }
     assert.strictEqual(state.exclude.size, 4)
@@ -39,10 +39,10 @@ describe("Attempts", () => {
         begun,
         context({ spend })
       )
-      assert.strictEqual(first[1]._tag, "Elsewhere")
+      assert.strictEqual(first[1]._tag, "TryAnotherNode")
       assert.strictEqual(spent, 0)
       const second = RetryPolicy.step(first[0], node("b"), begun, context({ spend }))
-      assert.strictEqual(second[1]._tag, "Elsewhere")
+      assert.strictEqual(second[1]._tag, "TryAnotherNode")
       const third = RetryPolicy.step(second[0], node("c"), begun, context({ spend }))
       assert.strictEqual(third[1]._tag, "Ambiguous")
     }
@@ -51,27 +51,27 @@ describe("Attempts", () => {
   it("[CL15] a call under which two nodes were lost goes to no third one", () => {
     const rich = context({ spend: () => true })
     const [first, again] = RetryPolicy.step(RetryPolicy.initial("pure"), node("a"), lost, rich)
-    assert.strictEqual(again._tag, "Elsewhere")
+    assert.strictEqual(again._tag, "TryAnotherNode")
     const [handedBack] = RetryPolicy.step(first, node("b"), begun, rich)
     const [, end] = RetryPolicy.step(handedBack, node("c"), lost, rich)
     assert.strictEqual(end._tag, "Ambiguous")
-    const database = RetryPolicy.initial("keyed", { isOwn: true })
+    const database = RetryPolicy.initial("keyed", { isDatabase: true })
     const [one] = RetryPolicy.step(database, node("a"), lost, rich)
     const [, goesOn] = RetryPolicy.step(one, node("b"), lost, rich)
-    assert.strictEqual(goesOn._tag, "Elsewhere")
+    assert.strictEqual(goesOn._tag, "TryAnotherNode")
   })
 
   it.each(["read", "pure", "keyed"] as const)(
     "[CL26] a %s call leaves a silent node the first time, and waits for the next one",
     (repeat) => {
       const state = RetryPolicy.initial(repeat)
-      assert.isTrue(RetryPolicy.leavesSilent(state))
+      assert.isTrue(RetryPolicy.abandonsSilentNode(state))
       const full: RetryPolicy.Outcome = { _tag: "Overloaded", retryAfterMs: 100 }
       const [refused] = RetryPolicy.step(state, node("a"), full, context())
-      assert.isTrue(RetryPolicy.leavesSilent(refused))
+      assert.isTrue(RetryPolicy.abandonsSilentNode(refused))
       const [left] = RetryPolicy.step(refused, node("b"), lost, context())
-      assert.isFalse(RetryPolicy.leavesSilent(left))
-      assert.isFalse(RetryPolicy.leavesSilent(RetryPolicy.initial("once")))
+      assert.isFalse(RetryPolicy.abandonsSilentNode(left))
+      assert.isFalse(RetryPolicy.abandonsSilentNode(RetryPolicy.initial("once")))
     }
   )
 
@@ -93,7 +93,7 @@ describe("Attempts", () => {
         context()
       )[0]
     }
-    const [next, decision] = RetryPolicy.step(state, undefined, nobody, context())
+    const [next, decision] = RetryPolicy.step(state, undefined, noNodes, context())
     assert.deepStrictEqual(decision, { _tag: "Wait", ms: 250 })
     assert.strictEqual(next.exclude.size, 0)
   })
@@ -101,27 +101,32 @@ describe("Attempts", () => {
   it("gives up when waiting would go beyond the deadline", () => {
     const full: RetryPolicy.Outcome = { _tag: "Overloaded", retryAfterMs: 2000 }
     const [state] = RetryPolicy.step(RetryPolicy.initial("once"), node("a"), full, context())
-    assert.strictEqual(RetryPolicy.step(state, undefined, nobody, context())[1]._tag, "GiveUp")
+    assert.strictEqual(RetryPolicy.step(state, undefined, noNodes, context())[1]._tag, "GiveUp")
   })
 
   it("gives up at once when no node that is left could ever serve it", () => {
     const [state] = RetryPolicy.step(
       RetryPolicy.initial("once"),
       node("a"),
-      { _tag: "Unfit" },
+      { _tag: "Refused", permanent: true },
       context()
     )
-    assert.strictEqual(RetryPolicy.step(state, undefined, nobody, context())[1]._tag, "GiveUp")
-    const final: RetryPolicy.Outcome = { _tag: "NobodyLeft", final: true }
-    const [, decision] = RetryPolicy.step(RetryPolicy.initial("once"), undefined, final, context())
+    assert.strictEqual(RetryPolicy.step(state, undefined, noNodes, context())[1]._tag, "GiveUp")
+    const permanent: RetryPolicy.Outcome = { _tag: "NoNodeAvailable", permanent: true }
+    const [, decision] = RetryPolicy.step(
+      RetryPolicy.initial("once"),
+      undefined,
+      permanent,
+      context()
+    )
     assert.strictEqual(decision._tag, "GiveUp")
   })
 
   it("a node that can never serve the call is not asked again after a wait", () => {
     let state = RetryPolicy.initial("once")
-    state = RetryPolicy.step(state, node("a"), { _tag: "Unfit" }, context())[0]
-    state = RetryPolicy.step(state, node("b"), { _tag: "TurnedAway" }, context())[0]
-    const [next, decision] = RetryPolicy.step(state, undefined, nobody, context())
+    state = RetryPolicy.step(state, node("a"), { _tag: "Refused", permanent: true }, context())[0]
+    state = RetryPolicy.step(state, node("b"), { _tag: "Refused", permanent: false }, context())[0]
+    const [next, decision] = RetryPolicy.step(state, undefined, noNodes, context())
     assert.strictEqual(decision._tag, "Wait")
     assert.deepStrictEqual([...next.exclude], ["a"])
   })

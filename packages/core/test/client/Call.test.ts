@@ -4,14 +4,14 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import * as Caller from "../../src/client/internal/caller.ts"
+import { makeRunCall } from "../../src/client/internal/call.ts"
 import type { Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
 import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { NoNodeAvailable, Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
 import { NotReady, Overloaded } from "../../src/rpc/RpcError.ts"
-import { carried, connectionTo, losing, refusing } from "./connections.ts"
+import { rawCall, connectionTo, losing, refusing } from "./connections.ts"
 
 const full = refusing(new Overloaded({ retryAfterMs: 100, reason: "queue" }))
 const behind = refusing(new NotReady({ node: "b", state: "catchingUp" }))
@@ -25,17 +25,13 @@ it.effect.each([
   "[CL9] when its time is over, a call that %s knows if it may have started",
   ([, ends, started]) =>
     Effect.gen(function* () {
-      const carryOut = yield* Caller.make
+      const runCall = yield* makeRunCall
       const form = {
         target: { service: "Read", mode: "bytes" },
         codecs: { decode: Effect.succeed },
         body: new Uint8Array()
       } as const
-      const call = carried(
-        carryOut,
-        { form, isLoad: true, repeat: "read" },
-        { timeout: "1 second" }
-      )
+      const call = rawCall(runCall, { form, isLoad: true, repeat: "read" }, { timeout: "1 second" })
       const late = yield* Effect.forkChild(Effect.flip(call))
       // What is still at a node may end with its word.
       yield* TestClock.adjust("1100 millis")
@@ -45,7 +41,7 @@ it.effect.each([
 
 /** A node for each end of an attempt. There is another one, which takes long to answer a dial. */
 const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
-  const links = new Map(
+  const connections = new Map(
     ends.map((end, at) => {
       const connection = connectionTo(`${at}`, end)
       return [connection.node, connection]
@@ -55,7 +51,7 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
     NodeTable.layer,
     SecureRandom.layerWebCrypto,
     Layer.mock(ConnectionPool, {
-      connected: () => links,
+      connected: () => connections,
       nodeAt: () => undefined,
       heard: () => {},
       another: () => Effect.never
@@ -63,7 +59,7 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
     Layer.mock(Placement, {
       pickNow: () => undefined,
       pick: (service, { exclude = new Set() }) => {
-        const node = [...links.keys()].find((node) => !exclude.has(node))
+        const node = [...connections.keys()].find((node) => !exclude.has(node))
         return node === undefined
           ? Effect.fail(new NoNodeAvailable({ service, tried: [] }))
           : Effect.succeed({ node, done: () => {} })

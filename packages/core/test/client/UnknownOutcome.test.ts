@@ -1,21 +1,20 @@
-import { assert, it } from "@effect/vitest"
 import { SessionExpired, TooManyUnacknowledged } from "@distri/store/command/Refusal"
+import { assert, it } from "@effect/vitest"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
 import { UnknownOutcome } from "../../src/client/CallError.ts"
-import * as Caller from "../../src/client/internal/caller.ts"
-import { outcomeOf } from "../../src/client/internal/doubt.ts"
+import { makeRunCall, resolveUnknownOutcome } from "../../src/client/internal/call.ts"
+import { Halt } from "../../src/Halt.ts"
+import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Placement } from "../../src/nodes/Placement.ts"
-import { Halt } from "../../src/Halt.ts"
-import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
 import { NotReady, Overloaded } from "../../src/rpc/RpcError.ts"
-import { carried, connectionTo, losing, refusing } from "./connections.ts"
+import { rawCall, connectionTo, losing, refusing } from "./connections.ts"
 
 const lost = new UnknownOutcome({ service: "Execute", node: "a" })
 const noLeader = new Unavailable({ reason: "NoLeader" })
@@ -25,15 +24,15 @@ it("[CL15] a write is in doubt when one attempt broke, whatever another node say
   const expired = new SessionExpired({ session: "s" })
   const unacknowledged = new TooManyUnacknowledged({ session: "s", max: 1024 })
   for (const error of [noLeader, full, expired, unacknowledged]) {
-    assert.strictEqual(outcomeOf("Execute", lost, error), lost)
-    assert.strictEqual(outcomeOf("Execute", undefined, error), error)
+    assert.strictEqual(resolveUnknownOutcome("Execute", lost, error), lost)
+    assert.strictEqual(resolveUnknownOutcome("Execute", undefined, error), error)
   }
 })
 
 it("[CL15] what a write came to is the same for all attempts", () => {
   const mismatch = { _tag: "RevisionMismatch" }
-  assert.strictEqual(outcomeOf("Execute", lost, mismatch), mismatch)
-  assert.strictEqual(outcomeOf("Thumbnail", lost, noLeader), noLeader)
+  assert.strictEqual(resolveUnknownOutcome("Execute", lost, mismatch), mismatch)
+  assert.strictEqual(resolveUnknownOutcome("Thumbnail", lost, noLeader), noLeader)
 })
 
 const handedBack = (started: boolean) =>
@@ -45,14 +44,14 @@ it.effect.each([
   ["handed it back before", handedBack(false), undefined]
 ] as const)(
   "[CL9] [CL15] an answer says whether a node that %s may have run it",
-  ([, end, doubt]) =>
+  ([, end, unknownOutcome]) =>
     Effect.gen(function* () {
       const answer = yield* call("Execute").pipe(
         Effect.provide(nodes(connectionTo("a", end), connectionTo("b")))
       )
-      assert.strictEqual(answer.doubt?._tag, doubt)
-      if (doubt !== undefined)
-        assert.deepInclude(answer.doubt, { node: "node-a", idempotencyKey: "k" })
+      assert.strictEqual(answer.unknownOutcome?._tag, unknownOutcome)
+      if (unknownOutcome !== undefined)
+        assert.deepInclude(answer.unknownOutcome, { node: "node-a", idempotencyKey: "k" })
     })
 )
 
@@ -67,14 +66,14 @@ it.effect("[CL15] a call under which two nodes were lost names both", () =>
 
 /** Calls the service, and gives the answer as it came. */
 const call = Effect.fnUntraced(function* (service: string) {
-  const carryOut = yield* Caller.make
+  const runCall = yield* makeRunCall
   const form = {
     target: { service, mode: "bytes" },
     codecs: { decode: Effect.succeed },
     body: new Uint8Array()
   } as const
-  const answering = carried(
-    carryOut,
+  const answering = rawCall(
+    runCall,
     { form, isLoad: true, repeat: "keyed" },
     { idempotencyKey: "k" }
   )

@@ -6,12 +6,12 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { type CallError, UnknownOutcome } from "../../src/client/CallError.ts"
-import type { Ask } from "../../src/client/internal/remoteDocuments.ts"
+import type { CallDetailed } from "../../src/client/internal/remoteDocuments.ts"
 import * as WriteBatcher from "../../src/client/internal/writeBatcher.ts"
 import { DeadlineExceeded, Overloaded } from "../../src/rpc/RpcError.ts"
 
 type Answer = Effect.Effect<
-  { readonly value: ReadonlyArray<unknown>; readonly doubt: CallError | undefined },
+  { readonly value: ReadonlyArray<unknown>; readonly unknownOutcome: CallError | undefined },
   CallError
 >
 
@@ -24,7 +24,7 @@ const sending = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       sent.push({ count: (commands as ReadonlyArray<Uint8Array>).length, timeout })
       return answer(commands)
-    })) as unknown as Ask
+    })) as unknown as CallDetailed
   return { sent, write: yield* WriteBatcher.make(ask) }
 })
 
@@ -32,7 +32,7 @@ const written = (id: string) => ({ _tag: "Written", version: 1, matched: 1, modi
 const answered: (commands: ReadonlyArray<Uint8Array>) => Answer = (commands) =>
   Effect.succeed({
     value: commands.map((command) => written(String(command[0]))),
-    doubt: undefined
+    unknownOutcome: undefined
   })
 const command = (number: number, bytes = 10) => new Uint8Array(bytes).fill(number)
 const together = { concurrency: "unbounded" } as const
@@ -84,7 +84,7 @@ it.effect("[DB24] one that is refused or given up changes nothing for the others
         value: commands.map((command) =>
           command[0] === 2 ? new Overloaded({ retryAfterMs: 1, reason: "log" }) : written("x")
         ),
-        doubt: undefined
+        unknownOutcome: undefined
       })
     )
     const fibers = yield* Effect.forEach([1, 2, 3], (number) =>
@@ -123,9 +123,13 @@ it.effect("[DB24] [CL15] a request in doubt says for each write how to ask again
 
 it.effect("[DB24] [CL15] a write that is refused after an attempt in doubt is in doubt", () =>
   Effect.gen(function* () {
-    const doubt = new UnknownOutcome({ service: "ExecuteAll", node: "a", idempotencyKey: "call" })
+    const unknownOutcome = new UnknownOutcome({
+      service: "ExecuteAll",
+      node: "a",
+      idempotencyKey: "call"
+    })
     const { write } = yield* sending(() =>
-      Effect.succeed({ value: [new Unavailable({ reason: "NoLeader" })], doubt })
+      Effect.succeed({ value: [new Unavailable({ reason: "NoLeader" })], unknownOutcome })
     )
     const error = yield* Effect.flip(write("k1", command(1), 1000))
     assert.deepInclude(error, { _tag: "UnknownOutcome", idempotencyKey: "k1" })
@@ -155,7 +159,7 @@ it.effect("[DB24] nobody waits for a client that has ended, or a request that br
     const broken = yield* sending(() => Effect.die("broken"))
     const exit = yield* Effect.exit(broken.write("k4", command(1), 1000))
     assert.isTrue(Exit.hasDies(exit))
-    const short = yield* sending(() => Effect.succeed({ value: [], doubt: undefined }))
+    const short = yield* sending(() => Effect.succeed({ value: [], unknownOutcome: undefined }))
     const missing = yield* Effect.flip(short.write("k5", command(1), 1000))
     assert.deepInclude(missing, { _tag: "UnknownOutcome", idempotencyKey: "k5" })
   }).pipe(Effect.scoped)

@@ -23,7 +23,7 @@ export const giveUp = (operation: Operation<never>): Effect.Effect<void> =>
  * at the end of the turn. A caller that is alone has nothing to wait for: what it begins after its answer
  * leaves at once.
  */
-export class Gathering {
+export class BatchScheduler {
   /** Sends what has begun. */
   readonly #send: () => void
   readonly #hasBegun: () => boolean

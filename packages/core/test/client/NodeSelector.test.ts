@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import * as Caller from "../../src/client/internal/caller.ts"
+import { makeRunCall } from "../../src/client/internal/call.ts"
 import { ConnectionPool, type Unreachable } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Placement } from "../../src/nodes/Placement.ts"
@@ -13,7 +13,7 @@ import { Halt } from "../../src/Halt.ts"
 import { DialFailed, FrameTooLarge } from "../../src/transport/Transport.ts"
 import { address } from "../cloud/cloud.ts"
 import { nodeId, reportOf, service } from "../cloud/support.ts"
-import { carried, connectionTo } from "./connections.ts"
+import { rawCall, connectionTo } from "./connections.ts"
 
 const gone = new DialFailed({ address: address(7403), reason: "nothing listens there" })
 const webServer = new FrameTooLarge({ remote: address(7403), bytes: 0x48545450, maxBytes: 1 })
@@ -91,13 +91,13 @@ const overload = Effect.fnUntraced(function* (name: string, retryAfterMs: number
 
 /** A write that whoever gets it answers. */
 const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: number }) {
-  const carryOut = yield* Caller.make
+  const runCall = yield* makeRunCall
   const form = {
     target: { service: "Execute", mode: "bytes" },
     codecs: { decode: Effect.succeed },
     body: new Uint8Array()
   } as const
-  return yield* carried(carryOut, { form, isLoad: true, repeat: "keyed" }, { timeout: timeoutMs })
+  return yield* rawCall(runCall, { form, isLoad: true, repeat: "keyed" }, { timeout: timeoutMs })
 }, Effect.scoped)
 
 /** Connections to these nodes, and none to those that are `dialled`. Of the others, the one at port 7403 does not run. */
@@ -106,14 +106,14 @@ const connectedTo = (
   dialled: Array<string> = [],
   why: Unreachable["why"] = gone
 ) => {
-  const links = new Map(names.map((name) => [nodeId(name), connectionTo(name)]))
+  const connections = new Map(names.map((name) => [nodeId(name), connectionTo(name)]))
   return Placement.layer.pipe(
     Layer.merge(SecureRandom.layerWebCrypto),
     Layer.provideMerge(NodeTable.layer),
     Layer.provide(Halt.layer),
     Layer.merge(
       Layer.mock(ConnectionPool, {
-        connected: () => links,
+        connected: () => connections,
         another: () =>
           Effect.suspend(() => {
             dialled.push(gone.address)

@@ -1,0 +1,397 @@
+/**
+ * One call on its way: through its attempts, within its deadline, to one answer.
+ *
+ * ```
+ *   begin ──▶ place ──▶ attempt ──▶ answered ──▶ the caller
+ *               ▲          │
+ *               │          ▼
+ *               └─────── missed ──▶ the caller, when the rules say that there is no use
+ * ```
+ *
+ * Each step is a plain call, so that a call costs no fiber where nothing has to be waited for but the
+ * answer. What takes time (a probe, a dial, a pause) runs in a fiber of its own. The rules are in
+ * `../pure/Attempts.ts`.
+ */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import { DatabaseServices } from "../../database/DatabaseServices.ts"
+import type { Ticket } from "../../nodes/Placement.ts"
+import type { Repeat } from "../../rpc/Access.ts"
+import {
+  type ClientConnection,
+  type Reply,
+  type Request,
+  RequestLost
+} from "../../rpc/ClientConnection.ts"
+import type { Form } from "../../rpc/codec/ServiceCodec.ts"
+import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import type { RequestHead } from "../../rpc/Wire.ts"
+import type { Address } from "../../transport/Address.ts"
+import { type CallError, UnknownOutcome } from "../CallError.ts"
+import * as RetryBudget from "../pure/RetryBudget.ts"
+import * as RetryPolicy from "../pure/RetryPolicy.ts"
+import * as SeenVersion from "../pure/SeenVersion.ts"
+import type { CallSpec, Deadlines, Expirable, DecodeReply } from "./call.ts"
+import type { NodeSelector, Selection } from "./nodeSelector.ts"
+
+/** What all calls of a client share. */
+export interface ClientState {
+  readonly selector: NodeSelector
+  readonly deadlines: Deadlines
+  readonly budget: RetryBudget.RetryBudget
+  readonly nowMs: () => number
+  /** From 0 to 1. */
+  readonly random: () => number
+  seen: SeenVersion.SeenVersion
+}
+
+/** What the caller wants done. */
+export interface CallPlan {
+  readonly service: string
+  readonly repeat: Repeat
+  readonly call: CallSpec
+  readonly idempotencyKey: string | undefined
+  /** The one node that is asked. */
+  readonly node: Address | undefined
+  readonly startMs: number
+  readonly deadlineMs: number
+}
+
+/** Where nothing was ever there, nothing is waited for as long as for a cloud that is busy. */
+const unreachableMaxMs = 5000
+/** The node ends what it has as well, and knows whether it had begun: so long its word is waited for. */
+const replyGraceMs = 100
+
+export class Call<A, E> implements Request, Expirable {
+  readonly isLoad: boolean
+  readonly opened: Request["opened"]
+  deadlineMs: number
+  timerIndex = -1
+  body: Uint8Array
+  readonly #shared: ClientState
+  readonly #plan: CallPlan
+  readonly #context: Context.Context<never>
+  readonly #decodeReply: DecodeReply<A, E>
+  readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
+  #retry: RetryPolicy.State
+  #form: Form
+  /** The node that is asked, while it has not answered. */
+  #connection: ClientConnection | undefined
+  #ticket: Ticket | undefined
+  #id = 0
+  /** Whether the request has left, or still waits for room. */
+  #isSent = false
+  /** What is waited for beside an answer. */
+  #fiber: Fiber.Fiber<unknown, unknown> | undefined
+  /** Once an attempt may have run, no later refusal says that the call did not start. */
+  #unknownOutcome: CallError | undefined
+  #lastError: CallError | undefined
+  #firstLostNode: NodeId | undefined
+  #isDone = false
+
+  constructor(
+    shared: ClientState,
+    plan: CallPlan,
+    context: Context.Context<never>,
+    decodeReply: DecodeReply<A, E>,
+    resume: (effect: Effect.Effect<A, E | CallError>) => void
+  ) {
+    this.#shared = shared
+    this.#plan = plan
+    this.#context = context
+    this.#decodeReply = decodeReply
+    this.#resume = resume
+    this.isLoad = plan.call.isLoad
+    this.opened = plan.call.opened
+    this.deadlineMs = plan.deadlineMs
+    this.#retry = RetryPolicy.initial(plan.repeat, {
+      isDatabase: DatabaseServices.requests.has(plan.service)
+    })
+    this.#form = plan.call.form
+    this.body = this.#form.body
+  }
+
+  begin(): void {
+    const { budget, deadlines, selector } = this.#shared
+    const { node, service, startMs } = this.#plan
+    if (this.deadlineMs <= startMs) return this.#end(Effect.fail(this.#deadlineExceeded()))
+    RetryBudget.called(budget, startMs)
+    deadlines.add(this)
+    if (node !== undefined)
+      return this.#await(selector.connectTo(service, node), (selection) => this.#attempt(selection))
+    const selection = selector.selectNow(service, startMs)
+    if (selection === undefined) this.#selectNode()
+    else this.#attempt(selection)
+  }
+
+  /** The caller has gone. */
+  interrupt(): void {
+    if (this.#isDone) return
+    this.#close()
+    this.#cancelAttempt()
+  }
+
+  #selectNode(): void {
+    const { selector } = this.#shared
+    const selection = selector.select(this.#plan.service, this.#retry.exclude)
+    this.#await(selection, (selection) => this.#attempt(selection))
+  }
+
+  /** Goes on with what `effect` gives, or with why there is none. */
+  #await<B>(effect: Effect.Effect<B, AttemptFailed | CallError>, next: (value: B) => void): void {
+    const fiber = Effect.runForkWith(this.#context)(effect)
+    this.#fiber = fiber
+    fiber.addObserver((exit) => {
+      this.#fiber = undefined
+      if (exit._tag === "Success") return next(exit.value)
+      if (this.#isDone) return
+      const reason = exit.cause.reasons[0]
+      if (reason?._tag !== "Fail") return this.#end(Effect.failCause(exit.cause as never))
+      if (reason.error instanceof AttemptFailed) this.#retryOrFail(reason.error)
+      else this.#end(Effect.fail(reason.error))
+    })
+  }
+
+  #attempt({ ticket, to }: Selection): void {
+    if (this.#isDone) return ticket?.done({ _tag: "Refused" })
+    this.#ticket = ticket
+    const { form, payload, typed } = this.#plan.call
+    if (typed === undefined || typed.takesCompact(to)) return this.#send(to, form)
+    this.#await(Effect.result(typed.encode(payload, to)), (encoded) => {
+      if (this.#isDone) return
+      if (encoded._tag === "Success") this.#send(to, encoded.success)
+      else this.#endAttempt(fromRejection(to.node, this.#identity(), encoded.failure))
+    })
+  }
+
+  #send(to: ClientConnection, form: Form): void {
+    this.#form = form
+    this.body = form.body
+    this.#connection = to
+    this.#isSent = false
+    const id = to.send(this)
+    if (id === undefined) this.failed(new RequestLost({ node: to.node, started: false }))
+    else this.#id = id
+  }
+
+  // As a request of a connection.
+
+  get mayLeave(): (() => boolean) | undefined {
+    // Who has nowhere else to go waits for a node that only pauses.
+    return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
+      ? this.#shared.selector.hasChoice
+      : undefined
+  }
+
+  head(): RequestHead {
+    const { nowMs, seen } = this.#shared
+    this.#isSent = true
+    return {
+      target: this.#form.target,
+      size: this.body.length,
+      remainingMs: Math.max(0, this.#plan.deadlineMs - nowMs()),
+      log: seen.log,
+      seen: seen.version,
+      idempotencyKey: this.#plan.idempotencyKey
+    }
+  }
+
+  answered(reply: Reply): void {
+    const shared = this.#shared
+    const { load, refusal } = reply.head
+    if (refusal !== undefined && !this.#isDone) return this.#rejected(reply, refusal)
+    if (load.version !== shared.seen.version || load.log !== shared.seen.log)
+      shared.seen = SeenVersion.update(shared.seen, load, shared.nowMs())
+    // The last reply of a stream.
+    if (this.#isDone) return
+    this.#ticket?.done(
+      answered,
+      load.meanMs === undefined ? undefined : { load, meanMs: load.meanMs }
+    )
+    this.#connection = undefined
+    this.#end(this.#decode(reply))
+  }
+
+  #rejected(reply: Reply, refusal: Refusal): void {
+    const to = this.#connection!
+    this.#connection = undefined
+    if (this.#plan.call.typed?.learn(to, this.#form, reply) === true)
+      this.#attempt({ to, ticket: this.#ticket })
+    else this.#endAttempt(fromRejection(to.node, this.#identity(), refusal))
+  }
+
+  failed({ started }: RequestLost): void {
+    const to = this.#connection!
+    to.cancel(this.#id)
+    this.#endAttempt(fromLostConnection(to.node, this.#identity(), started))
+  }
+
+  // As one of those that have a deadline.
+
+  expire(): void {
+    if (
+      this.#connection !== undefined &&
+      this.#isSent &&
+      this.deadlineMs === this.#plan.deadlineMs
+    ) {
+      this.deadlineMs += replyGraceMs
+      return this.#shared.deadlines.add(this)
+    }
+    const error = this.#deadlineExceeded()
+    this.#close()
+    this.#cancelAttempt()
+    this.#resume(Effect.fail(error))
+  }
+
+  /** Reports the outcome to Placement. A plain error is final: it ends the call without a retry. */
+  #endAttempt(failure: NodeFailure | Refusal): void {
+    const ticket = this.#ticket
+    this.#connection = undefined
+    this.#ticket = undefined
+    if (failure instanceof AttemptFailed) {
+      ticket?.done(failure.outcome)
+      return this.#retryOrFail(failure)
+    }
+    const ran = failure._tag === "ServiceFailed"
+    ticket?.done({ _tag: ran || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused" })
+    this.#end(Effect.fail(ran ? failure : (this.#unknownOutcome ?? failure)))
+  }
+
+  #retryOrFail({ error, node, outcome }: AttemptFailed): void {
+    const { budget, nowMs, selector, random } = this.#shared
+    if (outcome._tag === "Failed" && outcome.reason !== "NotSent") this.#unknownOutcome ??= error
+    if (outcome._tag !== "NoNodeAvailable") this.#lastError = error
+    // It has nowhere else to go.
+    if (this.#plan.node !== undefined) return this.#end(Effect.fail(error))
+    const now = nowMs()
+    const giveUpMs = selector.hasReachedCloud() ? Infinity : this.#plan.startMs + unreachableMaxMs
+    const [state, decision] = RetryPolicy.step(this.#retry, node, outcome, {
+      remainingMs: Math.min(this.#plan.deadlineMs, giveUpMs) - now,
+      random: random(),
+      spend: () => RetryBudget.spend(budget, now)
+    })
+    this.#retry = state
+    const lostNode = outcome._tag === "Failed" && outcome.reason === "NodeLost" ? node : undefined
+    this.#firstLostNode ??= lostNode
+    switch (decision._tag) {
+      case "GiveUp":
+        return this.#end(Effect.fail(this.#unknownOutcome ?? this.#lastError ?? error))
+      case "Ambiguous":
+        return this.#end(Effect.fail(this.#lostTwice(lostNode) ?? this.#unknownOutcome ?? error))
+      case "Wait":
+        return this.#await(Effect.sleep(decision.ms), () => this.#isDone || this.#selectNode())
+      case "TryAnotherNode":
+        return this.#selectNode()
+    }
+  }
+
+  /** Why the call goes to no third node, if two were lost while they had it. */
+  #lostTwice(node: NodeId | undefined): CallError | undefined {
+    const before = this.#firstLostNode
+    return before !== undefined && node !== undefined && before !== node
+      ? new UnknownOutcome({ ...this.#identity(), node, before })
+      : undefined
+  }
+
+  /** Stops what is under way. */
+  #cancelAttempt(): void {
+    this.#connection?.cancel(this.#id)
+    this.#connection = undefined
+    this.#ticket?.done({ _tag: "Refused" })
+    this.#fiber?.interruptUnsafe()
+  }
+
+  #close(): void {
+    this.#isDone = true
+    this.#shared.deadlines.delete(this)
+  }
+
+  #end(result: Effect.Effect<A, E | CallError>): void {
+    this.#close()
+    this.#resume(result)
+  }
+
+  /** A defect is its caller's, and not that of the connection. */
+  #decode(reply: Reply): Effect.Effect<A, E> {
+    try {
+      return this.#decodeReply(reply, this.#form, this.#unknownOutcome)
+    } catch (defect) {
+      return Effect.die(defect)
+    }
+  }
+
+  #identity(): CallIdentity {
+    const { idempotencyKey, service } = this.#plan
+    return idempotencyKey === undefined ? { service } : { service, idempotencyKey }
+  }
+
+  #deadlineExceeded(): DeadlineExceeded {
+    const started =
+      this.#unknownOutcome !== undefined || (this.#connection !== undefined && this.#isSent)
+    return new DeadlineExceeded({ ...this.#identity(), started })
+  }
+}
+
+const answered = { _tag: "Answered" } as const
+
+export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
+  readonly node: NodeId | undefined
+  readonly outcome: O
+  /** What the caller gets if nothing is left to try. */
+  readonly error: CallError
+
+  constructor(node: NodeId | undefined, outcome: O, error: CallError) {
+    this.node = node
+    this.outcome = outcome
+    this.error = error
+  }
+}
+
+type NodeFailure = AttemptFailed<RetryPolicy.NodeOutcome>
+
+/** Identifies the call in an error. */
+interface CallIdentity {
+  readonly service: string
+  readonly idempotencyKey?: string
+}
+
+/** What a refusal says about the call. A `Refusal` is its final answer. */
+const fromRejection = (
+  node: NodeId,
+  call: CallIdentity,
+  refusal: Refusal
+): NodeFailure | Refusal => {
+  switch (refusal._tag) {
+    case "NotReady":
+      return refusal.started === true
+        ? new AttemptFailed(
+            node,
+            { _tag: "Failed", reason: "Aborted" },
+            new UnknownOutcome({ ...call, node })
+          )
+        : new AttemptFailed(node, { _tag: "Refused", permanent: false }, refusal)
+    case "Draining":
+      return new AttemptFailed(node, { _tag: "Refused", permanent: false }, refusal)
+    case "Overloaded":
+      return new AttemptFailed(
+        node,
+        { _tag: "Overloaded", retryAfterMs: refusal.retryAfterMs },
+        refusal
+      )
+    case "VersionMismatch":
+    case "ServiceNotFound":
+      return new AttemptFailed(node, { _tag: "Refused", permanent: true }, refusal)
+    default:
+      return refusal
+  }
+}
+
+/** What a lost connection says about the call. */
+const fromLostConnection = (node: NodeId, call: CallIdentity, started: boolean): NodeFailure =>
+  new AttemptFailed(
+    node,
+    { _tag: "Failed", reason: started ? "NodeLost" : "NotSent" },
+    new UnknownOutcome({ ...call, node })
+  )

@@ -1,0 +1,238 @@
+/**
+ * Finds the node for the next attempt of a call, and a connection to it.
+ *
+ * `selectNow` says at once where nothing has to be waited for, as for nearly all calls. `select` probes and
+ * dials: a node is taken from those that are connected, and while none of them will do, one more is
+ * dialled.
+ */
+import * as Effect from "effect/Effect"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { isWrite } from "../../database/DatabaseServices.ts"
+import { ConnectionPool, type Unreachable } from "../../nodes/ConnectionPool.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import { NoNodeAvailable, Placement, type Ticket } from "../../nodes/Placement.ts"
+import type { ClientConnection } from "../../rpc/ClientConnection.ts"
+import { NotAuthorized, ServiceNotFound, type VersionMismatch } from "../../rpc/RpcError.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import * as Address from "../../transport/Address.ts"
+import { type CallError, CloudUnreachable } from "../CallError.ts"
+import { AttemptFailed } from "./attempts.ts"
+
+/** Where an attempt goes. The ticket counts as a request under way until it is done. */
+export interface Selection {
+  readonly to: ClientConnection
+  readonly ticket: Ticket | undefined
+}
+
+export interface NodeSelector {
+  /** The fast path. Returns `undefined` if the choice needs a probe or a dial. */
+  readonly selectNow: (service: string, nowMs: number) => Selection | undefined
+  /** Probes and dials as needed. Fails if no node outside `exclude` can take the request now. */
+  readonly select: (
+    service: string,
+    exclude: ReadonlySet<NodeId>
+  ) => Effect.Effect<Selection, AttemptFailed>
+  /** Connects to the address that the caller chose, bypassing Placement. */
+  readonly connectTo: (
+    service: string,
+    address: Address.Address
+  ) => Effect.Effect<Selection, CallError>
+  /** Whether more than one node is up and ready. */
+  readonly hasChoice: () => boolean
+  /** Whether `select` has ever found a connected node, or one that accepted a dial but was too busy to reply. */
+  readonly hasReachedCloud: () => boolean
+}
+
+export const makeNodeSelector = Effect.gen(function* () {
+  const pool = yield* ConnectionPool
+  const table = yield* NodeTable
+  const placement = yield* Placement
+  const scope = yield* Effect.scope
+  /** Some node was connected once, or took a connection and was too busy to speak. */
+  let reached = false
+
+  const selectionOf = (ticket: Ticket): Selection | undefined => {
+    const to = pool.connected().get(ticket.node)
+    if (to === undefined) ticket.done({ _tag: "Refused" })
+    return to === undefined ? undefined : { to, ticket }
+  }
+
+  const selectNow = (service: string, nowMs: number): Selection | undefined => {
+    const candidates = isWrite(service) ? connectedLeader(pool, table) : pool.connected()
+    if (candidates === undefined) return undefined
+    const ticket = placement.pickNow?.(service, candidates, nowMs)
+    return ticket === undefined ? undefined : selectionOf(ticket)
+  }
+
+  /** Interrupted only while it waits, or a ticket would count for ever. */
+  const select = (
+    service: string,
+    exclude: ReadonlySet<NodeId>
+  ): Effect.Effect<Selection, AttemptFailed> =>
+    Effect.uninterruptibleMask((restore) =>
+      Effect.gen(function* () {
+        const pickAmong = Effect.fnUntraced(function* (candidates: ReadonlySet<NodeId>) {
+          const picked = yield* Effect.result(
+            restore(placement.pick(service, { exclude, candidates, probe: probe(pool, service) }))
+          )
+          if (picked._tag === "Failure") return picked.failure
+          return selectionOf(picked.success) ?? new NoNodeAvailable({ service, tried: [] })
+        })
+        while (true) {
+          const candidates = new Set(pool.connected().keys())
+          reached ||= candidates.size > 0
+          const leader = isWrite(service) ? leaderOf(table, exclude) : undefined
+          if (leader !== undefined && candidates.has(leader)) {
+            const selection = yield* pickAmong(new Set([leader]))
+            if (!(selection instanceof NoNodeAvailable)) return selection
+          } else if (leader !== undefined) {
+            // The next write goes there; this one does not wait for the connection.
+            yield* restore(Effect.forkIn(Effect.ignore(pool.node(leader)), scope))
+          }
+          const selection = yield* pickAmong(candidates)
+          if (!(selection instanceof NoNodeAvailable)) return selection
+          const hiding = nodeHidingServices(service, pool, table, exclude)
+          if (hiding !== undefined) return { to: hiding, ticket: undefined }
+          yield* Effect.mapError(restore(pool.another(exclude)), (failedDials) => {
+            reached ||= failedDials.some(({ why }) => !notANodeErrors.has(why._tag))
+            for (const node of exclude) candidates.delete(node)
+            return explainNoNode(selection, candidates, failedDials, table)
+          })
+        }
+      })
+    )
+
+  /** The node at this address, which the caller has chosen. */
+  const connectTo = (
+    service: string,
+    address: Address.Address
+  ): Effect.Effect<Selection, CallError> =>
+    Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.to), {
+      onSuccess: (to) => ({ to, ticket: undefined }),
+      onFailure: (why) => unreachable(service, [{ address, why }])
+    })
+
+  return {
+    connectTo,
+    hasChoice: () => hasChoiceIn(table),
+    hasReachedCloud: () => reached,
+    select,
+    selectNow
+  } satisfies NodeSelector
+})
+
+const probe = (pool: ConnectionPool["Service"], service: string) => (node: NodeId) =>
+  Effect.gen(function* () {
+    const to = yield* Effect.fromNullishOr(pool.connected().get(node))
+    const load = yield* to.probe(service)
+    return { load, meanMs: load.meanMs }
+  })
+
+const connectedLeader = (pool: ConnectionPool["Service"], table: NodeTable["Service"]) => {
+  const leader = leaderOf(table, noNodes)
+  return leader !== undefined && pool.connected().has(leader) ? new Set([leader]) : undefined
+}
+
+/** Nothing listens there, or another kind of server does. */
+const notANodeErrors: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
+
+/** What leaves no hope for a process that one node refuses. */
+const rejectedOrDownErrors: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
+
+const noNodes: ReadonlySet<NodeId> = new Set()
+
+/** Whether more than one node could take a request. */
+const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
+  let ready = 0
+  for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values())
+    if (status === "up" && info.state === "ready" && ++ready > 1) return true
+  return false
+}
+
+/**
+ * A node that keeps quiet about services which this client may not call, and says nothing of this one: it is
+ * asked, and says why, so that no other has to be tried.
+ */
+const nodeHidingServices = (
+  service: string,
+  pool: ConnectionPool["Service"],
+  { nodes }: NodeTable["Service"],
+  exclude: ReadonlySet<NodeId>
+) => {
+  const views = SubscriptionRef.getUnsafe(nodes)
+  for (const [node, connection] of pool.connected()) {
+    const listed = views.get(node)?.info.services
+    if (connection.tellsPart && !exclude.has(node) && !listed?.some(({ name }) => name === service))
+      return connection
+  }
+  return undefined
+}
+
+/** A write goes to who leads the log, as far as anybody knows; any other node would forward it. */
+const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => {
+  for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
+    const { node, role, state } = info
+    const leads = role === "leader" && state === "ready" && status === "up"
+    if (leads && !exclude.has(node)) return node
+  }
+  return undefined
+}
+
+/**
+ * Nobody is left, as placement says of those that are connected, and the other addresses of theirs.
+ * It is final when the reachable nodes lack the service, or speak another version.
+ */
+const explainNoNode = (
+  { retryAfterMs, service, tried }: NoNodeAvailable,
+  candidates: ReadonlySet<NodeId>,
+  failedDials: ReadonlyArray<Unreachable>,
+  table: NodeTable["Service"]
+): AttemptFailed => {
+  const views = SubscriptionRef.getUnsafe(table.nodes)
+  const services = Array.from(candidates).flatMap((node) => views.get(node)?.info.services ?? [])
+  const offered = [...new Set(services.map(({ name }) => name))]
+  if (offered.length > 0 && !offered.includes(service)) {
+    return noNodeAvailable(new ServiceNotFound({ service, offered }), { permanent: true })
+  }
+  const error = unreachable(service, failedDials)
+  if (candidates.size === 0 && error._tag !== "CloudUnreachable")
+    return noNodeAvailable(error, { permanent: true })
+  // What an address answered says more of its node than that it is not connected.
+  const dialled = new Set<string>(failedDials.map(({ address }) => address))
+  const skipped = tried.filter(({ node }) => !dialled.has(views.get(node)?.info.address ?? ""))
+  return noNodeAvailable(
+    new CloudUnreachable({ service, tried: [...skipped, ...dialErrors(failedDials)] }),
+    {
+      permanent: false,
+      ...(retryAfterMs !== undefined && { retryAfterMs })
+    }
+  )
+}
+
+const noNodeAvailable = (
+  error: CallError,
+  outcome: { readonly permanent: boolean; readonly retryAfterMs?: number }
+) => new AttemptFailed(undefined, { _tag: "NoNodeAvailable", ...outcome }, error)
+
+/** What each address answered; when all speak another version, or refuse this process, just that. */
+const unreachable = (
+  service: string,
+  failedDials: ReadonlyArray<Unreachable>
+): CloudUnreachable | NotAuthorized | VersionMismatch => {
+  const refused = failedDials.find(
+    ({ why }) => why._tag === "HelloRefused" && why.passes !== true
+  )?.why
+  if (
+    refused?._tag === "HelloRefused" &&
+    failedDials.every(({ why }) => why === refused || rejectedOrDownErrors.has(why._tag))
+  )
+    return new NotAuthorized({ service, reason: refused.reason })
+  const mismatch = failedDials.find(({ why }) => why._tag === "VersionMismatch")?.why
+  return mismatch?._tag === "VersionMismatch" &&
+    failedDials.every(({ why }) => why._tag === "VersionMismatch")
+    ? mismatch
+    : new CloudUnreachable({ service, tried: dialErrors(failedDials) })
+}
+
+const dialErrors = (failedDials: ReadonlyArray<Unreachable>): CloudUnreachable["tried"] =>
+  failedDials.map(({ address, why }) => ({ node: address, why: why.message }))
