@@ -75,7 +75,7 @@ export {
 export * from "./database/DatabaseServices.ts"
 export { PublicServices, StatsService } from "./cloud/PublicServices.ts"
 export * from "./rpc/RpcError.ts"
-export { CurrentRequest, handBack, timeLeft } from "./rpc/RequestContext.ts"
+export { CurrentRequest, handBack, redirect, timeLeft } from "./rpc/RequestContext.ts"
 export { protocol, release } from "./rpc/Handshake.ts"
 export type { Limits } from "./rpc/pure/AdmissionState.ts"
 export * as Service from "./rpc/Service.ts"

@@ -51,13 +51,13 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
       Effect.gen(function* () {
         const client = yield* RpcTest.makeClient(ImageServices)
         const data = distinctPicture(1)
-        const encrypt = Service.traits(Encrypt).bytes
+        const encrypt = Service.optionsOf(Encrypt).bytes
         const payload = yield* encrypt.decode(data, ['{"bits":4}'])
         const reply = yield* encrypt.encode(yield* client.Encrypt(payload))
         const { file, key } = yield* Envelope.split(reply)
         assert.isTrue(same(yield* openImage(file, key), data))
 
-        const hide = Service.traits(Hide).bytes
+        const hide = Service.optionsOf(Hide).bytes
         const sealed = yield* Envelope.seal(data)
         const hidden = yield* hide.encode(
           yield* client.Hide(yield* hide.decode(Envelope.toBytes(sealed), []))
@@ -158,7 +158,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
 describe("what the cloud is told", () => {
   it("[IM1] both may be sent again, one per core", () => {
     for (const service of [Encrypt, Hide]) {
-      assert.deepInclude(Service.traits(service), { repeat: "pure", concurrency: "cores" })
+      assert.deepInclude(Service.optionsOf(service), { repeat: "pure", concurrency: "cores" })
     }
   })
 

@@ -78,7 +78,7 @@ test.effect("[LI4] at byte level a cover of any size may end the data", () =>
       [Hide, "file"]
     ] as const) {
       const decode = (cover: object) =>
-        Service.traits(service).bytes.decode(data, [JSON.stringify({ cover })])
+        Service.optionsOf(service).bytes.decode(data, [JSON.stringify({ cover })])
       assert.deepStrictEqual(yield* decode({ bytes: 20_000, size: "fit" }), {
         [field]: data.subarray(0, 10),
         options

@@ -20,7 +20,7 @@ import { isClientName } from "../transport/Proof.ts"
 import type { Identity } from "../rpc/Access.ts"
 import { redirectUnavailable, serveRead } from "../database/internal/redirect.ts"
 import { LeaveLog } from "../log/LogServices.ts"
-import { handBack, timeLeft } from "../rpc/RequestContext.ts"
+import { redirect, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 
 /** Where the names are kept: each is the id of a document. */
@@ -117,7 +117,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
           "distri/Refuse": Effect.fnUntraced(
             function* ({ name }) {
               // It would be cut off before it hears that it is refused.
-              if (name === nodeName(own)) return yield* handBack("a node does not refuse itself")
+              if (name === nodeName(own)) return yield* redirect("a node does not refuse itself")
               if (name.startsWith(ofNode)) yield* takeOut(name.slice(ofNode.length))
               const timeout = yield* timeLeft
               yield* documents

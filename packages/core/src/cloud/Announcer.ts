@@ -21,7 +21,7 @@ import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { meshMax } from "../log/raft/pure/Circles.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
-import type { Asking } from "../rpc/Access.ts"
+import type { Principal } from "../rpc/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
 import { pause } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
@@ -64,7 +64,7 @@ interface Client {
  */
 export const make = Effect.fnUntraced(function* (
   own: NodeId,
-  mayCall: (service: string, caller: Asking) => boolean = () => true
+  mayCall: (service: string, caller: Principal) => boolean = () => true
 ) {
   const { nodes } = yield* NodeTable
   const { lookAtSelf, refresh, tellAll } = yield* makeTelling(own, mayCall)
@@ -100,7 +100,7 @@ export const make = Effect.fnUntraced(function* (
   return (
     connection: Connection,
     protocol: number,
-    caller: Asking = localCaller
+    caller: Principal = localCaller
   ): Effect.Effect<never> =>
     Effect.callback(() => {
       const client = {
@@ -125,7 +125,7 @@ export const make = Effect.fnUntraced(function* (
 /** What is told to one client, and when it is told no more than that the node is alive. */
 const makeTelling = Effect.fnUntraced(function* (
   own: NodeId,
-  mayCall: (service: string, caller: Asking) => boolean
+  mayCall: (service: string, caller: Principal) => boolean
 ) {
   const { heardAtMs: lastHeardAtMs, nodes } = yield* NodeTable
   const clock = yield* Clock.Clock
@@ -196,7 +196,7 @@ const makeTelling = Effect.fnUntraced(function* (
 })
 
 /** What a client may hear of a report. Memoized, since `tell` knows a repeat by its identity. */
-const makeToldOf = (mayCall: (service: string, caller: Asking) => boolean) => {
+const makeToldOf = (mayCall: (service: string, caller: Principal) => boolean) => {
   const partOf = memoize((info: UpdateInfo) =>
     UpdateInfo.forStrangers(
       info,
@@ -218,8 +218,8 @@ const toldToNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
     .slice(0, meshMax + 1)
 }
 
-const stranger: Asking = { identity: { _tag: "Anonymous" } }
-const localCaller: Asking = { ...stranger, isLocal: true }
+const stranger: Principal = { identity: { _tag: "Anonymous" } }
+const localCaller: Principal = { ...stranger, isLocal: true }
 
 const alive = { head: encodeAlive(), body: new Uint8Array() }
 

@@ -41,7 +41,7 @@ const leaveLogMax = Duration.seconds(8)
 const leaveMax = "2 seconds"
 
 /**
- * Drains `router`. `announce` tells nodes and clients that this node leaves; `clients` counts
+ * Drains `server`. `announce` tells nodes and clients that this node leaves; `clients` counts
  * their connections. Never fails. Handlers get `drainTimeout` less 5 s for leaving, and a
  * second at least.
  *
@@ -49,12 +49,12 @@ const leaveMax = "2 seconds"
  * @since 0.1.0
  */
 export const drain = Effect.fnUntraced(function* (options: Options) {
-  const { announce, clients, router } = options
+  const { announce, clients, server } = options
   yield* announce
-  yield* router.drain
+  yield* server.drain
   // A client whose handler was interrupted learns it from the end of the connection.
   // Beside the handlers, so that it is done when the node is killed before they end, as by `docker stop` after 10 s.
-  const [isDone] = yield* Effect.all([finish(router, options.drainTimeout), leaveLog(options)], {
+  const [isDone] = yield* Effect.all([finish(server, options.drainTimeout), leaveLog(options)], {
     concurrency: 2
   })
   if (!isDone) return
@@ -65,7 +65,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
 })
 
 interface Options {
-  readonly router: Server["Service"]
+  readonly server: Server["Service"]
   readonly announce: Effect.Effect<void>
   readonly clients: () => number
   /** Another node leads the log, if this one did. */
@@ -105,23 +105,23 @@ const explained =
 
 /** Whether all handlers ended by themselves. */
 const finish = Effect.fnUntraced(function* (
-  router: Server["Service"],
+  server: Server["Service"],
   drainTimeout: Duration.Duration
 ) {
   const max = Duration.max(Duration.subtract(drainTimeout, closingTime), Duration.zero)
-  const idle = yield* router.idle.pipe(
+  const idle = yield* server.idle.pipe(
     explained(
       () =>
-        `this node waits up to ${Duration.format(max)} for ${router.standing().running} requests that run (drainTimeout); give it that time before you kill it, as docker stop --time does`
+        `this node waits up to ${Duration.format(max)} for ${server.requestStats().running} requests that run (drainTimeout); give it that time before you kill it, as docker stop --time does`
     ),
     Effect.timeoutOption(max)
   )
   if (idle._tag === "Some") return true
-  const { running } = router.standing()
+  const { running } = server.requestStats()
   yield* Effect.logWarning(
     `${running} requests still ran after the time for draining; they were interrupted`
   )
-  yield* router.stop
-  yield* Effect.timeoutOption(router.idle, stopMax)
+  yield* server.stop
+  yield* Effect.timeoutOption(server.idle, stopMax)
   return false
 })

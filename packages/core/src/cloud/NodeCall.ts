@@ -8,7 +8,7 @@ import { type Caller, LinkFailed, RaftTransport } from "../log/RaftTransport.ts"
 import { type Unreachable, ConnectionPool } from "../nodes/ConnectionPool.ts"
 import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
-import { type Refusal, VersionMismatch } from "../rpc/RpcError.ts"
+import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
@@ -41,7 +41,7 @@ const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
     refused: "_tag" in why && why._tag === "DialFailed" && why.isRefused === true
   })
 
-const mayHaveStarted = (refusal: Refusal): boolean =>
+const mayHaveStarted = (refusal: RpcError): boolean =>
   refusal._tag === "ServiceFailed" || ("started" in refusal && refusal.started === true)
 
 /** The log reaches the other nodes over the connections that this node has to them anyway. */

@@ -1,7 +1,7 @@
 /**
  * What a node says about itself: its state, its `UpdateInfo` and its `Stats`.
  *
- * Handlers are built before the router that counts for Stats, so the answer to Stats is filled in
+ * Handlers are built before the server that counts for Stats, so the answer to Stats is filled in
  * once the node is put together (`StatsSource`).
  */
 import * as Clock from "effect/Clock"
@@ -137,7 +137,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const log = yield* ReplicatedLog
   const member = yield* LogMember
   const loadOfNode = yield* Load
-  const router = yield* Server
+  const server = yield* Server
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const life = yield* makeLife
   const { address, incarnation, node } = options.self
@@ -150,7 +150,7 @@ export const make = Effect.fnUntraced(function* (options: {
   let seq = options.self.seq + 1
 
   const load = Effect.map(loadOfNode.sample, (sample): LoadInfo => {
-    const { queued, running, waiting } = router.standing()
+    const { queued, running, waiting } = server.requestStats()
     return { ...sample, inFlight: running - waiting, queued }
   })
   const acting = { state: life.state, load, log: member.status }
@@ -166,7 +166,7 @@ export const make = Effect.fnUntraced(function* (options: {
       role: log.role,
       version: digest.version,
       digest: { index: digest.version, value: digest.digest },
-      services: router.services(),
+      services: server.services(),
       protocol,
       clock: yield* Clock.currentTimeMillis
     })
@@ -178,7 +178,7 @@ export const make = Effect.fnUntraced(function* (options: {
     )
 
   const stats = Effect.gen(function* () {
-    const { counters, waiting: _, ...standing } = router.standing()
+    const { counters, waiting: _, ...standing } = server.requestStats()
     const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     return new Stats({
       ...identity,

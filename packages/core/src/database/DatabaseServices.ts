@@ -31,7 +31,7 @@ import { DescribeError, ReadError, WriteError } from "./DatabaseError.ts"
 import { Consistency, Description } from "./Documents.ts"
 import { forCallers } from "./internal/systemCollections.ts"
 import { packed } from "./Packed.ts"
-import type { Asking } from "../rpc/Access.ts"
+import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
 import { redirectAmbiguous, redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
@@ -217,8 +217,8 @@ export class ReadCollection extends Service.make("ReadCollection", {
  * @category predicates
  */
 export const knowsCollections = (
-  mayCall: (service: string, caller: Asking) => boolean,
-  caller: Asking
+  mayCall: (service: string, caller: Principal) => boolean,
+  caller: Principal
 ): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
 
 /**

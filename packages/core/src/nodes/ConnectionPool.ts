@@ -190,7 +190,7 @@ const makeDial = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
-  const { told } = yield* CurrentRefusedNames
+  const { selfRefused } = yield* CurrentRefusedNames
   const isOwnName = (why: OpenError) =>
     why._tag === "HelloRefused" && hello.node !== undefined && why.name === nodeName(hello.node)
   const scope = yield* Effect.scope
@@ -201,7 +201,7 @@ const makeDial = Effect.fnUntraced(function* (
         Effect.suspend(() => {
           const isFirstMismatch = entry.why === undefined || !isMismatch(entry.why)
           book.failed(entry, why, nowMs())
-          if (isOwnName(why)) told.openUnsafe()
+          if (isOwnName(why)) selfRefused.openUnsafe()
           // A client hears it from its calls.
           return isFirstMismatch && hello.node !== undefined && isMismatch(why)
             ? Effect.logWarning(`this node gets nothing from ${entry.address}: ${why.message}`)

@@ -21,7 +21,7 @@ import { type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as Rule from "./pure/Names.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
-import type { Way } from "../rpc/ServerConnection.ts"
+import type { InboundConnection } from "../rpc/ServerConnection.ts"
 
 /**
  * Another process has the name of this node: it answers at `address`.
@@ -64,10 +64,10 @@ export class Names extends Context.Service<
     readonly self: UpdateInfo
     /** A node reports itself on `way`. Fails where its name is another process's. */
     readonly use: (
-      way: Way,
+      way: InboundConnection,
       report: UpdateInfo
     ) => Effect.Effect<void, MalformedFrame | ConnectionLost>
-    readonly end: (way: Way) => void
+    readonly end: (way: InboundConnection) => void
     /** Why this node has nothing to do with the process of `report`, if so. */
     readonly refuses: (report: UpdateInfo) => string | undefined
     /** The node `from` says that the name of this one is used by the process of `report`. */
@@ -120,7 +120,10 @@ const make = Effect.fnUntraced(function* (options: Options) {
 const makeUses = Effect.fnUntraced(function* (self: UpdateInfo, own: () => UpdateInfo) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const uses = new Map<NodeId, { readonly report: UpdateInfo; readonly ways: Set<Way> }>()
+  const uses = new Map<
+    NodeId,
+    { readonly report: UpdateInfo; readonly ways: Set<InboundConnection> }
+  >()
 
   /** The process that has the name of `report`, if it is another one and there. */
   const holderOf = (report: UpdateInfo): UpdateInfo | undefined => {
@@ -152,7 +155,7 @@ const makeUses = Effect.fnUntraced(function* (self: UpdateInfo, own: () => Updat
       return Effect.all(closing, { concurrency: "unbounded", discard: true })
     })
 
-  const end = (way: Way) => {
+  const end = (way: InboundConnection) => {
     for (const [node, { ways }] of uses) if (ways.delete(way) && ways.size === 0) uses.delete(node)
   }
 

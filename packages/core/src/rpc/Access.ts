@@ -93,7 +93,7 @@ export const PeerIdentity = Context.Reference<Identity>("@distri/core/service/Pe
 })
 
 /** What decides whether a caller may call a service. @category models */
-export interface Asking {
+export interface Principal {
   readonly identity: Identity
   /** There is no cloud key, so that nothing is proved of any caller. */
   readonly isLocal?: boolean
@@ -131,7 +131,7 @@ export const identify = (proved: Proof, node: string | undefined): Identity | st
  */
 export const refusalOf = (
   callers: Callers,
-  { identity, isLocal = false }: Asking
+  { identity, isLocal = false }: Principal
 ): string | undefined => {
   if (callers === "nodes")
     return identity._tag === "Node" ? undefined : "this service is for nodes of the cloud only"

@@ -24,10 +24,8 @@ import {
   type Take,
   Transport
 } from "../transport/Transport.ts"
-import * as Body from "./Body.ts"
 import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
-import { inOrder } from "./internal/inOrder.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
 import { CurrentRefusedNames, nodeName, refusalOfName } from "./RefusedNames.ts"
@@ -69,7 +67,7 @@ export interface Request {
    * Asked once the node was silent for 3 s: whether the request is better made again elsewhere.
    * Undefined: it waits as long as the connection lasts.
    */
-  readonly mayLeave: (() => boolean) | undefined
+  readonly canRetryElsewhere: (() => boolean) | undefined
   /** Called when the request leaves. `size` is the body's. */
   readonly head: () => Wire.RequestHead
   readonly answered: (reply: Reply) => void
@@ -218,7 +216,7 @@ const serve = Effect.fnUntraced(function* (
     leave: (id, request) => {
       const { body } = request
       const length = Wire.writeRequest(heads, id, request.head())
-      push(Wire.written, body.length <= Body.inlineMaxBytes ? body : nothing, length)
+      push(Wire.written, body.length <= Wire.inlineMaxBytes ? body : nothing, length)
     },
     open: (id) => ({
       node,
@@ -232,7 +230,7 @@ const serve = Effect.fnUntraced(function* (
 
   const lost = yield* Deferred.make<void>()
   let heardMs = nowMs()
-  const takeAll = inOrder((frame) => pending.take(frame))
+  const takeAll = Wire.inOrder((frame) => pending.take(frame))
   const take: Take<Wire.MalformedFrame> = (frames) => {
     heardMs = nowMs()
     return takeAll(frames)
@@ -334,16 +332,16 @@ export const ask = (
     readonly body: Uint8Array
     readonly remainingMs: number
     readonly isLoad?: boolean
-    readonly mayLeave?: () => boolean
+    readonly canRetryElsewhere?: () => boolean
     readonly opened?: Request["opened"]
   }
 ): Effect.Effect<Reply, RequestLost> =>
   Effect.callback((resume) => {
-    const { body, isLoad = false, mayLeave, opened, remainingMs, target } = request
+    const { body, isLoad = false, canRetryElsewhere, opened, remainingMs, target } = request
     const id = to.send({
       body,
       isLoad,
-      mayLeave,
+      canRetryElsewhere,
       opened,
       head: () => ({
         target,
@@ -370,7 +368,7 @@ const upload = (
   body: Uint8Array
 ): Effect.Effect<void, ConnectionLost> =>
   Effect.gen(function* () {
-    for (const part of Body.chunks(body, 0)) {
+    for (const part of Wire.chunks(body, 0)) {
       // The answer may come before the last part: a refusal, or a node that is leaving.
       if (!isWanted()) return
       yield* connection.send(Wire.encodeChunk(id), part)

@@ -25,17 +25,16 @@ import * as Fingerprint from "./codec/Fingerprint.ts"
 import { type Form, formsOf, reasonMaxLength, Refused } from "./internal/forms.ts"
 import * as StreamHandler from "./internal/streamHandler.ts"
 import * as Parts from "./codec/Parts.ts"
-import type { Refusal } from "./RpcError.ts"
-import { NotReady, ServiceFailed } from "./RpcError.ts"
-import { CurrentRequest, HandedBack, HandlerOwner, type Request } from "./RequestContext.ts"
+import { NotReady, type RpcError, ServiceFailed } from "./RpcError.ts"
+import { CurrentRequest, Redirect, HandlerOwner, type Request } from "./RequestContext.ts"
 import type * as Service from "./Service.ts"
-import { traits, type Traits } from "./Service.ts"
+import { optionsOf, type ServiceOptions } from "./Service.ts"
 import * as Shape from "./codec/Shape.ts"
 
 /** How a request ended. @category models */
 export type Answer =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array }
-  | { readonly outcome: "refused"; readonly refusal: Refusal; readonly body?: Uint8Array }
+  | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
 
 /**
  * @category models
@@ -43,7 +42,7 @@ export type Answer =
  */
 export interface Endpoint {
   readonly name: string
-  readonly traits: Traits
+  readonly options: ServiceOptions
   readonly fingerprint: string
   readonly flow: Parts.Flow | undefined
   /** Encoded, for a caller whose fingerprint differs. */
@@ -122,7 +121,7 @@ export const make = (
 
   return {
     name: service._tag,
-    traits: traits(service),
+    options: optionsOf(service),
     fingerprint: Fingerprint.of(service),
     flow: Parts.of(service).flow,
     shape: () => Shape.encode(Shape.of(service)),
@@ -280,11 +279,11 @@ const warning = (service: string, schema: Schema.Top) => {
 
 const handedBack = (cause: Cause.Cause<unknown>, node: string): NotReady | undefined => {
   const defect = Cause.squash(cause)
-  if (!(defect instanceof HandedBack)) return undefined
+  if (!(defect instanceof Redirect)) return undefined
   const { started, why } = defect
   return new NotReady({ node, state: why.slice(0, reasonMaxLength), ...(started && { started }) })
 }
 
 const none: ReadonlyArray<string> = []
 
-const refused = (refusal: Refusal): Answer => ({ outcome: "refused", refusal })
+const refused = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })

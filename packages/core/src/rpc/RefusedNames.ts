@@ -32,7 +32,7 @@ export class RefusedNames {
   /** The version that this node has applied. */
   own: () => Seen | undefined = () => undefined
   /** Open once another node has refused this one by its name. */
-  readonly told = Latch.makeUnsafe(false)
+  readonly selfRefused = Latch.makeUnsafe(false)
 
   /** Whether `name` is refused. `seen`: up to where a node of this name says that it is not. */
   has(name: string, seen?: Seen): boolean {

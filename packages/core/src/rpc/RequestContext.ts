@@ -8,6 +8,9 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { utf8Bytes } from "@distri/store/value/Canonical"
+import * as Sha256 from "../sha256.ts"
+import type { Principal } from "./Access.ts"
 
 /**
  * @category models
@@ -64,7 +67,7 @@ export const timeLeft: Effect.Effect<Duration.Duration> = Effect.gen(function* (
  * @category models
  * @since 0.1.0
  */
-export class HandedBack {
+export class Redirect {
   readonly why: string
   readonly started: boolean
   constructor(why: string, started: boolean) {
@@ -82,10 +85,13 @@ export class HandedBack {
  * @category constructors
  * @since 0.1.0
  */
-export const handBack = (
+export const redirect = (
   why: string,
   { started = false }: { readonly started?: boolean } = {}
-): Effect.Effect<never> => Effect.die(new HandedBack(why, started))
+): Effect.Effect<never> => Effect.die(new Redirect(why, started))
+
+/** @deprecated Use `redirect`. */
+export const handBack = redirect
 
 /**
  * Runs the start of a handler so that the platform knows whose work it is. An error that nobody waits for,
@@ -98,3 +104,29 @@ export const handBack = (
 export const HandlerOwner = Context.Reference<
   <A>(start: () => A, fail: (error: unknown) => void) => A
 >("@distri/core/service/HandlerOwner", { defaultValue: () => (start) => start() })
+
+/** The keys of a request that was sent with `key`. */
+export const keysOf = (
+  caller: Principal,
+  key: string | undefined
+): Pick<Request, "idempotencyKey" | "sent"> => {
+  const owner = ownerOf(caller)
+  if (owner === undefined) return { idempotencyKey: key }
+  const idempotencyKey = key === undefined ? undefined : `${owner}/${shortened(key)}`
+  return { idempotencyKey, sent: { key, owner } }
+}
+
+/** `undefined`: one of many that share their keys, as all did in the first release. */
+const ownerOf = ({ identity, isLocal = false }: Principal): string | undefined => {
+  if (isLocal || identity._tag === "Node") return undefined
+  if (identity._tag === "Client") return `client/${identity.name}`
+  return identity._tag === "Cloud" ? "cloud" : "anonymous"
+}
+
+/** As long as its hash at most: with its owner before it, a handler still has room to add to it. */
+const shortened = (key: string): string => {
+  if (utf8Bytes(key) <= 64) return key
+  const hash = Sha256.make()
+  hash.update(new TextEncoder().encode(key))
+  return Array.from(hash.digest(), (byte) => byte.toString(16).padStart(2, "0")).join("")
+}

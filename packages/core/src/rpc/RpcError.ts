@@ -173,7 +173,7 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
  * @category schemas
  * @since 0.1.0
  */
-export const Refusal = Schema.Union([
+export const RpcError = Schema.Union([
   Overloaded,
   Draining,
   NotReady,
@@ -190,4 +190,9 @@ export const Refusal = Schema.Union([
  * @category models
  * @since 0.1.0
  */
-export type Refusal = typeof Refusal.Type
+export type RpcError = typeof RpcError.Type
+
+/** @deprecated Use `RpcError`. */
+export const Refusal = RpcError
+/** @deprecated Use `RpcError`. */
+export type Refusal = RpcError

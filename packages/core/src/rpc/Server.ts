@@ -22,21 +22,19 @@ import { Halt } from "../Halt.ts"
 import { memoryShares } from "../memoryShares.ts"
 import { pause } from "../sharedTimer.ts"
 import * as Endpoint from "./Endpoint.ts"
-import * as Arrive from "./internal/arrive.ts"
-import { RequestTable } from "./internal/requestTable.ts"
+import { type Arrive, makeArrive, offered, RequestTable } from "./internal/requestTable.ts"
 import * as Admission from "./pure/Admission.ts"
 import * as Histogram from "./pure/Histogram.ts"
-import type { Asking, Callers } from "./Access.ts"
+import type { Principal, Callers } from "./Access.ts"
 import * as Service from "./Service.ts"
 import type { ConnectionLimits } from "./Handshake.ts"
 import type { LoadHead } from "./Wire.ts"
 
 /** Who asks, how an answer goes back, and how a request is taken. @category models */
-export type { Arrive, Caller } from "./internal/arrive.ts"
-export type { Open, Respond } from "./internal/requestTable.ts"
+export type { Arrive, Caller, Open, Respond } from "./internal/requestTable.ts"
 
 /** Where requests stand, for Stats. @category models */
-export interface Standing {
+export interface RequestStats {
   readonly counters: Readonly<Admission.Counters>
   readonly queued: number
   readonly running: number
@@ -90,7 +88,7 @@ export class Server extends Context.Service<
      * Takes or refuses a request by its head. A taken one holds its bytes until it is answered;
      * `start` runs it once its body is here.
      */
-    readonly arrive: Arrive.Arrive
+    readonly arrive: Arrive
     /** `wholeMs`: when the body was whole, if not now. */
     readonly start: (id: number, body: Uint8Array, wholeMs?: number) => void
     /** A part of the body has come, or of the answer has left. A transfer that stands still is ended. */
@@ -102,8 +100,8 @@ export class Server extends Context.Service<
     readonly connectionLimits: ConnectionLimits
     readonly services: () => ReadonlyArray<ServiceInfo>
     /** Whether `caller` may call the service of that name. */
-    readonly mayCall: (service: string, caller: Asking) => boolean
-    readonly standing: () => Standing
+    readonly mayCall: (service: string, caller: Principal) => boolean
+    readonly requestStats: () => RequestStats
     /** From now on requests are taken. */
     readonly open: Effect.Effect<void>
     /** Takes no more requests, and hands back those that wait. */
@@ -163,11 +161,11 @@ const make = Effect.fnUntraced(function* (
 
   const hasRequests = yield* endOverdue(state, table, nowMs)
   const pressure = yield* sampled(loadOfNode.sample, state)
-  const { arrive, mayCall } = Arrive.make({
+  const { arrive, mayCall } = makeArrive({
     node,
     state,
     endpoints,
-    callers: ({ name, traits }) => callers.get(name) ?? Service.callersOf(traits),
+    callers: ({ name, options }) => callers.get(name) ?? Service.callersOf(options),
     broken: (service, defect) =>
       fork(Effect.logError(`the rule for the callers of ${service} is broken`, defect)),
     table,
@@ -190,7 +188,7 @@ const make = Effect.fnUntraced(function* (
     },
     services: () => infosOf(endpoints, state),
     mayCall,
-    standing: () => standing(state, times),
+    requestStats: () => requestStats(state, times),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
     idle: idle(state),
@@ -210,7 +208,7 @@ const versionNow = (
 
 /** The services as the node reports them. */
 const infosOf = (endpoints: ReadonlyMap<string, Endpoint.Endpoint>, { lanes }: Admission.State) =>
-  Arrive.offered(endpoints).map(({ fingerprint, name, traits: { repeat } }) => ({
+  offered(endpoints).map(({ fingerprint, name, options: { repeat } }) => ({
     name,
     fingerprint,
     repeat,
@@ -256,7 +254,7 @@ const lanes = (
 ) =>
   Array.from(
     endpoints.values(),
-    ({ flow, name, traits: { access, always, bodyBytesMax, concurrency, waits } }) => ({
+    ({ flow, name, options: { access, always, bodyBytesMax, concurrency, waits } }) => ({
       service: name,
       concurrency: concurrency === "cores" ? cores : concurrency,
       counted: !always,
@@ -288,10 +286,10 @@ const loadOf = (
   ...version
 })
 
-const standing = (
+const requestStats = (
   { counters, lanes, queued, running, waiting }: Admission.State,
   times: ReadonlyMap<string, Histogram.Histogram>
-): Standing => ({
+): RequestStats => ({
   counters,
   queued,
   running,

@@ -9,14 +9,12 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "./Handshake.ts"
-import { type Asking, identify, type Identity } from "./Access.ts"
+import { type Principal, identify, type Identity } from "./Access.ts"
 import type { Caller, Server } from "./Server.ts"
-import { local } from "../transport/Proof.ts"
+import { local, type Proof } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
-import type { ConnectionRoom } from "./internal/ConnectionRoom.ts"
-import { inOrder } from "./internal/inOrder.ts"
-import { malformed, replyMax, ServedRequests, type Taken } from "./internal/servedRequests.ts"
+import { malformed, replyMax, ServedRequests, type FollowUp } from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
@@ -32,33 +30,33 @@ export type Received = undefined | { readonly issue: string }
  *
  * @category models
  */
-export interface Way {
+export interface InboundConnection {
   readonly connection: Connection
   readonly heardMs: () => number
 }
 
 /** What the sessions of a node share. @category models */
-export interface SessionContext {
+export interface ServerContext {
   readonly node: NodeId
   readonly cluster: string
-  readonly router: Server["Service"]
+  readonly server: Server["Service"]
   /** Absent: there is room for all that the transport takes. */
-  readonly room?: ConnectionRoom
+  readonly quota?: ConnectionQuota
   /** Counts the session of a client while it runs. */
   readonly counted: <A, E>(session: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Takes messages of the log from a node; an issue ends the connection. */
   readonly onLog: (from: NodeId, messages: Uint8Array) => Received
   /** Takes what a node says of itself on `way`. */
-  readonly onReport: (from: NodeId, report: UpdateInfo, way: Way) => Taken
+  readonly onReport: (from: NodeId, report: UpdateInfo, way: InboundConnection) => FollowUp
   /** The connection of a node has ended. */
-  readonly onEnd: (way: Way) => void
+  readonly onEnd: (way: InboundConnection) => void
   /** The last report of a node still holds. Returns what is to do for that, if anything. */
   readonly onAlive: (from: NodeId) => Effect.Effect<void> | undefined
   /** Tells the caller what it may know of the cloud, now and after changes, until interrupted. */
   readonly announce: (
     connection: Connection,
     protocol: number,
-    caller: Asking
+    caller: Principal
   ) => Effect.Effect<never>
 }
 
@@ -84,26 +82,26 @@ const idleMaxMs = 60_000
  * @since 0.1.0
  */
 export const serve = Effect.fnUntraced(function* (
-  context: SessionContext,
+  context: ServerContext,
   connection: Connection,
   number: number
 ) {
   const { proof = local } = connection
-  const full = context.room?.enter(proof)
+  const full = context.quota?.enter(proof)
   if (full !== undefined) return yield* Handshake.refuse(connection, { reason: full, passes: true })
   return yield* Effect.ensuring(
     greet(context, connection, number),
-    Effect.sync(() => context.room?.leave(proof))
+    Effect.sync(() => context.quota?.leave(proof))
   )
 })
 
 /** Serves the caller, if its hello fits to what is proved of it, and its name is not refused. */
 const greet = Effect.fnUntraced(function* (
-  context: SessionContext,
+  context: ServerContext,
   connection: Connection,
   number: number
 ) {
-  const { cluster, node, router } = context
+  const { cluster, node, server } = context
   const { proof = local } = connection
   const names = yield* CurrentRefusedNames
   const seen = names.seenBy(node)
@@ -112,7 +110,7 @@ const greet = Effect.fnUntraced(function* (
     {
       cluster,
       node,
-      limits: router.connectionLimits,
+      limits: server.connectionLimits,
       ...(proof._tag === "Nothing" && { tellsPart: true }),
       ...(seen !== undefined && { seen })
     },
@@ -145,13 +143,13 @@ const seenOf = ({ _tag }: Identity, seen: Seen | undefined) => (_tag === "Node" 
 
 /** Takes frames in until the connection ends. */
 const run = Effect.fnUntraced(function* (
-  { announce, counted, onAlive, onEnd, onLog, onReport, router }: SessionContext,
+  { announce, counted, onAlive, onEnd, onLog, onReport, server }: ServerContext,
   connection: Connection,
   { protocol, rest }: Handshake.Greeting,
   caller: Caller
 ) {
-  const way: Way = { connection, heardMs: () => heardMs }
-  const requests = new ServedRequests(connection, Wire.headsOf(protocol), router, caller, {
+  const way: InboundConnection = { connection, heardMs: () => heardMs }
+  const requests = new ServedRequests(connection, Wire.headsOf(protocol), server, caller, {
     onAlive,
     onLog,
     onReport: (from, report) => onReport(from, report, way)
@@ -162,7 +160,7 @@ const run = Effect.fnUntraced(function* (
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
   const nowMs = () => Number(monotonicTimeNanosUnsafe()) / 1e6
   let heardMs = nowMs()
-  const takeAll = inOrder((frame) => {
+  const takeAll = Wire.inOrder((frame) => {
     const more = requests.take(frame)
     return more === undefined
       ? undefined
@@ -199,3 +197,40 @@ const run = Effect.fnUntraced(function* (
       )
     : counted(session)
 })
+
+/** Clients without a key that are connected at once. */
+const anonymousMax = 256
+/** Connections that only nodes get. */
+const keptForNodes = 64
+
+/**
+ * Counts the connections of a node that has a key, so that callers without a key leave room for
+ * the others, and clients for nodes. Without a key all are `Local`, and alike.
+ */
+export class ConnectionQuota {
+  readonly #connectionsMax: number
+  #anonymous = 0
+  #clients = 0
+
+  constructor(connectionsMax: number) {
+    this.#connectionsMax = connectionsMax
+  }
+
+  /** Why there is no room for one more, or nothing: then it counts until it has left. */
+  enter({ _tag }: Proof): string | undefined {
+    if (_tag === "Local" || _tag === "Node") return undefined
+    if (_tag === "Nothing" && this.#anonymous >= anonymousMax)
+      return `${anonymousMax} clients without a key are connected, and a node takes no more; use a client key`
+    if (this.#clients >= this.#connectionsMax - keptForNodes)
+      return "this node has as many clients as it takes; the rest of its connections is for nodes"
+    this.#clients++
+    if (_tag === "Nothing") this.#anonymous++
+    return undefined
+  }
+
+  leave({ _tag }: Proof): void {
+    if (_tag === "Local" || _tag === "Node") return
+    this.#clients--
+    if (_tag === "Nothing") this.#anonymous--
+  }
+}

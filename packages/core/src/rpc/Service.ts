@@ -34,7 +34,7 @@ import * as JsonCodec from "./codec/JsonCodec.ts"
  * @category models
  * @since 0.1.0
  */
-export interface Traits {
+export interface ServiceOptions {
   readonly access: AccessKind
   /** Absent: as `access` says. */
   readonly callers?: Callers
@@ -50,7 +50,7 @@ export interface Traits {
 }
 
 /**
- * The annotation that carries the traits of a service.
+ * The annotation that carries the options of a service.
  *
  * The default is the careful one: a plain `Rpc` in a group is public, is never repeated, and at
  * most 256 of its handlers run at once.
@@ -58,7 +58,7 @@ export interface Traits {
  * @category references
  * @since 0.1.0
  */
-export const ServiceTraits = Context.Reference<Traits | undefined>(
+export const OptionsAnnotation = Context.Reference<ServiceOptions | undefined>(
   "@distri/core/service/ServiceTraits",
   { defaultValue: () => undefined }
 )
@@ -226,7 +226,7 @@ export const make = <
     )
   const { access = "public", callers } = options
   const plain = Rpc.make(tag, { payload, success, error, stream: options.stream === true })
-  const rpc = plain.annotate(ServiceTraits, {
+  const rpc = plain.annotate(OptionsAnnotation, {
     access,
     callers: callersOf({ access, callers }),
     repeat: options.repeat ?? "once",
@@ -242,13 +242,13 @@ export const make = <
 }
 
 /**
- * The traits of any `Rpc`, with the careful defaults for one that was not made here.
+ * The options of any `Rpc`, with the careful defaults for one that was not made here.
  *
  * @category getters
  * @since 0.1.0
  */
-export const traits = (service: Any): Traits =>
-  Context.get(service.annotations, ServiceTraits) ?? {
+export const optionsOf = (service: Any): ServiceOptions =>
+  Context.get(service.annotations, OptionsAnnotation) ?? {
     access: "public",
     repeat: "once",
     concurrency: 256,
@@ -264,7 +264,7 @@ const bytesOf = (service: Any) => {
 }
 
 /**
- * Who may call a service with these traits.
+ * Who may call a service with these options.
  *
  * @category getters
  */
@@ -275,3 +275,10 @@ export const callersOf = ({
   readonly access: AccessKind
   readonly callers?: Callers | undefined
 }): Callers => callers ?? (access === "internal" ? "nodes" : "clients")
+
+/** @deprecated Use `ServiceOptions`. */
+export type Traits = ServiceOptions
+/** @deprecated Use `OptionsAnnotation`. */
+export const ServiceTraits = OptionsAnnotation
+/** @deprecated Use `optionsOf`. */
+export const traits = optionsOf

@@ -29,13 +29,13 @@ import * as Schema from "effect/Schema"
 import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../invariant.ts"
 import { crc32 } from "../crc32.ts"
-import { LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
+import { codec, type Heads, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as Bytes from "./internal/headBytes.ts"
-import { codec, type Heads } from "./internal/heads.ts"
 import type { Amount } from "./pure/Window.ts"
+import * as Effect from "effect/Effect"
+import type { Take } from "../transport/Transport.ts"
 
 export * from "./Head.ts"
-export { type Heads, of as headsOf } from "./internal/heads.ts"
 
 const ProbeHead = Schema.Struct({ service: Schema.String })
 /**
@@ -293,3 +293,86 @@ const map = <A>(
   Result.isSuccess(decoded)
     ? Result.succeed(f(decoded.success))
     : malformed(decoded.failure.message)
+
+/** A request's body up to this size travels with its head. */
+export const inlineMaxBytes = 64 * 1024
+/** A larger one travels in parts of this size, and the rest. */
+export const chunkBytes = 256 * 1024
+
+/** The parts in which a body travels after its frame's own part. */
+export const chunks = (body: Uint8Array, from: number): ReadonlyArray<Uint8Array> => {
+  const parts: Array<Uint8Array> = []
+  for (let at = from; at < body.length; at += chunkBytes) {
+    parts.push(body.subarray(at, Math.min(at + chunkBytes, body.length)))
+  }
+  return parts
+}
+
+const { Buffer } = globalThis as {
+  readonly Buffer?: { readonly allocUnsafeSlow: (bytes: number) => Uint8Array }
+}
+
+/** Not filled with zeros where Node.js offers that: a body is handed out only once every byte is written. */
+const allocate = (bytes: number) =>
+  Buffer === undefined
+    ? new Uint8Array(bytes)
+    : new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
+
+/**
+ * A body that arrives in parts. Its memory is asked for at once, and the system gives it as it is written:
+ * what was merely announced costs nothing.
+ */
+export class Assembly {
+  readonly size: number
+  #received = 0
+  #whole: Uint8Array | undefined
+  #placed = 0
+
+  constructor(size: number) {
+    this.size = size
+  }
+
+  /** Where the next part of `bytes` bytes goes. `undefined`: no sender cuts a body so. */
+  place(bytes: number): Uint8Array | undefined {
+    if (bytes !== Math.min(this.size - this.#received, chunkBytes)) return undefined
+    this.#placed = bytes
+    this.#whole ??= allocate(this.size)
+    return this.#whole.subarray(this.#received, this.#received + bytes)
+  }
+
+  /**
+   * The whole body once it is complete. `WrongSize`: no sender cuts a body so. Smaller parts could be
+   * without number, each with what it takes to hold it, and empty ones would never be too many. An empty one
+   * says that what was placed is here.
+   */
+  add(part: Uint8Array): Uint8Array | "Incomplete" | "WrongSize" {
+    if (part.length === 0 && this.#placed > 0) {
+      this.#received += this.#placed
+      this.#placed = 0
+      return this.#received === this.size ? this.#whole! : "Incomplete"
+    }
+    if (part.length !== Math.min(this.size - this.#received, chunkBytes)) return "WrongSize"
+    const at = this.#received
+    this.#received += part.length
+    if (part.length === this.size) return part
+    this.#whole ??= allocate(this.size)
+    this.#whole.set(part, at)
+    return this.#received === this.size ? this.#whole : "Incomplete"
+  }
+}
+
+/** Takes frame after frame. What one leaves to do is done before the next is taken. */
+export const inOrder = <E>(take: (frame: Uint8Array) => Effect.Effect<void, E> | undefined) => {
+  const from = (frames: ReadonlyArray<Uint8Array>, start: number): ReturnType<Take<E>> => {
+    for (let at = start; at < frames.length; at++) {
+      const more = take(frames[at]!)
+      if (more !== undefined)
+        return Effect.andThen(
+          more,
+          Effect.suspend(() => from(frames, at + 1) ?? Effect.void)
+        )
+    }
+    return undefined
+  }
+  return (frames: ReadonlyArray<Uint8Array>) => from(frames, 0)
+}

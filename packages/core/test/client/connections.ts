@@ -2,14 +2,14 @@
 import type { RunCall } from "../../src/client/internal/call.ts"
 import * as Effect from "effect/Effect"
 import { type ClientConnection, type Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
-import type { Refusal } from "../../src/rpc/RpcError.ts"
+import type { RpcError } from "../../src/rpc/RpcError.ts"
 import { nodeId } from "../cloud/support.ts"
 
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
 const body = new Uint8Array()
 
 export const answer: Reply = { head: { outcome: "success", size: 0, load }, body }
-export const refusing = (refusal: Refusal) =>
+export const refusing = (refusal: RpcError) =>
   Effect.succeed<Reply>({ head: { outcome: "refused", size: 0, load, refusal }, body })
 export const losing = (started: boolean) => Effect.fail(new RequestLost({ node: "a", started }))
 

@@ -219,7 +219,7 @@ it.effect("[DB25] a read of what the node has waits for none that wait for the l
       failed,
       reads.map(([{ _tag }]) => _tag)
     )
-    assert.strictEqual(router.standing().running, sent - failed.length)
+    assert.strictEqual(router.requestStats().running, sent - failed.length)
   }).pipe(Effect.scoped)
 )
 
@@ -362,7 +362,7 @@ const bytesClient = Effect.map(
   ({ client }) =>
     (service: Service.Any, data: string, ...params: ReadonlyArray<string>) =>
       Effect.gen(function* () {
-        const { bytes } = Service.traits(service)
+        const { bytes } = Service.optionsOf(service)
         const payload = yield* bytes.decode(new TextEncoder().encode(data), params)
         const success = yield* (client as any)[service._tag](payload) as Effect.Effect<unknown>
         return JSON.parse(new TextDecoder().decode(yield* bytes.encode(success))) as Reply
@@ -371,7 +371,7 @@ const bytesClient = Effect.map(
 
 /** What is wrong with `data`. */
 const issue = (service: Service.Any, data: string, ...params: ReadonlyArray<string>) =>
-  Effect.flip(Service.traits(service).bytes.decode(new TextEncoder().encode(data), params))
+  Effect.flip(Service.optionsOf(service).bytes.decode(new TextEncoder().encode(data), params))
 
 type Asked = Partial<Context.Service.Shape<typeof CurrentRequest>>
 

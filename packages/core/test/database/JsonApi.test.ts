@@ -14,13 +14,13 @@ import { Watch } from "../../src/database/WatchService.ts"
 const encode = (text: string) => new TextEncoder().encode(text)
 
 const payload = (service: Service.Any, data: string | Uint8Array, ...params: Array<string>) =>
-  Service.traits(service).bytes.decode(typeof data === "string" ? encode(data) : data, params)
+  Service.optionsOf(service).bytes.decode(typeof data === "string" ? encode(data) : data, params)
 
 const issue = (service: Service.Any, data: string | Uint8Array, ...params: Array<string>) =>
   Effect.flip(payload(service, data, ...params))
 
 const reply = (success: unknown) =>
-  Effect.map(Service.traits(GetDocument).bytes.encode(success), (bytes) =>
+  Effect.map(Service.optionsOf(GetDocument).bytes.encode(success), (bytes) =>
     new TextDecoder().decode(bytes)
   )
 

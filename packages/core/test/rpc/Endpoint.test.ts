@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Endpoint from "../../src/rpc/Endpoint.ts"
-import { handBack } from "../../src/rpc/RequestContext.ts"
+import { redirect } from "../../src/rpc/RequestContext.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { answerOf } from "./support.ts"
@@ -21,7 +21,7 @@ it.effect.each([
   ["\ud83d\ude00".repeat(20_000)]
 ])("[WI4] whatever a handler says when it hands back, its beginning fits into a head", ([why]) =>
   Effect.gen(function* () {
-    const context = yield* Layer.build(HandsBack.toLayer(() => handBack(why!)))
+    const context = yield* Layer.build(HandsBack.toLayer(() => redirect(why!)))
     const random = yield* SecureRandom.SecureRandom
     const endpoint = Endpoint.make(HandsBack, "a", context as Context.Context<never>, random)
     const answer = yield* answerOf(endpoint, { service: "HandsBack", mode: "bytes" })

@@ -1,7 +1,6 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import * as Body from "../../src/rpc/Body.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { Base, Echo, Length, startClient, startNode } from "../cloud/cloud.ts"
@@ -53,6 +52,6 @@ simulated(
       // The first release ends a connection where the first part of a body does not come with its head.
       const replies = received.filter((frame) => frame[0] === 4).map(read)
       const parts = replies.map((one) => one._tag === "Reply" && one.body.length)
-      assert.strictEqual(parts.at(-1), Body.chunkBytes)
+      assert.strictEqual(parts.at(-1), Wire.chunkBytes)
     }).pipe(Effect.scoped, Effect.provide(Base))
 )

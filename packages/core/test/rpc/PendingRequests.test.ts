@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import * as fc from "fast-check"
 import { type Reply, type Request, RequestLost } from "../../src/rpc/ClientConnection.ts"
 import { PendingRequests } from "../../src/rpc/internal/pendingRequests.ts"
-import * as Body from "../../src/rpc/Body.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 
 const heads = Wire.headsOf(2)
@@ -31,7 +30,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
     const made: Request = {
       body: new Uint8Array(),
       isLoad: true,
-      mayLeave: undefined,
+      canRetryElsewhere: undefined,
       head: () => assert.fail("the connection writes it"),
       answered: (reply) => ended.set(made, reply),
       failed: (lost) => ended.set(made, lost),
@@ -52,13 +51,13 @@ describe("PendingRequests", () => {
     (length) =>
       Effect.gen(function* () {
         const { ended, pending, request, take } = open()
-        const body = new Uint8Array(Body.chunkBytes + 4464)
+        const body = new Uint8Array(Wire.chunkBytes + 4464)
         const head: Wire.ReplyHead = { outcome: "success", size: body.length, load }
         const right = request()
         const wrong = request()
         for (const { id } of [right, wrong])
-          yield* take(Wire.encodeReply(heads, id, head), body.subarray(0, Body.chunkBytes))
-        yield* take(Wire.encodeChunk(right.id), body.subarray(Body.chunkBytes))
+          yield* take(Wire.encodeReply(heads, id, head), body.subarray(0, Wire.chunkBytes))
+        yield* take(Wire.encodeChunk(right.id), body.subarray(Wire.chunkBytes))
         assert.deepStrictEqual(ended.get(right.made), { head, body })
         const part = new Uint8Array(length)
         const { message } = yield* Effect.flip(take(Wire.encodeChunk(wrong.id), part))

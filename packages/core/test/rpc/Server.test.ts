@@ -27,8 +27,8 @@ it.effect(
         )
       )
       yield* Effect.gen(function* () {
-        const router = yield* Server
-        yield* router.open
+        const server = yield* Server
+        yield* server.open
         const answered: Array<string> = []
         const ask = (name: string, size: number, then = () => {}) => {
           const identity = { _tag: "Anonymous" } as const
@@ -42,25 +42,25 @@ it.effect(
             seen: 0,
             idempotencyKey: undefined
           }
-          const taken = router.arrive(caller, head, () => {
+          const taken = server.arrive(caller, head, () => {
             answered.push(name)
             then()
             return undefined
           })
           assert.isTrue("id" in taken)
           const { id } = taken as { readonly id: number }
-          router.start(id, new Uint8Array(size))
+          server.start(id, new Uint8Array(size))
           return id
         }
         ask("first", 1)
         // Its answer makes the caller give up the next one.
-        ask("second", 0, () => router.cancel(third))
+        ask("second", 0, () => server.cancel(third))
         const third = ask("third", 0)
         ask("fourth", 0)
         yield* Deferred.succeed(gate, undefined)
         yield* Effect.yieldNow
         assert.include(answered, "fourth")
-        assert.strictEqual(router.standing().running, 0)
+        assert.strictEqual(server.requestStats().running, 0)
       }).pipe(Effect.provide(context))
     }).pipe(Effect.scoped)
 )
@@ -82,14 +82,14 @@ it.effect(
       Layer.provide(Layer.succeed(ServiceLimits, { ...defaultLimits, heldBytesMax: 1000 }))
     )
     return Effect.gen(function* () {
-      const router = yield* Server
-      yield* router.open
+      const server = yield* Server
+      yield* server.open
       const ends = [0, 1, 2, 3].map(() => Deferred.makeUnsafe<void>())
       const pages = [0, 0, 0, 0]
       /** Only connection 0 reads its answers. */
       const ask = (connection: number, size: number) => {
         const disconnect = Effect.asVoid(Deferred.succeed(ends[connection]!, undefined))
-        const taken = router.arrive(
+        const taken = server.arrive(
           { connection, disconnect, identity: { _tag: "Anonymous" }, isLocal: true },
           {
             target: { service: "Page", mode: "bytes" },
@@ -104,7 +104,7 @@ it.effect(
             return connection === 0 ? undefined : Deferred.await(ends[connection]!)
           }
         )
-        if ("id" in taken) router.start(taken.id, new Uint8Array(size))
+        if ("id" in taken) server.start(taken.id, new Uint8Array(size))
         return "id" in taken
       }
       for (const connection of [1, 2, 3]) for (let nth = 0; nth < 20; nth++) ask(connection, 1)

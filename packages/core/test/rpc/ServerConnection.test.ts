@@ -5,7 +5,6 @@ import * as Queue from "effect/Queue"
 import * as TestClock from "effect/testing/TestClock"
 import * as NodeReport from "../../src/cloud/NodeReport.ts"
 import * as ServerConnection from "../../src/rpc/ServerConnection.ts"
-import * as Body from "../../src/rpc/Body.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
@@ -37,7 +36,7 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
   const context = {
     node: nodeId("own"),
     cluster: "test",
-    router: {
+    server: {
       connectionLimits: { requests: 256, bytes: 1000 },
       load: () => Effect.succeed({ inFlight: 0, queued: 0, meanMs: 0, version: 0, log: "" }),
       mayCall: () => true,
@@ -95,12 +94,12 @@ describe("ServerConnection", () => {
         const { say, session, started } = yield* serve()
         const send = (id: number, part: Uint8Array) =>
           say(Uint8Array.from([...Wire.encodeChunk(id), ...part]))
-        const body = new Uint8Array(Body.chunkBytes + 4464)
+        const body = new Uint8Array(Wire.chunkBytes + 4464)
         for (const id of [1, 2]) {
           yield* say(Wire.encodeRequest(Wire.headsOf(2), id, { ...upload, size: body.length }))
-          yield* send(id, body.subarray(0, Body.chunkBytes))
+          yield* send(id, body.subarray(0, Wire.chunkBytes))
         }
-        yield* send(1, body.subarray(Body.chunkBytes))
+        yield* send(1, body.subarray(Wire.chunkBytes))
         yield* TestClock.adjust("1 millis")
         assert.deepStrictEqual(started, [body])
         assert.isUndefined(session.pollUnsafe())

@@ -4,7 +4,6 @@ import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
 import * as fc from "fast-check"
 import { UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
-import * as Body from "../../src/rpc/Body.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
@@ -24,8 +23,8 @@ const kept = (value: unknown): unknown =>
 const someId = fc.nat(0xffffffff)
 /** Of a body that travels in up to four parts. */
 const someSize = fc.oneof(
-  fc.integer({ min: 1, max: 3 * Body.chunkBytes + 1 }),
-  fc.constantFrom(1, Body.chunkBytes, Body.chunkBytes + 1, 2 * Body.chunkBytes)
+  fc.integer({ min: 1, max: 3 * Wire.chunkBytes + 1 }),
+  fc.constantFrom(1, Wire.chunkBytes, Wire.chunkBytes + 1, 2 * Wire.chunkBytes)
 )
 const someBytes = (maxLength: number) => fc.uint8Array({ maxLength })
 
@@ -175,8 +174,8 @@ describe("Wire", () => {
     fc.assert(
       fc.property(someSize, (size) => {
         const body = Uint8Array.from({ length: size }, (_, at) => at % 251)
-        const assembly = new Body.Assembly(size)
-        const added = Body.chunks(body, 0).map((part) => assembly.add(part))
+        const assembly = new Wire.Assembly(size)
+        const added = Wire.chunks(body, 0).map((part) => assembly.add(part))
         const whole = added.pop()
         assert.isTrue(added.every((part) => part === "Incomplete"))
         assert.isTrue(Bytes.Equivalence(whole as Uint8Array, body))
@@ -190,12 +189,12 @@ describe("Wire", () => {
     fc.assert(
       fc.property(someSize, fc.nat(), fc.nat(), (size, some, other) => {
         const body = new Uint8Array(size)
-        const parts = Body.chunks(body, 0)
+        const parts = Wire.chunks(body, 0)
         const at = some % parts.length
-        const assembly = new Body.Assembly(size)
+        const assembly = new Wire.Assembly(size)
         for (const part of parts.slice(0, at)) assembly.add(part)
         const right = parts[at]!.length
-        const wrong = other % (2 * Body.chunkBytes)
+        const wrong = other % (2 * Wire.chunkBytes)
         for (const length of [0, 1, right - 1, right + 1, wrong].filter((n) => n !== right))
           assert.strictEqual(assembly.add(new Uint8Array(length)), "WrongSize")
         for (const part of parts.slice(at, -1)) assert.strictEqual(assembly.add(part), "Incomplete")
@@ -206,10 +205,10 @@ describe("Wire", () => {
   })
 
   it("a body travels in parts of 256 KiB", () => {
-    const body = new Uint8Array(Body.chunkBytes * 2 + 1)
+    const body = new Uint8Array(Wire.chunkBytes * 2 + 1)
     assert.deepStrictEqual(
-      Body.chunks(body, 0).map(({ length }) => length),
-      [Body.chunkBytes, Body.chunkBytes, 1]
+      Wire.chunks(body, 0).map(({ length }) => length),
+      [Wire.chunkBytes, Wire.chunkBytes, 1]
     )
   })
 })

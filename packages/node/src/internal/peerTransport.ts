@@ -1,6 +1,6 @@
 /** Connections between peers: mutual TLS 1.3, on a socket or inside the frames that a relay passes on. */
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
-import * as Body from "@distri/core/rpc/Body"
+import * as Wire from "@distri/core/rpc/Wire"
 import * as Address from "@distri/core/transport/Address"
 import * as FramedSocket from "@distri/core/transport/FramedSocket"
 import { type Connection, ConnectionLost } from "@distri/core/transport/Transport"
@@ -60,7 +60,7 @@ export const streamOf = Effect.fnUntraced(function* (carrier: Connection) {
   const stream = new Duplex({
     read: () => void wanted.openUnsafe(),
     writev: (pieces, done) => {
-      const frames = Body.chunks(Buffer.concat(pieces.map(({ chunk }) => chunk)), 0)
+      const frames = Wire.chunks(Buffer.concat(pieces.map(({ chunk }) => chunk)), 0)
       const sent = Effect.forEach(frames, (frame) => carrier.send(frame))
       fork(Effect.match(sent, { onSuccess: () => done(), onFailure: done }))
     }

@@ -61,12 +61,12 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
     Layer.provide([LogServices.layer, LogAccess.layer]),
     Layer.provide(Layer.succeedContext(Context.merge(around, log)))
   )
-  const router = Context.get(yield* Layer.build(Layer.fresh(Router)), Server)
+  const server = Context.get(yield* Layer.build(Layer.fresh(Router)), Server)
 
   const session = {
     node,
     cluster,
-    router,
+    server,
     counted: identity,
     onLog: Context.get(log, LogMember).receive,
     onAlive: () => undefined,

@@ -25,7 +25,7 @@ import {
   RequestLost
 } from "../../rpc/ClientConnection.ts"
 import type { Form } from "../../rpc/codec/ServiceCodec.ts"
-import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
+import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -178,7 +178,7 @@ export class Call<A, E> implements Request, Expirable {
 
   // As a request of a connection.
 
-  get mayLeave(): (() => boolean) | undefined {
+  get canRetryElsewhere(): (() => boolean) | undefined {
     // Who has nowhere else to go waits for a node that only pauses.
     return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
       ? this.#shared.selector.hasChoice
@@ -214,7 +214,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#end(this.#decode(reply))
   }
 
-  #rejected(reply: Reply, refusal: Refusal): void {
+  #rejected(reply: Reply, refusal: RpcError): void {
     const to = this.#connection!
     this.#connection = undefined
     if (this.#plan.call.typed?.learn(to, this.#form, reply) === true)
@@ -246,7 +246,7 @@ export class Call<A, E> implements Request, Expirable {
   }
 
   /** Reports the outcome to Placement. A plain error is final: it ends the call without a retry. */
-  #endAttempt(failure: NodeFailure | Refusal): void {
+  #endAttempt(failure: NodeFailure | RpcError): void {
     const ticket = this.#ticket
     this.#connection = undefined
     this.#ticket = undefined
@@ -357,12 +357,12 @@ interface CallIdentity {
   readonly idempotencyKey?: string
 }
 
-/** What a refusal says about the call. A `Refusal` is its final answer. */
+/** What a refusal says about the call. A `RpcError` is its final answer. */
 const fromRejection = (
   node: NodeId,
   call: CallIdentity,
-  refusal: Refusal
-): NodeFailure | Refusal => {
+  refusal: RpcError
+): NodeFailure | RpcError => {
   switch (refusal._tag) {
     case "NotReady":
       return refusal.started === true

@@ -15,7 +15,6 @@ import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { millisOf } from "../../millisOf.ts"
 import { Names } from "../../nodes/Names.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
-import { ConnectionRoom } from "../../rpc/internal/ConnectionRoom.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as Session from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
@@ -45,7 +44,7 @@ export const startNode = Effect.fnUntraced(function* (
   options: Options,
   cluster: string
 ) {
-  const router = yield* Server
+  const server = yield* Server
   const halt = yield* Halt
   const member = yield* LogMember
   const names = yield* Names
@@ -55,7 +54,7 @@ export const startNode = Effect.fnUntraced(function* (
     self: names.self,
     capacity: options.capacity
   })
-  const stats = NodeReport.statsForCaller(router, report.stats)
+  const stats = NodeReport.statsForCaller(server, report.stats)
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
 
   const session = yield* makeConnectionContext(cluster, report)
@@ -79,7 +78,7 @@ export const startNode = Effect.fnUntraced(function* (
     yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
   // Before the first client comes. Without a key there are no names to refuse clients by.
   if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
-  yield* router.open
+  yield* server.open
   yield* report.setState("ready")
   yield* tell
 
@@ -91,7 +90,7 @@ export const startNode = Effect.fnUntraced(function* (
   // Added last, so that it runs first.
   yield* Effect.addFinalizer(() =>
     drain({
-      router,
+      server,
       announce: Effect.andThen(report.setState("draining"), tell),
       clients: report.clients,
       handOver: Effect.ignore(member.handOver),
@@ -169,21 +168,21 @@ const makeConnectionContext = Effect.fnUntraced(function* (
   cluster: string,
   { counted }: NodeReport.NodeReport
 ): Effect.fn.Return<
-  Session.SessionContext,
+  Session.ServerContext,
   never,
   Server | LogMember | NodeTable | Names | Scope.Scope
 > {
-  const router = yield* Server
+  const server = yield* Server
   const table = yield* NodeTable
   const { end, self, use } = yield* Names
   const take = NodeReport.take(table)
   return {
     node: self.node,
     cluster,
-    router,
+    server,
     counted,
-    room: new ConnectionRoom(yield* ConnectionsMax),
-    announce: yield* Announcer.make(self.node, router.mayCall),
+    quota: new Session.ConnectionQuota(yield* ConnectionsMax),
+    announce: yield* Announcer.make(self.node, server.mayCall),
     onLog: (yield* LogMember).receive,
     onReport: (from, report, way) =>
       from === report.node

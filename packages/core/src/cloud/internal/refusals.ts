@@ -31,8 +31,8 @@ export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   }
   follow?.(refusedNames, (versions) => names.set(versions))
 
-  yield* names.told.await.pipe(
-    Effect.andThen(Effect.sync(() => names.told.closeUnsafe())),
+  yield* names.selfRefused.await.pipe(
+    Effect.andThen(Effect.sync(() => names.selfRefused.closeUnsafe())),
     Effect.andThen(Effect.sleep(othersMax)),
     Effect.andThen(() =>
       links.connected().size === 0 ? Effect.die(new Error(refusedMessage(node))) : Effect.void

@@ -6,7 +6,7 @@ import { ClusterId } from "../../log/ReplicatedLog.ts"
 import { type AccessKind, isCallers, type Repeat } from "../../rpc/Access.ts"
 import * as Fingerprint from "../../rpc/codec/Fingerprint.ts"
 import type * as Service from "../../rpc/Service.ts"
-import { traits } from "../../rpc/Service.ts"
+import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 
@@ -29,7 +29,7 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
       return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
       return `every node has a service ${name} of its own, which would answer in the place of yours; give yours another name`
-    const { access, callers, concurrency, repeat } = traits(service as Service.Any)
+    const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
     // Or `access: "nodes"` would be for all clients.
     if (!accessKinds.includes(access))
       return `${name} has access "${String(access)}", which says nothing; write callers: "anyone", "clients", "nodes", or a function that says why not`

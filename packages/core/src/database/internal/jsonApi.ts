@@ -6,7 +6,7 @@ import { isFields } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { Consistency, type Found, type Page } from "../Documents.ts"
-import { jsonOf, textOf } from "../../rpc/internal/jsonBytes.ts"
+import { jsonOf, textOf } from "../../rpc/codec/JsonCodec.ts"
 
 /** A value of the database in JSON bytes, or what is wrong with them. */
 const value = (data: Uint8Array): Effect.Effect<Value, string> =>

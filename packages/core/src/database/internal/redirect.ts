@@ -5,7 +5,7 @@ import type { ReadError } from "../DatabaseError.ts"
 import { elsewhereMinMs } from "./retryPolicy.ts"
 import { LogMember, noCloud } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { handBack, timeLeft } from "../../rpc/RequestContext.ts"
+import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 
 /** Asks with the time that its caller leaves. */
 export const serveRead = <A, E extends ReadError>(
@@ -38,13 +38,13 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
       missing.length > 0
         ? noCloud(missing)
         : "its copy of the database has not caught up with the log"
-    return yield* handBack(why, { started })
+    return yield* redirect(why, { started })
   }
   if (reason === "LogRegressed" || reason === "WrongCluster" || reason === "Unsupported")
-    return yield* handBack(`its copy of the database has stopped (${reason})`, { started })
+    return yield* redirect(`its copy of the database has stopped (${reason})`, { started })
   const left = yield* timeLeft
   if (elsewhere.includes(reason) && Duration.isGreaterThan(left, leftMin))
-    return yield* handBack(`its part of the log cannot say (${reason})`, { started })
+    return yield* redirect(`its part of the log cannot say (${reason})`, { started })
 })
 
 /**
@@ -54,7 +54,7 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
 export const redirectAmbiguous = Effect.gen(function* () {
   const left = yield* timeLeft
   if (Duration.isGreaterThan(left, leftMin))
-    return yield* handBack("it cannot say whether a write took effect", { started: true })
+    return yield* redirect("it cannot say whether a write took effect", { started: true })
 })
 
 const leftMin = Duration.millis(elsewhereMinMs)

@@ -11,7 +11,7 @@ import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
-import { handBack } from "../../rpc/RequestContext.ts"
+import { redirect } from "../../rpc/RequestContext.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
@@ -75,5 +75,5 @@ const chooseRelay = Effect.fnUntraced(function* (avoid: Address.Address | undefi
     .toSorted((one, other) => rankOf(one) - rankOf(other))
     .map(({ info }) => info.address)
     .find(Address.is)
-  return best ?? (yield* handBack("it knows no node that can relay"))
+  return best ?? (yield* redirect("it knows no node that can relay"))
 })

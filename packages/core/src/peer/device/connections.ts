@@ -11,7 +11,7 @@ import * as Streaming from "../../client/internal/streaming.ts"
 import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import { millisOf } from "../../millisOf.ts"
 import * as ClientConnection from "../../rpc/ClientConnection.ts"
-import { DeadlineExceeded, type Refusal } from "../../rpc/RpcError.ts"
+import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import { timeLeft } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -136,7 +136,7 @@ export const ask = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>,
   remainingMs: number
-): Effect.Effect<Service.Success<S>, Service.Error<S> | Refusal | ClientConnection.RequestLost> =>
+): Effect.Effect<Service.Success<S>, Service.Error<S> | RpcError | ClientConnection.RequestLost> =>
   exchange(link, service, payload, { remainingMs }).pipe(
     Effect.flatMap(({ form, reply }) => form.codecs.decode(reply)),
     Effect.timeoutOrElse({

@@ -46,7 +46,7 @@ export const start = Effect.fnUntraced(function* (
   { addresses, expect }: Rendezvous
 ) {
   const { call } = yield* Client
-  const router = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
+  const server = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
     Layer.provide([
       ReadResource.toLayer((piece) => Owner.read(owner, piece)),
       Layer.succeed(ServiceLimits, {
@@ -60,7 +60,7 @@ export const start = Effect.fnUntraced(function* (
     Layer.build,
     Effect.map(Context.get(Server))
   )
-  const serve = yield* makeServe(router)
+  const serve = yield* makeServe(server)
   const sessions = yield* FiberMap.make<string>()
 
   const answer = Effect.fnUntraced(function* ({ from: peer, session, ...routes }: Call) {
@@ -77,9 +77,9 @@ export const start = Effect.fnUntraced(function* (
     yield* Effect.all([dial(routes), Effect.sleep(acceptWindow)], { concurrency: 2 })
   }, Effect.scoped)
 
-  yield* router.open
-  const idle = Effect.timeoutOption(router.idle, drainTimeout)
-  yield* Effect.addFinalizer(() => Effect.all([router.drain, idle, router.stop]))
+  yield* server.open
+  const idle = Effect.timeoutOption(server.idle, drainTimeout)
+  yield* Effect.addFinalizer(() => Effect.all([server.drain, idle, server.stop]))
   yield* Lists.changes((after) => call(FollowCalls, { after })).pipe(
     eachItem,
     Stream.runForEach((call) =>
@@ -93,12 +93,12 @@ export const start = Effect.fnUntraced(function* (
   )
 })
 
-const makeServe = Effect.fnUntraced(function* (router: Server["Service"]) {
+const makeServe = Effect.fnUntraced(function* (server: Server["Service"]) {
   const { cloud, name } = yield* PeerKeys
-  const context: ServerConnection.SessionContext = {
+  const context: ServerConnection.ServerContext = {
     node: NodeId.make(name),
     cluster: cloud,
-    router,
+    server,
     counted: identity,
     announce: () => Effect.never,
     // Only nodes send these messages, and a node cannot authenticate as a peer.

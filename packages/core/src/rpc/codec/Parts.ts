@@ -7,6 +7,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import type * as SchemaAST from "effect/SchemaAST"
 
 /** @category models */
 export interface Parts {
@@ -59,3 +60,13 @@ const given = ({ errorSchema: error, successSchema: success }: Rpc.AnyWithProps)
   const either = error.ast._tag === "Never" ? success.error : Schema.Union([success.error, error])
   return { success: Schema.Void, error: either, output: success.success }
 }
+
+/** Whether this part of a schema leaves its values open, as `Schema.Unknown` does. They travel as JSON. */
+export const isOpen = ({ _tag }: { readonly _tag: unknown }): boolean =>
+  _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
+
+type Change = (part: SchemaAST.AST) => SchemaAST.AST
+
+/** The same schema of changed parts. `recur` is internal to Effect. */
+export const mapParts = (ast: SchemaAST.AST, change: Change): SchemaAST.AST =>
+  (ast as { readonly recur?: (change: Change) => SchemaAST.AST }).recur?.(change) ?? ast

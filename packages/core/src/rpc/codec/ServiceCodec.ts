@@ -12,7 +12,7 @@ import type { ClientConnection, Reply } from "../ClientConnection.ts"
 import type { Decoder, Encoder } from "../Duplex.ts"
 import { bodiesOf, isDone, type TypedMode, type Unreadable } from "./bodies.ts"
 import { checkOf, nothingLost } from "./jsonLoss.ts"
-import { misfitOf } from "./Misfit.ts"
+import { mismatchOf } from "./ValueMismatch.ts"
 import type { Target } from "../Wire.ts"
 import type { Repeat } from "../Access.ts"
 import { compare, type Difference, schemaMismatch } from "./Compatibility.ts"
@@ -62,7 +62,7 @@ export const of = (service: Service.Any): Typed => {
     throw new TypeError(
       `call takes a service, as in class Shout extends Service.make("Shout", { ... }) {}; by its name it is called with sendData`
     )
-  const { always, repeat, waits } = Service.traits(service)
+  const { always, repeat, waits } = Service.optionsOf(service)
   const { flow } = Parts.of(service)
   /** The connections to nodes with other schemas, and why no call can succeed there. */
   const others = new WeakMap<ClientConnection, Difference | undefined>()
@@ -103,8 +103,8 @@ const obstacleOf = (service: Service.Any, shape: Uint8Array) =>
 
 /** With equal fingerprints too an answer may not fit: they do not cover checks. */
 const unreadable = ({ _tag }: Service.Any, part: string, error: Unreadable) => {
-  const { path, read: caller } = error._tag === "Misfit" ? error : misfitOf(part, error)
-  const node = error._tag === "Misfit" ? error.written : "another value"
+  const { path, read: caller } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
+  const node = error._tag === "ValueMismatch" ? error.written : "another value"
   return schemaMismatch(_tag, { path, caller, node }, true)
 }
 

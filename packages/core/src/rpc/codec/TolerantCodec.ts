@@ -12,8 +12,8 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { declaredAs } from "./Shape.ts"
 import { type Codec, general } from "./CompactCodec.ts"
-import { type Misfit, misfitOf } from "./Misfit.ts"
-import { isOpen, mapParts } from "./schemaParts.ts"
+import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
+import { isOpen, mapParts } from "./Parts.ts"
 
 const Value: Schema.Codec<unknown> = Schema.Union([
   Schema.Undefined,
@@ -32,7 +32,10 @@ const Value: Schema.Codec<unknown> = Schema.Union([
 ])
 
 /** `part`: how the paths of misfits begin. @category constructors */
-export const tolerant = (schema: Schema.Top, part: string): Codec<Schema.SchemaError | Misfit> => {
+export const tolerant = (
+  schema: Schema.Top,
+  part: string
+): Codec<Schema.SchemaError | ValueMismatch> => {
   const values = general(Value)
   const own = asValue(schema.ast)
   const [toValue, fromValue] = [Schema.encodeEffect(own), Schema.decodeEffect(own)]
@@ -40,7 +43,7 @@ export const tolerant = (schema: Schema.Top, part: string): Codec<Schema.SchemaE
     encode: (value) => Effect.flatMap(toValue(value), values.encode),
     decode: (bytes) =>
       Effect.flatMap(values.decode(bytes), (value) =>
-        Effect.mapError(fromValue(value), (error) => misfitOf(part, error, value))
+        Effect.mapError(fromValue(value), (error) => mismatchOf(part, error, value))
       )
   }
 }

@@ -10,10 +10,10 @@ import type * as Service from "../Service.ts"
 import { type Codec, compact, general } from "./CompactCodec.ts"
 import { type Decoder, type Encoder, singly } from "../Duplex.ts"
 import { batchItemsMax } from "../pure/Window.ts"
-import type { Misfit } from "./Misfit.ts"
+import type { ValueMismatch } from "./ValueMismatch.ts"
 import { tolerant } from "./TolerantCodec.ts"
 
-export type Unreadable = Schema.SchemaError | Misfit
+export type Unreadable = Schema.SchemaError | ValueMismatch
 type Items = Encoder<Schema.SchemaError> & Decoder<Unreadable>
 
 /** What the two sides of a service send each other. See `Parts`. */

@@ -12,7 +12,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { compact } from "./CompactCodec.ts"
 import { isDone } from "./bodies.ts"
-import { isOpen, mapParts } from "./schemaParts.ts"
+import { isOpen, mapParts } from "./Parts.ts"
 
 /** Fails with the path of what would be lost, and says what to send in its place. */
 export type Check = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>

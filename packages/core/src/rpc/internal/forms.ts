@@ -4,11 +4,10 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Decoder, type Encoder, singly } from "../Duplex.ts"
 import { bodiesOf, isDone, type TypedMode, type Unreadable } from "../codec/bodies.ts"
-import { mapParts } from "../codec/schemaParts.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as Parts from "../codec/Parts.ts"
-import type { Refusal } from "../RpcError.ts"
+import type { RpcError } from "../RpcError.ts"
 import * as Service from "../Service.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 
@@ -25,8 +24,8 @@ export interface Form {
 
 /** Ends a request with a refusal. The handler's own errors are never of this class. */
 export class Refused {
-  readonly refusal: Refusal
-  constructor(refusal: Refusal) {
+  readonly refusal: RpcError
+  constructor(refusal: RpcError) {
     this.refusal = refusal
   }
 }
@@ -53,7 +52,7 @@ const hasStrayStream = (service: Service.Any): boolean => {
   let found = false
   const visit = (part: SchemaAST.AST): SchemaAST.AST => {
     found ||= part._tag === "Declaration" && part.run === run
-    return mapParts(part, visit)
+    return Parts.mapParts(part, visit)
   }
   for (const { ast } of new Set([payload, input, success, output, error])) visit(ast)
   return found
@@ -70,7 +69,7 @@ const typedForm = (service: Service.Any, mode: TypedMode): Form => {
       const decoded = decode(bytes)
       if (isDone(decoded)) return decoded
       return Effect.mapError(decoded, (error) => {
-        if (error._tag !== "Misfit") return invalid(service, error.message)
+        if (error._tag !== "ValueMismatch") return invalid(service, error.message)
         const { path, read: node, written: caller } = error
         return new Refused(schemaMismatch(service._tag, { path, caller, node }, started))
       })
@@ -98,7 +97,7 @@ const bytesForm = (service: Service.Any): Form => {
       Effect.mapError(decode(body, params), (issue) => invalid(service, issue)),
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
-  const own = codecOf(Service.traits(service).bytes)
+  const own = codecOf(Service.optionsOf(service).bytes)
   const rest = (input ?? output) ? codecOf(JsonCodec.fromSchemas(payload, success)) : own
   return {
     decode: input ? (_, [fields = "{}"]) => rest.decode(utf8(fields)) : own.decode,

@@ -11,11 +11,9 @@ import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import type { UpdateInfo } from "../UpdateInfo.ts"
-import * as Body from "../Body.ts"
 import type { OpenStream, RequestLost, Reply, Request } from "../ClientConnection.ts"
 import type { ConnectionLimits } from "../Handshake.ts"
 import * as Wire from "../Wire.ts"
-import { Numbered } from "./Numbered.ts"
 
 interface Entry {
   readonly request: Request
@@ -24,11 +22,11 @@ interface Entry {
   hasLeft: boolean
   isUploading?: true
   stream?: OpenStream
-  reply: { readonly head: Wire.ReplyHead; readonly assembly: Body.Assembly } | undefined
+  reply: { readonly head: Wire.ReplyHead; readonly assembly: Wire.Assembly } | undefined
 }
 
 /** What is still to do for a frame, if anything. */
-type Taken = Effect.Effect<void, Wire.MalformedFrame> | undefined
+type FollowUp = Effect.Effect<void, Wire.MalformedFrame> | undefined
 
 export interface Options {
   readonly heads: Wire.Heads
@@ -50,11 +48,11 @@ export interface Options {
 
 export class PendingRequests {
   readonly #options: Options
-  readonly #entries = new Numbered<Entry>()
+  readonly #entries = new IdTable<Entry>()
   /** Those that wait for room. A map, since any of them may go. */
   readonly #queue = new Map<number, Entry>()
-  /** Numbered apart from requests: their answers are of another kind. */
-  readonly #probes = new Numbered<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
+  /** IdTable apart from requests: their answers are of another kind. */
+  readonly #probes = new IdTable<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
   /** Invariant: the requests that are at the node and are load, and the bytes of their bodies. */
   #atNode = 0
   #bytes = 0
@@ -70,7 +68,7 @@ export class PendingRequests {
   add(request: Request): number {
     const entry: Entry = { request, bytes: request.body.length, hasLeft: false, reply: undefined }
     const id = this.#entries.add(entry)
-    if (request.mayLeave !== undefined) this.leavable.openUnsafe()
+    if (request.canRetryElsewhere !== undefined) this.leavable.openUnsafe()
     if (!request.isLoad || (this.#queue.size === 0 && this.#hasRoom(entry))) this.#leave(id, entry)
     else this.#queue.set(id, entry)
     return id
@@ -92,7 +90,7 @@ export class PendingRequests {
 
   get hasLeavable(): boolean {
     for (const { request, stream } of this.#entries)
-      if (stream === undefined && request.mayLeave !== undefined) return true
+      if (stream === undefined && request.canRetryElsewhere !== undefined) return true
     return false
   }
 
@@ -122,7 +120,7 @@ export class PendingRequests {
   }
 
   /** Takes one frame in. Bytes that are none of a node's frames end the connection. */
-  take(frame: Uint8Array): Taken {
+  take(frame: Uint8Array): FollowUp {
     const decoded = Wire.decode(this.#options.heads, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
@@ -161,7 +159,7 @@ export class PendingRequests {
   /** They stay here until who made them forgets them, and tells the node. */
   failLeavable(): void {
     for (const { hasLeft, request, stream } of Array.from(this.#entries)) {
-      if (stream === undefined && request.mayLeave?.() === true)
+      if (stream === undefined && request.canRetryElsewhere?.() === true)
         request.failed(this.#options.lost(hasLeft))
     }
   }
@@ -178,7 +176,7 @@ export class PendingRequests {
   }
 
   // An answer to a request that was given up is nobody's.
-  #reply(id: number, head: Wire.ReplyHead, body: Uint8Array): Taken {
+  #reply(id: number, head: Wire.ReplyHead, body: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     const { request } = entry
@@ -196,11 +194,11 @@ export class PendingRequests {
     }
     if (head.size > (this.#options.replyMaxBytes ?? Infinity))
       return malformed(`a reply of ${head.size} bytes`)
-    entry.reply = { head, assembly: new Body.Assembly(head.size) }
+    entry.reply = { head, assembly: new Wire.Assembly(head.size) }
     return body.length === 0 ? undefined : this.#chunk(id, body)
   }
 
-  #chunk(id: number, part: Uint8Array): Taken {
+  #chunk(id: number, part: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     if (entry.reply === undefined) return malformed("a chunk before its reply")
@@ -253,3 +251,73 @@ export class PendingRequests {
 }
 
 const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
+
+/**
+ * What waits for its answer, told apart by number. As a `Map` for numbers that this gives out.
+ *
+ * A `Map` that changes with each request keeps what was in it alive: its old tables point to the newer
+ * ones, so the garbage collector takes all of them for used. Here the places are used again at once.
+ */
+class IdTable<A> implements Iterable<A> {
+  /** Each stands at its number modulo the length, which is a power of two. */
+  #items: Array<A | undefined> = empty(64)
+  #numbers: Array<number> = []
+  #last = 0
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** Returns its number, of 32 bits and never 0. */
+  add(item: A): number {
+    if (this.#size * 2 >= this.#items.length) this.#grow()
+    const mask = this.#items.length - 1
+    // Most end in the order in which they came, so the next place is nearly always free.
+    do this.#last = (this.#last + 1) >>> 0
+    while (this.#last === 0 || this.#items[this.#last & mask] !== undefined)
+    this.#items[this.#last & mask] = item
+    this.#numbers[this.#last & mask] = this.#last
+    this.#size++
+    return this.#last
+  }
+
+  get(number: number): A | undefined {
+    const place = number & (this.#items.length - 1)
+    return this.#numbers[place] === number ? this.#items[place] : undefined
+  }
+
+  delete(number: number): void {
+    if (this.get(number) === undefined) return
+    this.#items[number & (this.#items.length - 1)] = undefined
+    this.#size--
+  }
+
+  *[Symbol.iterator](): Iterator<A> {
+    for (const item of this.#items) if (item !== undefined) yield item
+  }
+
+  /** Removes all, and returns them. */
+  takeAll(): ReadonlyArray<A> {
+    const all = Array.from(this)
+    this.#items.fill(undefined)
+    this.#size = 0
+    return all
+  }
+
+  #grow(): void {
+    const items = this.#items
+    const numbers = this.#numbers
+    this.#items = empty(items.length * 2)
+    this.#numbers = []
+    const mask = this.#items.length - 1
+    for (const [place, item] of items.entries()) {
+      if (item === undefined) continue
+      const number = numbers[place]!
+      this.#items[number & mask] = item
+      this.#numbers[number & mask] = number
+    }
+  }
+}
+
+const empty = (length: number) => Array.from({ length }, () => undefined)

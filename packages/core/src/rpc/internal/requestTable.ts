@@ -7,14 +7,28 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
-import type { Asking } from "../Access.ts"
+import { type Callers, type Principal, refusalOf } from "../Access.ts"
 import type { Answer, Endpoint } from "../Endpoint.ts"
-import * as Admission from "../pure/Admission.ts"
 import * as Histogram from "../pure/Histogram.ts"
-import { DeadlineExceeded, Draining, Overloaded, type Refusal, ServiceFailed } from "../RpcError.ts"
-import type { LoadHead, RequestHead } from "../Wire.ts"
-import { keysOf } from "./requestKeys.ts"
+import {
+  BodyTooLarge,
+  DeadlineExceeded,
+  Draining,
+  NotAuthorized,
+  NotReady,
+  Overloaded,
+  type RpcError,
+  ServiceFailed,
+  ServiceNotFound,
+  VersionMismatch
+} from "../RpcError.ts"
+import type { LoadHead, RequestHead, Target } from "../Wire.ts"
+import { keysOf } from "../RequestContext.ts"
 import type { Streams } from "./streamHandler.ts"
+import { schemaMismatch } from "../codec/Compatibility.ts"
+import { describeFlow } from "../codec/Parts.ts"
+import * as Admission from "../pure/Admission.ts"
+import { callersOf } from "../Service.ts"
 
 /**
  * How a request is answered: at once, or by what is returned. That fails when nobody is there any more.
@@ -25,16 +39,16 @@ export type Respond = (answer: Answer, load: LoadHead) => Effect.Effect<void, un
 export type Open = (load: LoadHead) => Streams["open"]
 
 /** A request that was taken. */
-export interface Taken {
+export interface AcceptedRequest {
   readonly endpoint: Endpoint
-  readonly caller: Asking & { readonly disconnect?: Effect.Effect<void> }
+  readonly caller: Caller
   readonly head: RequestHead
   readonly respond: Respond
   readonly open: Open | undefined
   readonly deadlineMs: number
 }
 
-interface Entry extends Taken {
+interface Entry extends AcceptedRequest {
   body: Uint8Array
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   interruption: Admission.Interruption | undefined
@@ -61,7 +75,7 @@ export class RequestTable {
     this.#environment = environment
   }
 
-  add(id: number, taken: Taken): void {
+  add(id: number, taken: AcceptedRequest): void {
     this.#entries.set(id, { ...taken, body: nothing, fiber: undefined, interruption: undefined })
   }
 
@@ -169,7 +183,7 @@ export class RequestTable {
     entry.body = nothing
     const endedMs = nowMs()
     const ok = answer !== undefined && !isBroken(answer)
-    if (ok && !endpoint.traits.waits && !endpoint.flow)
+    if (ok && !endpoint.options.waits && !endpoint.flow)
       Histogram.record(times.get(endpoint.name)!, endedMs - startedMs)
     const replyBytes = answer?.body?.length ?? 0
     this.obey(Admission.finished(state, id, ok, endedMs, replyBytes))
@@ -185,8 +199,8 @@ export class RequestTable {
   }
 
   /** A read of the database has no effect, so it can be refused even now. */
-  #kept(id: number, { endpoint: { traits } }: Entry, answer: Answer): Answer {
-    const isRead = traits.access === "database" && traits.repeat === "read"
+  #kept(id: number, { endpoint: { options } }: Entry, answer: Answer): Answer {
+    const isRead = options.access === "database" && options.repeat === "read"
     return !isRead || Admission.takesAnswer(this.#environment.state, id)
       ? answer
       : refused(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
@@ -222,7 +236,7 @@ export class RequestTable {
 }
 
 /** The answer to a request whose time is over. */
-export const expired = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
+const expired = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
   new DeadlineExceeded({
     service: target.service,
     started,
@@ -231,7 +245,137 @@ export const expired = ({ idempotencyKey, target }: RequestHead, started: boolea
 
 const nothing = new Uint8Array()
 
-const refused = (refusal: Refusal): Answer => ({ outcome: "refused", refusal })
+const refused = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
 
 const isBroken = (answer: Answer) =>
   answer.outcome === "refused" && answer.refusal._tag === "ServiceFailed"
+
+export interface Caller extends Principal {
+  /** Names the connection; each has a limit of requests in flight. */
+  readonly connection: number
+  /** Ends it at once. */
+  readonly disconnect?: Effect.Effect<void>
+}
+
+/** The id of a request that was taken, or why it was not. */
+export type Arrive = (
+  caller: Caller,
+  head: RequestHead,
+  respond: Respond,
+  open?: Open
+) =>
+  | { readonly id: number; readonly arrivedMs?: number }
+  | { readonly refusal: RpcError; readonly body?: Uint8Array }
+
+/** The longest deadline of any call: 10 minutes. */
+const remainingMaxMs = 600_000
+
+/** A refusal names this many services, so that it stays small, */
+const offeredMax = 50
+/** and has this many characters of what a rule says. */
+const reasonMaxLength = 2000
+
+export const makeArrive = (options: {
+  readonly node: string
+  readonly state: Admission.State
+  readonly endpoints: ReadonlyMap<string, Endpoint>
+  readonly callers: (endpoint: Endpoint) => Callers
+  /** Hears of a rule that is broken. */
+  readonly broken: (service: string, defect: unknown) => void
+  readonly table: RequestTable
+  readonly nowMs: () => number
+  readonly pressure: () => { readonly heapRatio: number; readonly eventLoopP99Ms: number }
+}): {
+  readonly arrive: Arrive
+  readonly mayCall: (service: string, caller: Principal) => boolean
+} => {
+  const { broken, callers, endpoints, node, nowMs, pressure, state, table } = options
+  let lastId = 0
+  const refuse = (refusal: RpcError) => {
+    Admission.refused(state, refusal._tag)
+    return { refusal }
+  }
+  const notAuthorized = (endpoint: Endpoint, caller: Principal): string | undefined => {
+    try {
+      return refusalOf(callers(endpoint), caller)?.slice(0, reasonMaxLength)
+    } catch (defect) {
+      broken(endpoint.name, defect)
+      return "its rule for callers is broken; the log of the node says how"
+    }
+  }
+  const mayCall = (service: string, caller: Principal) => {
+    const endpoint = endpoints.get(service)
+    return endpoint !== undefined && notAuthorized(endpoint, caller) === undefined
+  }
+  const arrive: Arrive = (caller, head, respond, open) => {
+    const { fingerprint: theirs, mode, service } = head.target
+    const endpoint = endpoints.get(service)
+    if (endpoint === undefined) {
+      const names = offered(endpoints)
+        .filter((endpoint) => notAuthorized(endpoint, caller) === undefined)
+        .map(({ name }) => name)
+        .slice(0, offeredMax)
+      return refuse(new ServiceNotFound({ service, offered: names }))
+    }
+    const reason = notAuthorized(endpoint, caller)
+    if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
+    if (theirs !== endpoint.fingerprint && theirs !== endpoint.flow) {
+      const refused = refuse(mismatch(endpoint, head.target))
+      return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused
+    }
+    const id = ++lastId
+    const arrivedMs = nowMs()
+    // A stream has no deadline: its caller limits the time between items.
+    const remainingMs = endpoint.flow ? Infinity : Math.min(head.remainingMs, remainingMaxMs)
+    const verdict = Admission.arrive(state, {
+      id,
+      connection: caller.connection,
+      service,
+      bytes: head.size,
+      trusted: caller.identity._tag === "Node",
+      remainingMs,
+      nowMs: arrivedMs,
+      ...pressure()
+    })
+    if (verdict._tag !== "Accepted") return { refusal: toRefusal(verdict, head, node, state) }
+    const deadlineMs = arrivedMs + remainingMs
+    table.add(id, { endpoint, caller, head, respond, open, deadlineMs })
+    return { id, arrivedMs }
+  }
+  return { arrive, mayCall }
+}
+
+const mismatch = ({ fingerprint: ours, flow, name }: Endpoint, { fingerprint, mode }: Target) =>
+  mode === "typed" || mode === "compact"
+    ? new VersionMismatch({ what: `the schema of ${name}`, ours, theirs: fingerprint ?? "none" })
+    : schemaMismatch(name, {
+        path: "the kind",
+        caller: describeFlow(fingerprint),
+        node: describeFlow(flow)
+      })
+
+/** The services that are not only for nodes. */
+export const offered = (endpoints: ReadonlyMap<string, Endpoint>) =>
+  Array.from(endpoints.values()).filter(({ options }) => callersOf(options) !== "nodes")
+
+const toRefusal = (
+  verdict: Exclude<Admission.Verdict, { readonly _tag: "Accepted" }>,
+  head: RequestHead,
+  node: string,
+  state: Admission.State
+): RpcError => {
+  if (verdict._tag === "Overloaded") return new Overloaded(verdict)
+  switch (verdict.why) {
+    case "Draining":
+      return new Draining({ node })
+    case "NotReady":
+      return new NotReady({ node, state: state.mode })
+    case "BodyTooLarge":
+      return new BodyTooLarge({ bytes: head.size, maxBytes: bodyMaxOf(state, head.target.service) })
+    case "DeadlineExceeded":
+      return expired(head, false)
+  }
+}
+
+const bodyMaxOf = ({ lanes, limits }: Admission.State, service: string) =>
+  Math.min(limits.bodyBytesMax, lanes.get(service)?.bodyBytesMax ?? Infinity)

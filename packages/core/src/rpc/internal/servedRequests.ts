@@ -5,29 +5,28 @@ import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
 import type { Answer } from "../Endpoint.ts"
 import type { Caller, Open, Respond, Server } from "../Server.ts"
 import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
-import * as Body from "../Body.ts"
 import { Duplex } from "../Duplex.ts"
-import type { SessionContext } from "../ServerConnection.ts"
+import type { ServerContext } from "../ServerConnection.ts"
 import * as Wire from "../Wire.ts"
 
 interface Upload {
   readonly id: number
-  readonly assembly: Body.Assembly
+  readonly assembly: Wire.Assembly
 }
 
 /** What is still to do for a frame, if anything. */
-export type Taken = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
+export type FollowUp = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
 
 /** What only nodes send. */
-interface OfNodes extends Pick<SessionContext, "onAlive" | "onLog"> {
-  readonly onReport: (from: NodeId, report: UpdateInfo) => Taken
+interface OfNodes extends Pick<ServerContext, "onAlive" | "onLog"> {
+  readonly onReport: (from: NodeId, report: UpdateInfo) => FollowUp
 }
 
 /** The requests of one connection that are not answered yet, by the number the caller gave them. */
 export class ServedRequests {
   readonly #connection: Connection
   readonly #heads: Wire.Heads
-  readonly #router: Server["Service"]
+  readonly #server: Server["Service"]
   readonly #caller: Caller
   readonly #ofNodes: OfNodes
   readonly #ids = new Map<number, number>()
@@ -39,18 +38,18 @@ export class ServedRequests {
   constructor(
     connection: Connection,
     heads: Wire.Heads,
-    router: Server["Service"],
+    server: Server["Service"],
     caller: Caller,
     ofNodes: OfNodes
   ) {
     this.#connection = connection
     this.#heads = heads
-    this.#router = router
+    this.#server = server
     this.#caller = caller
     this.#ofNodes = ofNodes
   }
 
-  take(frame: Uint8Array): Taken {
+  take(frame: Uint8Array): FollowUp {
     const decoded = Wire.decode(this.#heads, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
@@ -75,7 +74,7 @@ export class ServedRequests {
         return this.#alive()
       case "Probe":
         // If the caller may not call the service, it gets only the load of the node.
-        return Effect.flatMap(this.#router.load(this.#known(message.service)), (load) =>
+        return Effect.flatMap(this.#server.load(this.#known(message.service)), (load) =>
           this.#connection.send(Wire.encodeLoad(message.id, load))
         )
       default:
@@ -84,24 +83,24 @@ export class ServedRequests {
   }
 
   #known(service: string): string {
-    return this.#router.mayCall(service, this.#caller) ? service : ""
+    return this.#server.mayCall(service, this.#caller) ? service : ""
   }
 
-  #log(messages: Uint8Array): Taken {
+  #log(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
     if (identity._tag !== "Node") return malformed("a client sent Log")
     const issue = this.#ofNodes.onLog(identity.node as NodeId, messages)
     return issue === undefined ? undefined : malformed(issue.issue)
   }
 
-  #alive(): Taken {
+  #alive(): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
       ? this.#ofNodes.onAlive(identity.node as NodeId)
       : malformed("a client sent Alive")
   }
 
-  #report(report: UpdateInfo): Taken {
+  #report(report: UpdateInfo): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
       ? this.#ofNodes.onReport(identity.node as NodeId, report)
@@ -117,12 +116,12 @@ export class ServedRequests {
   endGivenUp(): void {
     const ids = this.#givenUp
     if (ids.length > 1) ids.sort((one, other) => one - other)
-    while (ids.length > 0) this.#router.cancel(ids.pop()!)
+    while (ids.length > 0) this.#server.cancel(ids.pop()!)
   }
 
-  #request(wireId: number, head: Wire.RequestHead, body: Uint8Array): Taken {
+  #request(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
     if (this.#ids.has(wireId)) return malformed("a request number is used twice")
-    const inline = head.size <= Body.inlineMaxBytes
+    const inline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (inline ? head.size : 0)) return malformed("a body of another size")
     let id = 0
     const respond: Respond = (answer, load) => {
@@ -133,21 +132,21 @@ export class ServedRequests {
         : this.#reply(wireId, answer, load, id)
     }
     const open: Open = (load) => this.#open(wireId, id, load)
-    const taken = this.#router.arrive(this.#caller, head, respond, open)
+    const taken = this.#server.arrive(this.#caller, head, respond, open)
     if ("refusal" in taken) {
       const { refusal } = taken
       const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
-      return Effect.flatMap(this.#router.load(service), (load) =>
+      return Effect.flatMap(this.#server.load(service), (load) =>
         this.#reply(wireId, { outcome: "refused", ...taken }, load)
       )
     }
     id = taken.id
     this.#ids.set(wireId, id)
     if (!inline) {
-      this.#uploads.set(wireId, { id: taken.id, assembly: new Body.Assembly(head.size) })
+      this.#uploads.set(wireId, { id: taken.id, assembly: new Wire.Assembly(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))
     }
-    this.#router.start(taken.id, body, taken.arrivedMs)
+    this.#server.start(taken.id, body, taken.arrivedMs)
   }
 
   /** Where a part of an upload goes. */
@@ -155,15 +154,15 @@ export class ServedRequests {
     return this.#uploads.get(wireId)?.assembly.place(bytes)
   }
 
-  #chunk(wireId: number, part: Uint8Array): Taken {
+  #chunk(wireId: number, part: Uint8Array): FollowUp {
     const upload = this.#uploads.get(wireId)
     // The rest of a body whose request was already answered.
     if (upload === undefined) return
     const body = upload.assembly.add(part)
-    if (body === "Incomplete") return this.#router.progress(upload.id) as undefined
+    if (body === "Incomplete") return this.#server.progress(upload.id) as undefined
     if (body === "WrongSize") return malformed("a part of another size")
     this.#uploads.delete(wireId)
-    this.#router.start(upload.id, body)
+    this.#server.start(upload.id, body)
   }
 
   #interrupt(wireId: number): void {
@@ -190,12 +189,12 @@ export class ServedRequests {
     const { offer } = this.#connection
     if (offer === undefined || answer.outcome === "refused") return false
     const { body, outcome } = answer
-    if (body.length > Body.inlineMaxBytes) return false
+    if (body.length > Wire.inlineMaxBytes) return false
     const length = Wire.writeReply(this.#heads, wireId, { outcome, size: body.length, load })
     return offer(Wire.written, length, body)
   }
 
-  /** `id`: the router's, if it took the request. */
+  /** `id`: the server's, if it took the request. */
   #reply(
     wireId: number,
     answer: Answer,
@@ -215,15 +214,15 @@ export class ServedRequests {
     id: number
   ): Effect.Effect<void, ConnectionLost> {
     const send: Connection["send"] = (...parts) =>
-      Effect.map(this.#connection.send(...parts), () => this.#router.progress(id))
+      Effect.map(this.#connection.send(...parts), () => this.#server.progress(id))
     const { body = new Uint8Array(), ...outcome } = answer
     const head = Wire.encodeReply(this.#heads, wireId, { ...outcome, size: body.length, load })
-    if (body.length <= Body.inlineMaxBytes) return send(head, body)
-    const { bytesWithReply } = this.#heads
+    if (body.length <= Wire.inlineMaxBytes) return send(head, body)
+    const bytesWithReply = this.#heads.hasFirstChunkInReply ? Wire.chunkBytes : 0
     return Effect.andThen(
       send(head, body.subarray(0, bytesWithReply)),
       Effect.forEach(
-        Body.chunks(body, bytesWithReply),
+        Wire.chunks(body, bytesWithReply),
         (part) => send(Wire.encodeChunk(wireId), part),
         {
           discard: true

@@ -15,22 +15,20 @@
  * The state is mutable and must not leave its owner: this is the node's hot path.
  */
 import { invariant } from "../../invariant.ts"
-import type { Refusal } from "../RpcError.ts"
+import type { Overloaded, RpcError } from "../RpcError.ts"
 import {
   accountOf,
   book,
   canStart,
   checkInvariants,
   type Lane,
+  stalled,
   type State,
+  takesBody,
   type Ticket
 } from "./AdmissionState.ts"
-import { stalled } from "./ByteBudget.ts"
-import { type Arrival, judge, type Verdict } from "./Verdict.ts"
 
 export * from "./AdmissionState.ts"
-export { takesAnswer } from "./ByteBudget.ts"
-export { type Arrival, type Verdict } from "./Verdict.ts"
 
 export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"
 
@@ -45,7 +43,7 @@ export type Command =
   | { readonly _tag: "Answer"; readonly id: number; readonly why: "Draining" | "DeadlineExceeded" }
 
 /** Counts a request that was refused before it came to a lane: unknown service, not authorized. */
-export const refused = (state: State, why: Refusal["_tag"]): void => {
+export const refused = (state: State, why: RpcError["_tag"]): void => {
   state.counters.received++
   countRefusal(state, why)
   checkInvariants(state)
@@ -303,4 +301,93 @@ const forget = (state: State, ticket: Ticket): void => {
 const countRefusal = (state: State, why: string): void => {
   state.counters.refusedTotal++
   state.counters.refused[why] = (state.counters.refused[why] ?? 0) + 1
+}
+
+export interface Arrival {
+  readonly id: number
+  readonly connection: number
+  /** Another node of the cloud; it is trusted with more than a stranger. */
+  readonly trusted: boolean
+  readonly service: string
+  /** Length of the body. */
+  readonly bytes: number
+  readonly remainingMs: number
+  readonly nowMs: number
+  readonly heapRatio: number
+  readonly eventLoopP99Ms: number
+}
+
+export type Verdict =
+  | { readonly _tag: "Accepted" }
+  | {
+      readonly _tag: "Refused"
+      readonly why: "Draining" | "NotReady" | "BodyTooLarge" | "DeadlineExceeded"
+    }
+  | {
+      readonly _tag: "Overloaded"
+      readonly reason: Overloaded["reason"]
+      readonly retryAfterMs: number
+    }
+
+const accepted: Verdict = { _tag: "Accepted" }
+const retryMinMs = 50
+const retryMaxMs = 5000
+/** Nobody knows when a request that waits for something to happen makes room. */
+const retryWaitsMs = 1000
+
+/** What a service that is always answered takes at most: from strangers, and from nodes. */
+const strangerLimits = { bytes: 4096, requests: 64 }
+const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
+
+/** Always answered does not mean without limit: it must not hold memory either. */
+const judgeAlways = (state: State, lane: Lane, arrival: Arrival): Verdict => {
+  const limits = arrival.trusted ? nodeLimits : strangerLimits
+  if (arrival.bytes > limits.bytes) return { _tag: "Refused", why: "BodyTooLarge" }
+  const { requests } = accountOf(state, lane, arrival.connection)
+  return requests >= limits.requests
+    ? { _tag: "Overloaded", reason: "connection", retryAfterMs: retryMinMs }
+    : accepted
+}
+
+const judge = (state: State, lane: Lane, arrival: Arrival): Verdict =>
+  lane.counted ? judgeCounted(state, lane, arrival) : judgeAlways(state, lane, arrival)
+
+const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
+  const { limits } = state
+  if (state.mode === "draining" || state.mode === "stopped") {
+    return { _tag: "Refused", why: "Draining" }
+  }
+  if (state.mode === "starting") return { _tag: "Refused", why: "NotReady" }
+  if (arrival.bytes > Math.min(limits.bodyBytesMax, lane.bodyBytesMax))
+    return { _tag: "Refused", why: "BodyTooLarge" }
+  if (arrival.remainingMs <= 0) return { _tag: "Refused", why: "DeadlineExceeded" }
+  const waitMs = (lane.queue.length * lane.meanMs) / lane.concurrency
+  const overloaded = (reason: Overloaded["reason"]): Verdict => ({
+    _tag: "Overloaded",
+    reason,
+    retryAfterMs: lane.waits ? retryWaitsMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
+  })
+  const account = accountOf(state, lane, arrival.connection)
+  const { bytes, requests } = account
+  if (
+    requests >= (lane.waits ? limits.connectionWaitsMax : limits.connectionMax) ||
+    (requests > 0 && bytes + arrival.bytes > limits.connectionBytesMax)
+  ) {
+    return overloaded("connection")
+  }
+  if (
+    !takesBody(state, account, arrival.bytes) ||
+    (arrival.heapRatio > limits.heapRatioMax && lane.decodingBytesMax === undefined)
+  ) {
+    return overloaded("memory")
+  }
+  if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
+  const mustWait = lane.queue.length > 0 || !canStart(lane, arrival.bytes)
+  // Behind those that wait for something to happen nobody queues: one that only asks what has
+  // happened would starve there.
+  const queueMax = lane.waits ? 0 : limits.queueMax
+  if ((mustWait && lane.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
+    return overloaded("queue")
+  }
+  return waitMs > arrival.remainingMs ? overloaded("deadline") : accepted
 }

@@ -176,13 +176,13 @@ const open = Effect.gen(function* () {
   return { ...node, link }
 })
 
-const request = (link: ClientConnection.ClientConnection, mayLeave?: () => boolean) =>
+const request = (link: ClientConnection.ClientConnection, canRetryElsewhere?: () => boolean) =>
   Effect.forkChild(
     ClientConnection.ask(link, {
       target: { service: "Echo", mode: "typed", fingerprint: "0123456789abcdef" },
       body: new Uint8Array(),
       remainingMs: 60_000,
-      ...(mayLeave !== undefined && { mayLeave })
+      ...(canRetryElsewhere !== undefined && { canRetryElsewhere })
     }),
     { startImmediately: true }
   )

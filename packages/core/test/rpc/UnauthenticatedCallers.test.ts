@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Socket from "effect/socket/Socket"
-import { ConnectionRoom } from "../../src/rpc/internal/ConnectionRoom.ts"
+import { ConnectionQuota } from "../../src/rpc/ServerConnection.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryTransport.ts"
 import { Decoder } from "../../src/transport/pure/Framing.ts"
 import { ConnectionsMax } from "../../src/transport/TransportLimits.ts"
@@ -45,7 +45,7 @@ describe("callers that nobody knows yet", () => {
   })
 
   it("[CL10] with a key 256 have shown none, and the last 64 places are for nodes", () => {
-    const room = new ConnectionRoom(4096)
+    const room = new ConnectionQuota(4096)
     const shop = keyOf("shop")
     const enter = (proof: typeof shop, times: number) =>
       Array.from({ length: times }, () => room.enter(proof)).filter((why) => why === undefined)

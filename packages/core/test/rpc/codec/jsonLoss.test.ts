@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { date } from "@distri/store/value/Compare"
 import { runInNewContext } from "node:vm"
-import { checkOf, nothingLost } from "../../src/rpc/codec/jsonLoss.ts"
+import { checkOf, nothingLost } from "../../../src/rpc/codec/jsonLoss.ts"
 
 const Open = Schema.Struct({ part: Schema.optional(Schema.Unknown), at: Schema.Date })
 const check = checkOf(Open)

@@ -5,7 +5,7 @@ import type * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 
 /** The reader's schema does not take the value that was written at `path`. @category errors */
-export class Misfit extends Data.TaggedError("Misfit")<{
+export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
   readonly path: string
   readonly written: string
   readonly read: string
@@ -14,7 +14,11 @@ export class Misfit extends Data.TaggedError("Misfit")<{
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
 
 /** `part`: how the path begins. `whole`: the value that was read, as far as it is known. */
-export const misfitOf = (part: string, { issue }: Schema.SchemaError, whole?: unknown): Misfit => {
+export const mismatchOf = (
+  part: string,
+  { issue }: Schema.SchemaError,
+  whole?: unknown
+): ValueMismatch => {
   const { message, path = [] } = format(issue).issues[0]!
   const keys = path as ReadonlyArray<PropertyKey>
   const value = keys.reduce(
@@ -27,7 +31,7 @@ export const misfitOf = (part: string, { issue }: Schema.SchemaError, whole?: un
     .replace(/^Expected never$/, "nothing")
     .replace(/^Expected /, "")
     .replaceAll(/readonly "(\w+)"|, \.\.\./g, "$1")
-  return new Misfit({ path: part + steps.join(""), written: describe(value, read), read })
+  return new ValueMismatch({ path: part + steps.join(""), written: describe(value, read), read })
 }
 
 /** A text may be a secret. It is shown only where the reader wants one of a few literals. */

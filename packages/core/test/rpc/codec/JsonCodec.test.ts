@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Database from "../../src/database/DatabaseServices.ts"
-import * as Service from "../../src/rpc/Service.ts"
-import { Watch } from "../../src/database/WatchService.ts"
+import * as Database from "../../../src/database/DatabaseServices.ts"
+import * as Service from "../../../src/rpc/Service.ts"
+import { Watch } from "../../../src/database/WatchService.ts"
 
 class Open extends Service.make("Open", { payload: Schema.Unknown }) {}
 class Tweet extends Service.make("Tweet", { payload: Schema.Struct({ id: Schema.Int }) }) {}
@@ -99,7 +99,7 @@ it.effect("[LI28] a line end is no part of a bare id or name", () =>
 )
 
 const payload = (service: Service.Any, data: string | Uint8Array) =>
-  Service.traits(service).bytes.decode(
+  Service.optionsOf(service).bytes.decode(
     typeof data === "string" ? new TextEncoder().encode(data) : data,
     ["notes"]
   )

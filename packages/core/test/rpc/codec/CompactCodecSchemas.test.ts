@@ -4,11 +4,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
-import * as CompactCodec from "../../src/rpc/codec/CompactCodec.ts"
-import { generated, interpreted } from "../../src/rpc/codec/objectCode.ts"
-import * as Fingerprint from "../../src/rpc/codec/Fingerprint.ts"
-import type * as Service from "../../src/rpc/Service.ts"
-import { compact, failure, forEachValue, success } from "./codecs.ts"
+import * as CompactCodec from "../../../src/rpc/codec/CompactCodec.ts"
+import { generated, interpreted } from "../../../src/rpc/codec/objectCode.ts"
+import * as Fingerprint from "../../../src/rpc/codec/Fingerprint.ts"
+import type * as Service from "../../../src/rpc/Service.ts"
+import { compact, failure, forEachValue, success } from "../codecs.ts"
 
 describe("the schemas of CompactCodec", () => {
   it.each([
