@@ -7,7 +7,7 @@ import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
-import * as Tally from "@distri/store/query/Tally"
+import * as Count from "@distri/store/query/count"
 import * as State from "@distri/store/state/State"
 import { LogTime, next } from "@distri/store/value/LogIndex"
 import type { Document, Fields, Value } from "@distri/store/value/Value"
@@ -79,7 +79,7 @@ export class Driver {
   }
 
   count(filter: Fields): number {
-    const reader = Tally.count(this.state, { collection: this.collection, filter })
+    const reader = Count.count(this.state, { collection: this.collection, filter })
     if (reader._tag !== "Reader") throw new Refusal(reader)
     for (;;) {
       const step = reader.next(1000)

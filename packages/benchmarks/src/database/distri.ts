@@ -2,7 +2,7 @@
 import { apply } from "@distri/store/apply/apply"
 import { language, type Operation } from "@distri/store/command/Command"
 import * as Reader from "@distri/store/query/Reader"
-import * as Tally from "@distri/store/query/Tally"
+import * as Count from "@distri/store/query/count"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { digest } from "@distri/store/state/Digest"
 import * as State from "@distri/store/state/State"
@@ -56,7 +56,7 @@ const tasks: Tasks = {
   scan: () => {
     const state = filled(size, [])
     return withCalls(() => {
-      const reader = Tally.count(state, { collection: "people", filter: scanFilter })
+      const reader = Count.count(state, { collection: "people", filter: scanFilter })
       if (reader._tag !== "Reader") throw new Error(reader._tag)
       reader.next(Infinity)
     })

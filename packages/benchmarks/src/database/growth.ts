@@ -1,6 +1,6 @@
 /** Measures the cost of one operation by collection size. `load.inFlight` is the number of documents. */
 import type { State } from "@distri/store/state/State"
-import { get } from "@distri/store/query/Search"
+import { get } from "@distri/store/query/locate"
 import type { Contender } from "../Benchmark.ts"
 import { withCalls } from "../closedLoop.ts"
 import { filled, find, run } from "./distri.ts"

@@ -5,19 +5,21 @@
  * It never throws for what a command says. What cannot be done is a result as well, and it changes
  * nothing but the version and what its sender is answered.
  */
-import { checkOutside, checkSender } from "../command/Checked.ts"
-import type { Command, Sender } from "../command/Command.ts"
-import type { Result } from "../command/Result.ts"
+import { checkOutside, checkSender } from "../command/validate.ts"
+import type { Batch, Command, Sender, SingleOperation } from "../command/Command.ts"
+import type { Refused } from "../command/Refusal.ts"
+import type { Result, Written } from "../command/Result.ts"
 import { InvariantViolation } from "../invariant.ts"
 import type { State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 import * as Work from "../Work.ts"
-import * as Draft from "./Draft.ts"
-import { answer, remember } from "./exactlyOnce.ts"
+import * as Transaction from "./Transaction.ts"
+import * as collections from "./collections.ts"
+import * as documents from "./documents.ts"
+import { answer, remember } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"
-import { batch, single } from "./operations.ts"
 import * as sessions from "./sessions.ts"
 
 /** @category models @since 0.1.0 */
@@ -112,18 +114,18 @@ const applyAll = (
 }
 
 const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
-  const draft = Draft.make(before, entry, edit)
+  const tx = Transaction.make(before, entry, edit)
   const { command } = entry
-  if (command === undefined) return { state: draft.state, changes: [] }
+  if (command === undefined) return { state: tx.state, changes: [] }
   const { sender } = command
   const nobody = checkSender(sender)
-  if (nobody !== undefined) return { state: draft.state, result: nobody, changes: [] }
-  const answered = answer(draft.state, sender)
-  if (answered !== undefined) return { state: draft.state, result: answered, changes: [] }
-  return Work.andThen(run(draft, command), (result): Applied => {
+  if (nobody !== undefined) return { state: tx.state, result: nobody, changes: [] }
+  const answered = answer(tx.state, sender)
+  if (answered !== undefined) return { state: tx.state, result: answered, changes: [] }
+  return Work.andThen(run(tx, command), (result): Applied => {
     if (result._tag !== "Written") return refused(before, entry, sender, result, edit)
-    remember(draft, sender, result)
-    return { state: draft.state, result, changes: draft.changes }
+    remember(tx, sender, result)
+    return { state: tx.state, result, changes: tx.changes }
   })
 }
 
@@ -135,9 +137,9 @@ const refused = (
   result: Result,
   edit: Tree.Edit
 ): Applied => {
-  const draft = Draft.make(before, entry, edit)
-  remember(draft, sender, result)
-  return { state: draft.state, result, changes: [] }
+  const tx = Transaction.make(before, entry, edit)
+  remember(tx, sender, result)
+  return { state: tx.state, result, changes: [] }
 }
 
 const failed = (before: State, entry: Entry, defect: unknown): Applied => {
@@ -153,24 +155,67 @@ const stopOn = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
-const run = (draft: Draft.Draft, { language, operation }: Command): Work.Work<Result> => {
-  if (language > draft.state.language)
+const run = (tx: Transaction.Transaction, { language, operation }: Command): Work.Work<Result> => {
+  if (language > tx.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
   const refused = checkOutside(operation)
   if (refused !== undefined) return refused
   switch (operation._tag) {
     case "Batch":
-      return batch(draft, operation)
+      return batch(tx, operation)
     case "OpenSession":
-      return sessions.open(draft, operation)
+      return sessions.open(tx, operation)
     case "ExpireSessions":
-      return sessions.expire(draft, operation)
+      return sessions.expire(tx, operation)
     case "ExpireDocuments":
-      return expireDocuments(draft)
+      return expireDocuments(tx)
     case "SetLanguage":
-      draft.state.language = Math.max(draft.state.language, operation.language)
-      return Draft.written(draft, 0, 0)
+      tx.state.language = Math.max(tx.state.language, operation.language)
+      return Transaction.written(tx, 0, 0)
     default:
-      return single(draft, operation)
+      return single(tx, operation)
   }
 }
+
+/** @category combinators */
+const single = (
+  tx: Transaction.Transaction,
+  op: SingleOperation
+): Work.Work<Transaction.Outcome> => {
+  switch (op._tag) {
+    case "AddDocument":
+      return documents.add(tx, op)
+    case "UpdateDocument":
+      return documents.update(tx, op)
+    case "DeleteDocument":
+      return documents.remove(tx, op)
+    case "DeleteDocuments":
+      return documents.removeMatches(tx, op)
+    case "CreateCollection":
+      return collections.create(tx, op)
+    case "DeleteCollection":
+      return collections.remove(tx, op)
+    case "CreateIndex":
+      return collections.createIndex(tx, op)
+    case "DeleteIndex":
+      return collections.removeIndex(tx, op)
+  }
+}
+
+/** All or nothing; each sees what the earlier ones did. @category combinators */
+const batch = Work.fn(function* (
+  tx: Transaction.Transaction,
+  { operations }: typeof Batch.Type
+): Work.Steps<Written | Refused> {
+  let matched = 0
+  let modified = 0
+  Transaction.savepoint(tx)
+  for (let position = 0; position < operations.length; position += 1) {
+    const work = single(tx, operations[position]!)
+    const outcome = Work.isReady(work) ? work : yield* Work.wait(work)
+    if (outcome._tag !== "Written") return { _tag: "BatchRefused", position, reason: outcome }
+    matched += outcome.matched
+    modified += outcome.modified
+  }
+  return Transaction.written(tx, matched, modified)
+})

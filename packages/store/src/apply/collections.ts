@@ -10,67 +10,73 @@ import * as Collections from "../state/Collections.ts"
 import type { IndexDefinition } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
-import * as Draft from "./Draft.ts"
+import * as Transaction from "./Transaction.ts"
 import { countPresent, expireUntil } from "./expiry.ts"
 
 /** @category combinators */
-export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Draft.Outcome => {
-  const { collections, index: uid } = draft.state
+export const create = (
+  tx: Transaction.Transaction,
+  op: typeof CreateCollection.Type
+): Transaction.Outcome => {
+  const { collections, index: uid } = tx.state
   const { collection: name, indexes = [] } = op
-  if (Draft.collection(draft, name) !== undefined)
+  if (Transaction.collection(tx, name) !== undefined)
     return { _tag: "CollectionExists", collection: name }
   if (collections.size >= collectionsMax)
     return { _tag: "LimitReached", what: "collections", max: collectionsMax }
   const shape = { uid, name, options: optionsOf(op), indexes: indexes.map(definition) }
-  Draft.keep(draft, undefined, Collections.make(shape))
-  return Draft.written(draft, 0, 0)
+  Transaction.putCollection(tx, undefined, Collections.make(shape))
+  return Transaction.written(tx, 0, 0)
 }
 
 /** @category combinators */
 export const remove = Work.fn(function* (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   op: typeof DeleteCollection.Type
-): Work.Steps<Draft.Outcome> {
-  const before = Draft.collection(draft, op.collection)
-  if (before === undefined) return Draft.noCollection(op.collection)
-  const present = yield* Work.wait(countPresent(before, draft.state))
-  Draft.drop(draft, before)
-  return Draft.written(draft, present, present)
+): Work.Steps<Transaction.Outcome> {
+  const before = Transaction.collection(tx, op.collection)
+  if (before === undefined) return Transaction.noCollection(op.collection)
+  const present = yield* Work.wait(countPresent(before, tx.state))
+  Transaction.drop(tx, before)
+  return Transaction.written(tx, present, present)
 })
 
 /** @category combinators */
 export const createIndex = Work.fn(function* (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   op: typeof CreateIndex.Type
-): Work.Steps<Draft.Outcome> {
-  const before = Draft.collection(draft, op.collection)
-  if (before === undefined) return Draft.noCollection(op.collection)
+): Work.Steps<Transaction.Outcome> {
+  const before = Transaction.collection(tx, op.collection)
+  if (before === undefined) return Transaction.noCollection(op.collection)
   const asked = definition(op.index)
   const { keys, name, unique } = asked
   const same = Collections.ownIndexes(before).find((index) => index.name === name)
   // Whoever offers a collection may ask again: only another definition is refused.
-  if (same?.unique === unique && equals(same.keys, keys)) return Draft.written(draft, 0, 0)
+  if (same?.unique === unique && equals(same.keys, keys)) return Transaction.written(tx, 0, 0)
   const refused =
     Collections.indexRefusal(before, asked) ??
-    Collections.buildRefusal(yield* Work.wait(countPresent(before, draft.state)))
+    Collections.buildRefusal(yield* Work.wait(countPresent(before, tx.state)))
   if (refused !== undefined) return refused
   // Building meets every document, so what has expired goes first.
-  const present = yield* Work.wait(expireUntil(draft, before, () => false))
+  const present = yield* Work.wait(expireUntil(tx, before, () => false))
   const built = yield* Work.wait(Collections.withIndex(present, asked))
   if (built._tag !== "Put") return built
-  Draft.keep(draft, before, built.collection)
-  return Draft.written(draft, 0, 0)
+  Transaction.putCollection(tx, before, built.collection)
+  return Transaction.written(tx, 0, 0)
 })
 
 /** @category combinators */
-export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Draft.Outcome => {
-  const before = Draft.collection(draft, op.collection)
-  if (before === undefined) return Draft.noCollection(op.collection)
+export const removeIndex = (
+  tx: Transaction.Transaction,
+  op: typeof DeleteIndex.Type
+): Transaction.Outcome => {
+  const before = Transaction.collection(tx, op.collection)
+  if (before === undefined) return Transaction.noCollection(op.collection)
   const { collection, index } = op
   if (!Collections.ownIndexes(before).some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
-  Draft.keep(draft, before, Collections.withoutIndex(before, index))
-  return Draft.written(draft, 0, 0)
+  Transaction.putCollection(tx, before, Collections.withoutIndex(before, index))
+  return Transaction.written(tx, 0, 0)
 }
 
 const definition = (index: (typeof CreateIndex.Type)["index"]): IndexDefinition => ({

@@ -2,7 +2,7 @@
  * Commands on documents. What has expired counts as absent; where a command meets it, by its id or
  * as the holder of a unique key, it goes first.
  */
-import { documentOf } from "../command/Checked.ts"
+import { documentOf } from "../command/validate.ts"
 import type {
   AddDocument,
   DeleteDocument,
@@ -22,83 +22,87 @@ import { start, type LogIndex } from "../value/LogIndex.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import * as Draft from "./Draft.ts"
+import * as Transaction from "./Transaction.ts"
 import { expire, expireUntil, isExpired } from "./expiry.ts"
 
 /** @category combinators */
-export const add = (draft: Draft.Draft, op: typeof AddDocument.Type): Work.Work<Draft.Outcome> => {
-  const collection = Draft.collection(draft, op.collection)
-  if (collection === undefined) return Draft.noCollection(op.collection)
+export const add = (
+  tx: Transaction.Transaction,
+  op: typeof AddDocument.Type
+): Work.Work<Transaction.Outcome> => {
+  const collection = Transaction.collection(tx, op.collection)
+  if (collection === undefined) return Transaction.noCollection(op.collection)
   const document = documentOf(op) as Document
   const { _id: id } = document
   const found = Tree.get(collection.documents, id)
-  if (present(draft, found) !== undefined) return duplicate(collection, "_id", id)
-  const made = keptForm(draft, collection, document)
-  return made._tag === "Stored" ? put(draft, collection, made.stored, found) : made
+  if (present(tx, found) !== undefined) return duplicate(collection, "_id", id)
+  const made = keptForm(tx, collection, document)
+  return made._tag === "Stored" ? put(tx, collection, made.stored, found) : made
 }
 
 /** @category combinators */
 export const update = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   op: typeof UpdateDocument.Type
-): Work.Work<Draft.Outcome> => {
+): Work.Work<Transaction.Outcome> => {
   const { collection: name, id, ifRev, upsert } = op
-  const collection = Draft.collection(draft, name)
-  if (collection === undefined) return Draft.noCollection(name)
+  const collection = Transaction.collection(tx, name)
+  if (collection === undefined) return Transaction.noCollection(name)
   const found = Tree.get(collection.documents, id)
-  const before = present(draft, found)
+  const before = present(tx, found)
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before?.rev ?? start)
   if (refused !== undefined) return refused
   Work.spend(before?.bytes ?? 0)
-  return Work.andThen(changed(draft, collection, before?.document ?? { _id: id }, op), (made) => {
+  return Work.andThen(changed(tx, collection, before?.document ?? { _id: id }, op), (made) => {
     if (made._tag !== "Stored") return made
     // What would stay as it is keeps its revision, and no watcher is told.
-    if (before !== undefined && isSame(before, made.stored)) return Draft.written(draft, 1, 0, id)
-    return put(draft, collection, made.stored, found)
+    if (before !== undefined && isSame(before, made.stored))
+      return Transaction.written(tx, 1, 0, id)
+    return put(tx, collection, made.stored, found)
   })
 }
 
 /** @category combinators */
 export const remove = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   op: typeof DeleteDocument.Type
-): Work.Work<Draft.Outcome> => {
+): Work.Work<Transaction.Outcome> => {
   const { collection: name, id, ifRev } = op
-  const collection = Draft.collection(draft, name)
-  if (collection === undefined) return Draft.noCollection(name)
-  const before = present(draft, Tree.get(collection.documents, id))
+  const collection = Transaction.collection(tx, name)
+  if (collection === undefined) return Transaction.noCollection(name)
+  const before = present(tx, Tree.get(collection.documents, id))
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before.rev)
   if (refused !== undefined) return refused
-  return Work.andThen(take(draft, collection, before), (left) => {
-    Draft.keep(draft, collection, left)
-    return Draft.written(draft, 1, 1, id)
+  return Work.andThen(take(tx, collection, before), (left) => {
+    Transaction.putCollection(tx, collection, left)
+    return Transaction.written(tx, 1, 1, id)
   })
 }
 
 /** @category combinators */
 export const removeMatches = Work.fn(function* (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   op: typeof DeleteDocuments.Type
-): Work.Steps<Draft.Outcome> {
-  const collection = Draft.collection(draft, op.collection)
-  if (collection === undefined) return Draft.noCollection(op.collection)
+): Work.Steps<Transaction.Outcome> {
+  const collection = Transaction.collection(tx, op.collection)
+  if (collection === undefined) return Transaction.noCollection(op.collection)
   const filter = Filter.parse(op.filter)
   if (filter._tag !== "Filter") return filter
   Work.spend(Work.entryCost * filter.text.length)
   const max = Math.min(op.limit ?? Infinity, matchesMax + 1)
-  const matches = yield* Work.wait(find(collection, filter.node, draft.state.time, max))
+  const matches = yield* Work.wait(find(collection, filter.node, tx.state.time, max))
   const count = matches.length
   if (count > matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
-  const taken = Work.reduce(matches, collection, (left, stored) => take(draft, left, stored))
-  if (count > 0) Draft.keep(draft, collection, yield* Work.wait(taken))
-  return Draft.written(draft, count, count)
+  const taken = Work.reduce(matches, collection, (left, stored) => take(tx, left, stored))
+  if (count > 0) Transaction.putCollection(tx, collection, yield* Work.wait(taken))
+  return Transaction.written(tx, count, count)
 })
 
 /** The document that was found, unless it has expired. */
-const present = ({ state }: Draft.Draft, found: Stored | undefined) =>
+const present = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
   found === undefined || isExpired(found, state) ? undefined : found
 
 const mismatch = (
@@ -118,59 +122,62 @@ const duplicate = ({ name }: Collection, index: string, id: string): OperationRe
   id
 })
 
-const take = (draft: Draft.Draft, from: Collection, stored: Stored): Work.Work<Collection> => {
-  Draft.note(draft, from, { kind: "deleted", before: stored })
-  return Collections.take(from, stored, draft.edit)
+const take = (
+  tx: Transaction.Transaction,
+  from: Collection,
+  stored: Stored
+): Work.Work<Collection> => {
+  Transaction.recordChange(tx, from, { kind: "deleted", before: stored })
+  return Collections.take(from, stored, tx.edit)
 }
 
 /** What `op` makes of `before`. */
 const changed = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   collection: Collection,
   before: Document,
   op: typeof UpdateDocument.Type
 ) => {
   const { _id } = before
-  if (op.replace !== undefined) return keptForm(draft, collection, { ...op.replace, _id })
+  if (op.replace !== undefined) return keptForm(tx, collection, { ...op.replace, _id })
   return Work.andThen(updateInSteps(before, op), (after) =>
-    after._tag === "Updated"
-      ? Collections.store(collection, after.document, draft.state.index)
-      : after
+    after._tag === "Updated" ? Collections.store(collection, after.document, tx.state.index) : after
   )
 }
 
 /** A document as it came in a command, which is only copied when nothing is wrong with it. */
-const keptForm = (draft: Draft.Draft, collection: Collection, document: Document) =>
-  Collections.store(collection, document, draft.state.index, normalize)
+const keptForm = (tx: Transaction.Transaction, collection: Collection, document: Document) =>
+  Collections.store(collection, document, tx.state.index, normalize)
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)
 
 /** Puts `stored` in the place of what was `found` under its id. */
 const put = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   collection: Collection,
   stored: Stored,
   found: Stored | undefined
-): Work.Work<Draft.Outcome> => {
+): Work.Work<Transaction.Outcome> => {
   const { _id: id } = stored.document
-  const before = present(draft, found)
+  const before = present(tx, found)
   return Work.andThen(Collections.growth(collection, before, stored), (growth) => {
     if (growth._tag !== "Growth") return growth
     const holders = Collections.holders(collection, stored.document, growth)
-    const holder = holders.find((each) => !isExpired(each.stored, draft.state))
+    const holder = holders.find((each) => !isExpired(each.stored, tx.state))
     if (holder !== undefined)
       return duplicate(collection, holder.index, holder.stored.document["_id"])
     const expired = holders.map((each) => each.stored)
     if (found !== undefined && found !== before) expired.unshift(found)
     const isFree = expired.length === 0 && hasRoom(collection, growth)
-    return Work.andThen(isFree ? collection : freed(draft, collection, expired, growth), (free) => {
-      const done = Collections.put(free, before, stored, growth, draft.edit)
+    return Work.andThen(isFree ? collection : freed(tx, collection, expired, growth), (free) => {
+      const done = Collections.put(free, before, stored, growth, tx.edit)
       if (done._tag !== "Put") return done
-      if (before === undefined) Draft.note(draft, collection, { kind: "added", after: stored })
-      else Draft.note(draft, collection, { kind: "updated", before, after: stored })
-      Draft.keep(draft, collection, done.collection)
-      return Draft.written(draft, before === undefined ? 0 : 1, 1, id)
+      if (before === undefined)
+        Transaction.recordChange(tx, collection, { kind: "added", after: stored })
+      else Transaction.recordChange(tx, collection, { kind: "updated", before, after: stored })
+      Transaction.putCollection(tx, collection, done.collection)
+      return Transaction.written(tx, before === undefined ? 0 : 1, 1, id)
     })
   })
 }
@@ -180,16 +187,16 @@ const hasRoom = (collection: Collection, growth: Collections.Growth) =>
 
 /** The collection without the `expired` documents, and without so many other expired ones that it can grow. */
 const freed = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   collection: Collection,
   expired: ReadonlyArray<Stored>,
   growth: Collections.Growth
 ): Work.Work<Collection> => {
-  Draft.protect(draft)
+  Transaction.savepoint(tx)
   return Work.andThen(
     // One that holds several keys goes once.
-    Work.reduce([...new Set(expired)], collection, (left, stored) => expire(draft, left, stored)),
+    Work.reduce([...new Set(expired)], collection, (left, stored) => expire(tx, left, stored)),
     (free) =>
-      hasRoom(free, growth) ? free : expireUntil(draft, free, (left) => hasRoom(left, growth))
+      hasRoom(free, growth) ? free : expireUntil(tx, free, (left) => hasRoom(left, growth))
   )
 }

@@ -12,19 +12,19 @@ import type { Collection, IndexKey, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { isDate } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
-import * as Draft from "./Draft.ts"
+import * as Transaction from "./Transaction.ts"
 
 /** @category predicates */
 export const isExpired = ({ expiresMs }: Stored, { time }: State): boolean => expiresMs <= time
 
 /** Takes an expired document out of `from`. @category combinators */
 export const expire = (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   from: Collection,
   stored: Stored
 ): Work.Work<Collection> => {
-  Draft.note(draft, from, { kind: "expired", before: stored })
-  return Collections.take(from, stored, draft.edit)
+  Transaction.recordChange(tx, from, { kind: "expired", before: stored })
+  return Collections.take(from, stored, tx.edit)
 }
 
 /**
@@ -34,17 +34,17 @@ export const expire = (
  * @category combinators
  */
 export const expireUntil = Work.fn(function* (
-  draft: Draft.Draft,
+  tx: Transaction.Transaction,
   from: Collection,
   isEnough: (left: Collection) => boolean
 ): Work.Steps<Collection> {
-  const { time } = draft.state
+  const { time } = tx.state
   // What is walked stays as it is while others are taken out.
-  Draft.protect(draft)
+  Transaction.savepoint(tx)
   const entry = dated(from, time)
   let left = from
   while (!isEnough(left) && entry?.next() === true)
-    left = yield* Work.wait(expire(draft, left, entry.value))
+    left = yield* Work.wait(expire(tx, left, entry.value))
   return left
 })
 
@@ -64,20 +64,22 @@ export const countPresent = Work.fn(function* (
 })
 
 /** The leader's command: takes away what has expired, in all collections. @category combinators */
-export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Steps<Written> {
+export const expireDocuments = Work.fn(function* (
+  tx: Transaction.Transaction
+): Work.Steps<Written> {
   let count = 0
   // What is walked stays as it is while others are taken out.
-  Draft.protect(draft)
-  for (const [, before] of Tree.entries(draft.state.collections)) {
+  Transaction.savepoint(tx)
+  for (const [, before] of Tree.entries(tx.state.collections)) {
     const least = before.documents.size - (expireMax - count)
     const changed = yield* Work.wait(
-      expireUntil(draft, before, (left) => left.documents.size <= least)
+      expireUntil(tx, before, (left) => left.documents.size <= least)
     )
     if (changed === before) continue
     count += before.documents.size - changed.documents.size
-    Draft.keep(draft, before, changed)
+    Transaction.putCollection(tx, before, changed)
   }
-  return Draft.written(draft, count, count)
+  return Transaction.written(tx, count, count)
 })
 
 /** When the next document expires; `Infinity` if none does. @category getters */

@@ -1,25 +1,28 @@
 /** Opens sessions, and forgets them, and the results of one-shot commands, when they are old. */
 import type { ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
-import { ofKey } from "../state/rememberedSum.ts"
+import { ofKey } from "../state/resultFingerprints.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
-import * as Draft from "./Draft.ts"
-import * as resultBytes from "./resultBytes.ts"
+import * as Transaction from "./Transaction.ts"
+import { bytesOfSession } from "./deduplication.ts"
 
 /** A session that is open already stays as it is. @category combinators */
-export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Outcome => {
+export const open = (
+  tx: Transaction.Transaction,
+  op: typeof OpenSession.Type
+): Transaction.Outcome => {
   const { owner, session: id } = op
-  const { edit, state } = draft
+  const { edit, state } = tx
   const known = Tree.get(state.sessions, id)
   if (known !== undefined && known.owner !== owner)
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
-  if (known !== undefined) return Draft.written(draft, 0, 0)
+  if (known !== undefined) return Transaction.written(tx, 0, 0)
   const session: Session = { owner, lowest: 1, results: emptyResults, seen: state.time }
   state.sessions = Tree.set(state.sessions, id, session, edit)
-  return Draft.written(draft, 0, 0)
+  return Transaction.written(tx, 0, 0)
 }
 
 /**
@@ -28,17 +31,20 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
  *
  * @category combinators
  */
-export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draft.Outcome => {
+export const expire = (
+  tx: Transaction.Transaction,
+  op: typeof ExpireSessions.Type
+): Transaction.Outcome => {
   // What is walked stays as it is while others are taken out.
-  Draft.protect(draft)
-  const { edit, state } = draft
+  Transaction.savepoint(tx)
+  const { edit, state } = tx
   let { keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions } = state
   let forgotten = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
     if (forgotten >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
     forgotten += 1 + session.results.size
-    bytes -= resultBytes.ofSession(session)
+    bytes -= bytesOfSession(session)
     sessions = Tree.remove(sessions, id, edit)
   }
   const keysMin = keys.size - forgetMax
@@ -52,6 +58,6 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
   Work.spend(forgetMax * Work.entryCost)
-  draft.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
-  return Draft.written(draft, 0, 0)
+  tx.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
+  return Transaction.written(tx, 0, 0)
 }

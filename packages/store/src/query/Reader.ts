@@ -13,13 +13,13 @@ import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
 import * as Work from "../Work.ts"
-import { Draft } from "./Draft.ts"
+import { PageBuilder } from "./PageBuilder.ts"
 import type { Matches } from "./Matches.ts"
 import { plan, type Access } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Page, Query, Resume } from "./Query.ts"
-import { locate, run, type Located } from "./Search.ts"
-import { Top } from "./Top.ts"
+import { locate, run, type Located } from "./locate.ts"
+import { TopK } from "./TopK.ts"
 
 /** Nothing to tell yet: call again. @category models */
 export interface More {
@@ -78,11 +78,11 @@ class Pages implements Reader<PageRead> {
 
   private readonly located: Located
   private readonly resume: Resume | undefined
-  private readonly draft: Draft
+  private readonly page: PageBuilder
   private fallback: Access | undefined
   private matches: Matches
   /** If the matches do not come in order. */
-  private top: Top | undefined
+  private top: TopK | undefined
   private matched = 0
   private paused: Work.Paused<Portion> | undefined
 
@@ -92,10 +92,10 @@ class Pages implements Reader<PageRead> {
     const after = resume?.position
     this.located = located
     this.resume = resume
-    this.draft = new Draft(located, limit)
+    this.page = new PageBuilder(located, limit)
     this.fallback = fallback
     this.matches = run(search, access, prepared.sort, access.ordered ? after : undefined)
-    this.top = access.ordered ? undefined : new Top(prepared.sort, limit + 1, after)
+    this.top = access.ordered ? undefined : new TopK(prepared.sort, limit + 1, after)
   }
 
   next(budget: number): Portion {
@@ -107,13 +107,13 @@ class Pages implements Reader<PageRead> {
   }
 
   private take(): Work.Work<Portion> {
-    const { draft, matches } = this
-    while (matches.next()) if (!draft.add(matches.value)) return draft.end(true)
-    return matches.ended ? draft.end(false) : more
+    const { page, matches } = this
+    while (matches.next()) if (!page.add(matches.value)) return page.end(true)
+    return matches.ended ? page.end(false) : more
   }
 
-  private choose(top: Top): Work.Work<Portion> {
-    const { draft, matches } = this
+  private choose(top: TopK): Work.Work<Portion> {
+    const { page, matches } = this
     while (matches.next()) {
       this.matched += 1
       if (this.matched > Limits.sortMax) return this.fallBack()
@@ -122,9 +122,9 @@ class Pages implements Reader<PageRead> {
     }
     if (!matches.ended) return more
     const allFit = Work.andThen(top.sorted(), (sorted) =>
-      Work.reduce(sorted, true, (fits: boolean, stored) => fits && draft.add(stored))
+      Work.reduce(sorted, true, (fits: boolean, stored) => fits && page.add(stored))
     )
-    return Work.andThen(allFit, (fits) => draft.end(!fits))
+    return Work.andThen(allFit, (fits) => page.end(!fits))
   }
 
   private fallBack(): More | ReadRefused {

@@ -7,7 +7,7 @@ import type { LogTime } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
 import { plan, type Access } from "./plan.ts"
-import { run, type Search } from "./Search.ts"
+import { run, type Search } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /**

@@ -20,7 +20,7 @@ import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { chunkBytes, headBytes, makeReader, seal } from "./Chunks.ts"
 import * as Records from "./Records.ts"
-import { makeRestored, type Restored } from "./Restored.ts"
+import { makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
 
 export type { Header } from "./Records.ts"
 
@@ -107,7 +107,7 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
 
 /** Takes the contents of chunks, and says what is wrong with one, if anything is. */
 const makeContents = (hash: Sha256.Sha256) => {
-  let begun: { readonly header: Records.Header; readonly restored: Restored } | undefined
+  let begun: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
   let loaded: Loaded | undefined
 
   function* finish(footer: Value): Work.Steps<string | undefined> {
@@ -115,7 +115,7 @@ const makeContents = (hash: Sha256.Sha256) => {
     if (read._tag === "Failure") return read.failure.message
     const { sha256: expected, digest: expectedDigest, ...counts } = read.success[1]
     if (!equals(hash.digest(), expected)) return "the SHA-256 differs"
-    const state = yield* begun!.restored.finish()
+    const state = yield* begun!.builder.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
@@ -139,7 +139,7 @@ const makeContents = (hash: Sha256.Sha256) => {
       return
     }
     for (const record of records) {
-      const added = begun.restored.add(record)
+      const added = begun.builder.add(record)
       const issue = Work.isReady(added) ? added : yield* Work.wait(added)
       if (issue !== undefined) return issue
     }
@@ -161,8 +161,8 @@ const begin = (records: ReadonlyArray<Value>) => {
   if (format !== Records.format) return `a snapshot of format ${format}; this release reads 1`
   if (needed < 1 || needed > language)
     return `a snapshot of language ${needed}; this release knows up to ${language}`
-  const restored = makeRestored({ index, time, language: needed })
-  return { header: { cluster, term, members }, restored }
+  const builder = makeStateBuilder({ index, time, language: needed })
+  return { header: { cluster, term, members }, builder }
 }
 
 const decodeHeader = Schema.decodeUnknownResult(Records.HeaderRecord)

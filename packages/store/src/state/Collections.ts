@@ -44,7 +44,7 @@ export interface Growth {
   readonly documents: number
   readonly bytes: number
   /** One for each index. */
-  readonly turnovers: ReadonlyArray<Indexes.Turnover>
+  readonly indexChanges: ReadonlyArray<Indexes.IndexChange>
 }
 
 /** A collection without documents. @category constructors */
@@ -142,11 +142,11 @@ export const store = (
 export const holders = (
   { indexes }: Collection,
   document: Document,
-  { turnovers }: Growth
+  { indexChanges }: Growth
 ): ReadonlyArray<Indexes.Holder> => {
   const found: Array<Indexes.Holder> = []
   for (let at = 0; at < indexes.length; at += 1)
-    if (indexes[at]!.unique) Indexes.holders(indexes[at]!, document, turnovers[at]!.keys, found)
+    if (indexes[at]!.unique) Indexes.holders(indexes[at]!, document, indexChanges[at]!.keys, found)
   return found
 }
 
@@ -165,13 +165,13 @@ export const growth = (
     _tag: "Growth" as const,
     documents: before === undefined ? 1 : 0,
     bytes: stored.bytes - (before === undefined ? 0 : before.bytes),
-    turnovers: [] as Array<Indexes.Turnover>
+    indexChanges: [] as Array<Indexes.IndexChange>
   }
   return Work.reduce<Index, Growth | OperationRefused>(collection.indexes, grown, (sum, index) => {
-    const turnover = sum._tag === "Growth" ? Indexes.turnover(index, before, stored) : sum
-    if (turnover._tag !== "Turnover") return turnover
-    grown.turnovers.push(turnover)
-    grown.bytes += turnover.bytes
+    const indexChange = sum._tag === "Growth" ? Indexes.indexChange(index, before, stored) : sum
+    if (indexChange._tag !== "IndexChange") return indexChange
+    grown.indexChanges.push(indexChange)
+    grown.bytes += indexChange.bytes
     return grown
   })
 }
@@ -193,13 +193,13 @@ export const put = (
 ): Put | OperationRefused => {
   const refused = refusalToGrow(collection, grown)
   if (refused !== undefined) return refused
-  const { bytes, turnovers } = grown
+  const { bytes, indexChanges } = grown
   const kept = before === undefined ? collection.sum : without(collection.sum, before)
   return done({
     ...collection,
     documents: Tree.set(collection.documents, idOf(stored), stored, edit),
     indexes: collection.indexes.map((index, at) =>
-      Indexes.put(index, turnovers[at]!, stored, edit)
+      Indexes.put(index, indexChanges[at]!, stored, edit)
     ),
     bytes: collection.bytes + bytes,
     footprint: collection.footprint + stored.footprint - (before?.footprint ?? 0),

@@ -7,7 +7,7 @@
  */
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import { ofSessions } from "./rememberedSum.ts"
+import { ofSessions } from "./resultFingerprints.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
 
 /** What a document adds to the sum of its collection. @category getters */

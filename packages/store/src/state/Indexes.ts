@@ -20,8 +20,8 @@ export interface IndexShape extends IndexDefinition {
 }
 
 /** What a new document in the place of an old one means for an index. @category models */
-export interface Turnover {
-  readonly _tag: "Turnover"
+export interface IndexChange {
+  readonly _tag: "IndexChange"
   /** Keys that the old document had and the new one has not. */
   readonly gone: ReadonlyArray<IndexKey>
   /** All keys of the new document. */
@@ -114,11 +114,11 @@ function* merged(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<Readonly
 }
 
 /** What will have to be done. It changes nothing, so that a refusal leaves nothing half done. */
-export const turnover = (
+export const indexChange = (
   index: Index,
   before: Stored | undefined,
   after: Stored
-): Turnover | OperationRefused => {
+): IndexChange | OperationRefused => {
   const found = countedKeys(index, after)
   if (found._tag !== "Keys") return found
   const { keys } = found
@@ -137,11 +137,11 @@ export const turnover = (
     bytes -= KeyText.size(key)
   }
   while (at < keys.length) bytes += KeyText.size(keys[at++]!)
-  return { _tag: "Turnover", gone, keys, multi: index.multi || found.multi, bytes }
+  return { _tag: "IndexChange", gone, keys, multi: index.multi || found.multi, bytes }
 }
 
 /** @category combinators */
-export const put = (index: Index, change: Turnover, stored: Stored, edit: Tree.Edit): Index => {
+export const put = (index: Index, change: IndexChange, stored: Stored, edit: Tree.Edit): Index => {
   let { entries } = index
   for (const key of change.gone) entries = Tree.remove(entries, key, edit)
   for (const key of change.keys) entries = Tree.set(entries, key, stored, edit)

@@ -15,7 +15,7 @@ import * as Base64 from "./Base64.ts"
 import { isDate, isPlain, sortedNames } from "./Compare.ts"
 import * as Fingerprint from "./Fingerprint.ts"
 import * as Issue from "./Issue.ts"
-import * as Units from "./Units.ts"
+import * as TextBuffer from "./TextBuffer.ts"
 
 export { isId, isName, isWellFormed, utf8Bytes } from "./Text.ts"
 
@@ -50,7 +50,7 @@ export const ofFilter = (value: unknown): Canonical | Issue.Issue => run(value, 
 
 /** What there is to know of the text that `of` gives, several times faster. @category constructors */
 export const measure = (value: unknown): Measured | Issue.Issue => {
-  Units.clear(out)
+  TextBuffer.clear(out)
   const issue = write(value, 1, false)
   Work.spend(out.length)
   if (issue !== undefined) return issue
@@ -59,31 +59,31 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
 }
 
 const run = (value: unknown, filter: boolean): Canonical | Issue.Issue => {
-  Units.clear(out)
+  TextBuffer.clear(out)
   const issue = write(value, 1, filter)
   Work.spend(out.length)
   if (issue !== undefined) return issue
-  return { _tag: "Canonical", text: Units.textOf(out), bytes: out.length + out.extra }
+  return { _tag: "Canonical", text: TextBuffer.textOf(out), bytes: out.length + out.extra }
 }
 
-const out = Units.make()
+const out = TextBuffer.make()
 
 /** An issue's path leads from `value` down. */
 const write = (value: unknown, depth: number, filter: boolean): Issue.Issue | undefined => {
   switch (typeof value) {
     case "string":
-      if (!Units.putQuoted(out, value)) return Issue.make("a text with half of a character")
+      if (!TextBuffer.putQuoted(out, value)) return Issue.make("a text with half of a character")
       return
     case "number":
       if (!Number.isFinite(value)) return Issue.make("a number that is not finite")
-      Units.putAscii(out, String(value))
+      TextBuffer.putAscii(out, String(value))
       return
     case "boolean":
-      Units.putAscii(out, value ? "true" : "false")
+      TextBuffer.putAscii(out, value ? "true" : "false")
       return
     case "object":
       if (value !== null) return writeObject(value, depth, filter)
-      Units.putAscii(out, "null")
+      TextBuffer.putAscii(out, "null")
       return
     default:
       return Issue.make(`${typeof value}, which is not a value of a document`)
@@ -99,11 +99,11 @@ const writeObject = (value: object, depth: number, filter: boolean): Issue.Issue
   if (isDate(value)) {
     const ms = value.getTime()
     if (Number.isNaN(ms)) return Issue.make("a date that is not a time")
-    Units.putAscii(out, `{"$date":${ms}}`)
+    TextBuffer.putAscii(out, `{"$date":${ms}}`)
     return
   }
   if (value instanceof Uint8Array) {
-    Units.putAscii(out, `{"$bytes":"${Base64.encode(value)}"}`)
+    TextBuffer.putAscii(out, `{"$bytes":"${Base64.encode(value)}"}`)
     return
   }
   return Issue.make("an object of a class")
@@ -117,19 +117,19 @@ const writeFields = (value: object, depth: number, filter: boolean): Issue.Issue
     const name = names[at]!
     const member = fields[name]
     if (member === undefined) continue
-    Units.putUnit(out, before)
+    TextBuffer.putUnit(out, before)
     before = comma
     const issue = nameIssue(name, filter) ?? writeMember(name, member, depth, filter)
     if (issue !== undefined) return Issue.inField(issue, name)
   }
-  if (before === openBrace) Units.putUnit(out, openBrace)
-  Units.putUnit(out, closeBrace)
+  if (before === openBrace) TextBuffer.putUnit(out, openBrace)
+  TextBuffer.putUnit(out, closeBrace)
   return
 }
 
 const writeMember = (name: string, member: unknown, depth: number, filter: boolean) => {
-  if (!Units.putQuoted(out, name)) return Issue.make("a field name with half of a character")
-  Units.putUnit(out, colon)
+  if (!TextBuffer.putQuoted(out, name)) return Issue.make("a field name with half of a character")
+  TextBuffer.putUnit(out, colon)
   return write(member, depth + 1, filter)
 }
 
@@ -138,13 +138,13 @@ const writeArray = (
   depth: number,
   filter: boolean
 ): Issue.Issue | undefined => {
-  Units.putUnit(out, openBracket)
+  TextBuffer.putUnit(out, openBracket)
   for (let at = 0; at < items.length; at += 1) {
-    if (at > 0) Units.putUnit(out, comma)
+    if (at > 0) TextBuffer.putUnit(out, comma)
     const issue = write(items[at], depth + 1, filter)
     if (issue !== undefined) return Issue.inItem(issue, at)
   }
-  Units.putUnit(out, closeBracket)
+  TextBuffer.putUnit(out, closeBracket)
   return
 }
 

@@ -11,7 +11,7 @@
 import { invariant } from "../invariant.ts"
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "./Change.ts"
-import * as Place from "./Place.ts"
+import * as WatchPosition from "./WatchPosition.ts"
 
 /** @category configuration */
 export interface RingLimits {
@@ -34,8 +34,8 @@ export class ChangeRing {
   #first = 0
   #bytes = 0
   #footprint = 0
-  #oldest = Place.after(start)
-  #end = Place.after(start)
+  #oldest = WatchPosition.after(start)
+  #end = WatchPosition.after(start)
 
   constructor(limits: RingLimits = defaultLimits) {
     this.#limits = limits
@@ -52,12 +52,12 @@ export class ChangeRing {
   }
 
   /** Every change from here on is remembered. */
-  get oldest(): Place.Place {
+  get oldest(): WatchPosition.WatchPosition {
     return this.#oldest
   }
 
   /** After the last entry that was pushed. */
-  get end(): Place.Place {
+  get end(): WatchPosition.WatchPosition {
     return this.#end
   }
 
@@ -69,7 +69,7 @@ export class ChangeRing {
       this.#bytes += bytesOf(change)
       this.#footprint += footprintOf(change)
     }
-    this.#end = Place.after(index)
+    this.#end = WatchPosition.after(index)
     const { bytesMax, changesMax, footprintMax = Infinity } = this.#limits
     while (
       this.length > 0 &&
@@ -88,17 +88,17 @@ export class ChangeRing {
     this.#first = 0
     this.#bytes = 0
     this.#footprint = 0
-    this.#end = Place.after(index)
+    this.#end = WatchPosition.after(index)
     this.#oldest = this.#end
   }
 
   /** The number, from 0 for the oldest, of the first change that is not before `place`. */
-  find(place: Place.Place): number {
+  find(place: WatchPosition.WatchPosition): number {
     let low = 0
     let high = this.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (Place.isBefore(this.at(middle), place)) low = middle + 1
+      if (WatchPosition.isBefore(this.at(middle), place)) low = middle + 1
       else high = middle
     }
     return low

@@ -6,7 +6,7 @@
  */
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import { isName, isWellFormed } from "../value/Text.ts"
-import type { Place } from "./Place.ts"
+import type { WatchPosition } from "./WatchPosition.ts"
 
 /** @category models */
 export interface Token {
@@ -14,7 +14,7 @@ export interface Token {
   readonly log: string
   readonly collection: string
   readonly uid: LogIndex
-  readonly place: Place
+  readonly place: WatchPosition
 }
 
 /** @category encoding */

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { apply, applyBatch } from "../../src/apply/apply.ts"
-import * as Checked from "../../src/command/Checked.ts"
+import * as Validate from "../../src/command/validate.ts"
 import * as CommandCodec from "../../src/command/CommandCodec.ts"
 import type { Command } from "../../src/command/Command.ts"
 import { InvariantViolation } from "../../src/invariant.ts"
@@ -130,7 +130,7 @@ describe("apply", () => {
 /** Whether whoever proposes it would have refused it. */
 function isUnchecked({ operation }: Command): boolean {
   try {
-    return Checked.check(operation) !== undefined
+    return Validate.check(operation) !== undefined
   } catch {
     return true
   }

@@ -5,7 +5,7 @@
  * up in the model.
  */
 import * as fc from "fast-check"
-import * as Checked from "../../src/command/Checked.ts"
+import * as Validate from "../../src/command/validate.ts"
 import type { Command, Operation, Sender } from "../../src/command/Command.ts"
 import type { Model } from "./Model.ts"
 
@@ -263,7 +263,7 @@ export const commandOf = ({ operation, rev, sender }: Step, model: Model): Comma
   const said = addressed && ifRev !== undefined ? ({ ...operation, ifRev } as Operation) : operation
   return {
     language: 1,
-    sender: sender._tag === "Key" ? { ...sender, fingerprint: Checked.fingerprint(said) } : sender,
+    sender: sender._tag === "Key" ? { ...sender, fingerprint: Validate.fingerprint(said) } : sender,
     operation: said
   }
 }

@@ -1,6 +1,6 @@
 /** The sums that a state keeps up to date, made anew. */
-import { ofSession } from "../../src/apply/resultBytes.ts"
-import { ofKey } from "../../src/state/rememberedSum.ts"
+import { bytesOfSession } from "../../src/apply/deduplication.ts"
+import { ofKey } from "../../src/state/resultFingerprints.ts"
 import type { State } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import * as Fingerprint from "../../src/value/Fingerprint.ts"
@@ -9,4 +9,4 @@ export const ofKeys = (keys: State["keys"]): number =>
   [...Tree.entries(keys)].reduce((sum, [name, kept]) => Fingerprint.add(sum, ofKey(name, kept)), 0)
 
 export const resultBytesOf = ({ sessions }: State): number =>
-  [...Tree.entries(sessions)].reduce((sum, [, session]) => sum + ofSession(session), 0)
+  [...Tree.entries(sessions)].reduce((sum, [, session]) => sum + bytesOfSession(session), 0)

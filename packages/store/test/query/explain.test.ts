@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Plan, Query } from "../../src/query/Query.ts"
-import { explain } from "../../src/query/Tally.ts"
+import { explain } from "../../src/query/count.ts"
 import { date } from "../../src/value/Compare.ts"
 import type { Document, Fields } from "../../src/value/Value.ts"
 import { collectionOf, finish, stateOf } from "./model.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { count, explain } from "../../src/query/Tally.ts"
+import { count, explain } from "../../src/query/count.ts"
 import * as Model from "./model.ts"
 
 const { collectionOf, contents, finish, naive, readAll, stateOf, withoutIndexes } = Model

@@ -1,6 +1,6 @@
 import { apply, type Entry } from "../../src/apply/apply.ts"
 import type { Operation, Sender } from "../../src/command/Command.ts"
-import * as Checked from "../../src/command/Checked.ts"
+import * as Validate from "../../src/command/validate.ts"
 import * as Snapshot from "../../src/snapshot/Snapshot.ts"
 import * as State from "../../src/state/State.ts"
 import { date } from "../../src/value/Compare.ts"
@@ -66,7 +66,7 @@ const inSession = (seq: number): Sender => ({ _tag: "Session", session: "s1", se
 
 const underKey = (key: string, operation: Operation): readonly [Operation, Sender] => [
   operation,
-  { _tag: "Key", owner: "o2", key, fingerprint: Checked.fingerprint(operation) }
+  { _tag: "Key", owner: "o2", key, fingerprint: Validate.fingerprint(operation) }
 ]
 
 const add = (collection: string, document: State.Stored["document"]): Operation => ({

@@ -3,7 +3,7 @@ import * as fc from "fast-check"
 import type { LogIndex } from "../../src/value/LogIndex.ts"
 import type { Change } from "../../src/watch/Change.ts"
 import { ChangeRing } from "../../src/watch/ChangeRing.ts"
-import * as Place from "../../src/watch/Place.ts"
+import * as WatchPosition from "../../src/watch/WatchPosition.ts"
 
 const numRuns = Number(process.env["RUNS"] ?? 300)
 
@@ -33,13 +33,13 @@ describe("ChangeRing", () => {
       fc.property(sizes, limits, fc.nat({ max: 100 }), (sizes, limits, resetAt) => {
         const ring = new ChangeRing(limits)
         let pushed: Array<Change> = []
-        let begin: Place.Place = { index: 1 as LogIndex, op: 0 }
+        let begin: WatchPosition.WatchPosition = { index: 1 as LogIndex, op: 0 }
         for (const [at, bytes] of sizes.entries()) {
           const index = (at + 1) as LogIndex
           if (at === resetAt) {
             ring.reset(index)
             pushed = []
-            begin = Place.after(index)
+            begin = WatchPosition.after(index)
           } else {
             const changes = bytes.map((bytes, op) => change(index, op, bytes))
             ring.push(index, changes)
@@ -52,7 +52,7 @@ describe("ChangeRing", () => {
           const expected = kept.toReversed()
           const actual = Array.from({ length: ring.length }, (_, number) => ring.at(number))
           assert.deepStrictEqual(actual, expected)
-          assert.deepStrictEqual(ring.end, Place.after(index))
+          assert.deepStrictEqual(ring.end, WatchPosition.after(index))
           // The oldest place is right after the last change that was forgotten.
           const forgotten = pushed[pushed.length - expected.length - 1]
           assert.deepStrictEqual(
@@ -64,7 +64,7 @@ describe("ChangeRing", () => {
             expected.reduce((sum, { after }) => sum + after!.bytes, 0)
           )
           for (const place of [begin, ring.oldest, ring.end, ...pushed]) {
-            const found = expected.findIndex((change) => !Place.isBefore(change, place))
+            const found = expected.findIndex((change) => !WatchPosition.isBefore(change, place))
             assert.strictEqual(ring.find(place), found < 0 ? expected.length : found)
           }
         }

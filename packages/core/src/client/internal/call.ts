@@ -1,7 +1,7 @@
 /**
  * Makes the calls of a client. What becomes of one is in `call.ts`.
  */
-import { unremembered } from "@distri/store/apply/exactlyOnce"
+import { unremembered } from "@distri/store/apply/deduplication"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"

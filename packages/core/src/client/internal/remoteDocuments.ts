@@ -6,7 +6,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
-import * as Checked from "@distri/store/command/Checked"
+import * as Validate from "@distri/store/command/validate"
 import { language, type UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { pageMax } from "@distri/store/command/Limits"
@@ -115,7 +115,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: CallDetailed, nowMs
   /** With an open session, sends the write at once, and waits for its answer only. */
   const quick = (named: UserOperation, timeout: Duration.Input) =>
     Effect.withFiber<Written, WriteError | CallError>((fiber) => {
-      const refused = Checked.check(named)
+      const refused = Validate.check(named)
       if (refused !== undefined) return Effect.fail(toRefusal(refused))
       const request = Context.get(fiber.context, CurrentRequest)
       return Effect.callback((resume) => {
@@ -142,7 +142,7 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: CallDetailed, nowMs
     { idempotencyKey, timeout = "10 seconds" }: WriteOptions = {}
   ): Effect.fn.Return<Written, WriteError | CallError> {
     const named = yield* withIds(random, operation)
-    const refused = Checked.check(named)
+    const refused = Validate.check(named)
     if (refused !== undefined) return yield* Effect.fail(toRefusal(refused))
     if (idempotencyKey === undefined)
       return yield* session(timeout, (ticket, left) =>

@@ -5,7 +5,7 @@ import type { Stored } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import { ChangeRing, defaultLimits, type RingLimits } from "@distri/store/watch/ChangeRing"
-import * as Place from "@distri/store/watch/Place"
+import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import { Waiting, type Key } from "@distri/store/watch/Waiting"
 import * as Work from "@distri/store/Work"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -19,7 +19,7 @@ type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 export interface Interest {
   readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
   readonly keys: ReadonlyArray<Key>
-  place: Place.Place
+  place: WatchPosition.WatchPosition
 }
 
 interface Waiter {
@@ -32,7 +32,7 @@ interface Group {
   readonly uid: LogIndex
   readonly waiting: Waiting<Waiter>
   /** The first change that is not yet checked against all their filters, if there is one. */
-  unchecked: Place.Place | undefined
+  unchecked: WatchPosition.WatchPosition | undefined
 }
 
 /**
@@ -61,7 +61,7 @@ export const make = Effect.fnUntraced(function* ({
   const leave = (group: Group, waiter: Waiter): boolean => {
     if (!group.waiting.delete(waiter)) return false
     if (group.waiting.size === 0) groups.delete(group.uid)
-    waiter.watch.place = Place.later(waiter.watch.place, group.unchecked ?? ring.end)
+    waiter.watch.place = WatchPosition.later(waiter.watch.place, group.unchecked ?? ring.end)
     return true
   }
 
@@ -93,7 +93,7 @@ export const make = Effect.fnUntraced(function* ({
     changed: (watch: Interest): Effect.Effect<void, Unavailable> =>
       Effect.callback((resume) => {
         if (stopped !== undefined) return resume(Effect.fail(stopped))
-        if (Place.isBefore(watch.place, ring.end)) return resume(Effect.void)
+        if (WatchPosition.isBefore(watch.place, ring.end)) return resume(Effect.void)
         const { uid } = watch.watcher
         const group = groups.get(uid) ?? { uid, waiting: new Waiting(), unchecked: undefined }
         const waiter: Waiter = { watch, wake: (news) => leave(group, waiter) && resume(news) }
@@ -116,7 +116,7 @@ const wakeConcerned = Work.fn(function* (ring: ChangeRing, group: Group): Work.S
   while (group.unchecked !== undefined && waiting.size > 0) {
     const { oldest } = ring
     const at = ring.find(group.unchecked)
-    if (Place.isBefore(group.unchecked, oldest)) {
+    if (WatchPosition.isBefore(group.unchecked, oldest)) {
       yield* wakeBefore(oldest, waiting.all())
       group.unchecked = oldest
     } else if (at < ring.length) {
@@ -131,7 +131,11 @@ const wakeConcerned = Work.fn(function* (ring: ChangeRing, group: Group): Work.S
   group.unchecked = undefined
 })
 
-function* wakeFor(change: Change | Dropped, next: Place.Place, waiting: Waiting<Waiter>) {
+function* wakeFor(
+  change: Change | Dropped,
+  next: WatchPosition.WatchPosition,
+  waiting: Waiting<Waiter>
+) {
   if (change.kind === "dropped") return yield* wakeBefore(next, waiting.all())
   for (const stored of [change.before, change.after])
     if (stored !== undefined)
@@ -139,10 +143,17 @@ function* wakeFor(change: Change | Dropped, next: Place.Place, waiting: Waiting<
 }
 
 /** Wakes the watches that stand before `place`; with `stored`, only those that may match it. */
-function* wakeBefore(place: Place.Place, waiters: ReadonlyArray<Waiter>, stored?: Stored) {
+function* wakeBefore(
+  place: WatchPosition.WatchPosition,
+  waiters: ReadonlyArray<Waiter>,
+  stored?: Stored
+) {
   for (const { wake, watch } of waiters) {
     Work.spend(1)
-    if (Place.isBefore(watch.place, place) && (stored === undefined || mayMatch(watch, stored))) {
+    if (
+      WatchPosition.isBefore(watch.place, place) &&
+      (stored === undefined || mayMatch(watch, stored))
+    ) {
       Work.spend(wakeCost + (stored?.bytes ?? 0))
       wake(Effect.void)
     }

@@ -1,4 +1,4 @@
-import { makesRoom } from "@distri/store/apply/exactlyOnce"
+import { makesRoom } from "@distri/store/apply/deduplication"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
 import type { State } from "@distri/store/state/State"

@@ -8,8 +8,8 @@ import { pageDefault, pageMaxBytes } from "@distri/store/command/Limits"
 import { ReadRefusal, type ReadRefused } from "@distri/store/command/Refusal"
 import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
-import { get } from "@distri/store/query/Search"
-import * as Tally from "@distri/store/query/Tally"
+import { get } from "@distri/store/query/locate"
+import * as Count from "@distri/store/query/count"
 import type { State } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
@@ -83,11 +83,11 @@ export const make = Effect.fnUntraced(function* (
     ) {
       const query = { collection, ...(filter !== undefined && { filter }) }
       const state = yield* stateFor(options)
-      return (yield* finish(() => Tally.count(state, query))).count
+      return (yield* finish(() => Count.count(state, query))).count
     }),
     explain: Effect.fnUntraced(function* (query: Query, options: ReadOptions = {}) {
       const state = yield* stateFor(options)
-      return (yield* finish(() => Tally.explain(state, query))).explained
+      return (yield* finish(() => Count.explain(state, query))).explained
     }),
     sweep: Effect.map(Clock.currentTimeMillis, pins.sweep)
   }
@@ -163,7 +163,7 @@ const toEnd = <A extends Ended>(
 /** Documents that a reader looks at in one step, at most. */
 const budget = Work.stepCost / Work.entryCost
 
-type Ended = Reader.PageRead | Tally.Counted | Tally.Explanation
+type Ended = Reader.PageRead | Count.Counted | Count.Explanation
 
 const isEnded = <A extends Ended>(step: A | ReadRefused): step is A =>
   step._tag === "Page" || step._tag === "Counted" || step._tag === "Explanation"

@@ -10,10 +10,10 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
-import * as Place from "@distri/store/watch/Place"
+import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import * as Token from "@distri/store/watch/Token"
 import { keysOf } from "@distri/store/watch/Waiting"
-import * as Watched from "@distri/store/watch/Watched"
+import * as WatchFilter from "@distri/store/watch/WatchFilter"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
 import {
@@ -48,9 +48,9 @@ export interface Options {
 }
 
 interface Watch extends Interest {
-  readonly watcher: Watched.Watcher & Matcher.Matcher
+  readonly watcher: WatchFilter.Watcher & Matcher.Matcher
   readonly log: string
-  readonly limits: Watched.LookLimits
+  readonly limits: WatchFilter.LookLimits
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
@@ -100,7 +100,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       after,
       collection,
       filter,
-      limit = Watched.defaultLimits.seenMax,
+      limit = WatchFilter.defaultLimits.seenMax,
       waitMs = 0
     }: WatchPoll): Effect.fn.Return<WatchReply, WatchError> {
       const watch = yield* open(collection, filter, after, limit)
@@ -146,7 +146,7 @@ const makeOpen = ({ changes, confirmed, copy, footing }: Options) => {
     const version = after?.version ?? index
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
-      return { uid: found.uid, place: Place.after(version) }
+      return { uid: found.uid, place: WatchPosition.after(version) }
     // It was there when it was read.
     if (after !== undefined) return yield* new CollectionDropped({ collection })
     return yield* new CollectionNotFound({ collection })
@@ -161,7 +161,7 @@ const makeOpen = ({ changes, confirmed, copy, footing }: Options) => {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parse(filter)))
     const here = yield* footing
     const { place, uid } = yield* begin(collection, after, here)
-    const limits = { ...Watched.defaultLimits, seenMax }
+    const limits = { ...WatchFilter.defaultLimits, seenMax }
     return { watcher: { collection, uid, ...matcher }, keys, log: here.log, limits, place }
   })
 }
@@ -184,7 +184,7 @@ const makeNext = ({ changed, pacer, ring }: Changes, copy: Options["copy"]) => {
       let state!: State
       const looked = yield* pacer.run(() => {
         state = copy.current()
-        return Watched.lookInSteps(ring, state, watcher, watch.place, limits)
+        return WatchFilter.lookInSteps(ring, state, watcher, watch.place, limits)
       })
       if (looked._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldest(ring.oldest) })
@@ -201,7 +201,7 @@ const makeNext = ({ changed, pacer, ring }: Changes, copy: Options["copy"]) => {
 }
 
 /** The first entry of which everything is remembered. */
-const oldest = ({ index, op }: Place.Place) => (op === 0 ? index : index + 1)
+const oldest = ({ index, op }: WatchPosition.WatchPosition) => (op === 0 ? index : index + 1)
 
 const again = undefined
 /** How long a watch waits for a node to get to where it begins. */
@@ -226,13 +226,15 @@ const parse = (
     : Effect.fail(new FilterError(parsed))
 }
 
-const tokenOf = ({ log, watcher: { collection, uid } }: Watch, place: Place.Place) =>
-  ResumeToken.make(Token.encode({ log, collection, uid, place }))
+const tokenOf = (
+  { log, watcher: { collection, uid } }: Watch,
+  place: WatchPosition.WatchPosition
+) => ResumeToken.make(Token.encode({ log, collection, uid, place }))
 
 /** Where a watch stands. */
 const at = (watch: Watch) => tokenOf(watch, watch.place)
 
-const toEvent = (watch: Watch, { change, kind, next }: Watched.Seen): WatchedChange => ({
+const toEvent = (watch: Watch, { change, kind, next }: WatchFilter.Seen): WatchedChange => ({
   kind,
   cause: change.kind,
   id: change.id,

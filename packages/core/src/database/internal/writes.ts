@@ -4,7 +4,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { keep } from "@distri/raft/wire/keep"
-import * as Checked from "@distri/store/command/Checked"
+import * as Validate from "@distri/store/command/validate"
 import { isUserOperation, type Sender, type UserOperation } from "@distri/store/command/Command"
 import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
@@ -39,7 +39,7 @@ export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits) 
     const owner = yield* ownerFor(caller)
     const session = id ?? (yield* random.ulid)
     const opening = { _tag: "OpenSession", owner, session } as const
-    const refused = Checked.check(opening)
+    const refused = Validate.check(opening)
     if (refused !== undefined) return yield* refuse(refused)
     yield* propose.one(opening, system, session, timeout, caller)
     return session
@@ -127,14 +127,14 @@ const makeWrite = (
     const named = yield* withIds(random, operation)
     const owner = yield* ownerFor(caller)
     const checked = yield* pacer.start(() =>
-      Work.andThen(Checked.checkInSteps(named), (refused): Result.Result<Sender, WriteError> =>
+      Work.andThen(Validate.checkInSteps(named), (refused): Result.Result<Sender, WriteError> =>
         refused === undefined
           ? Result.succeed(senderOf(named, by, owner))
           : Propose.refusal(refused)
       )
     )
     const sender = yield* Effect.fromResult(checked)
-    const unknown = Checked.checkSender(sender)
+    const unknown = Validate.checkSender(sender)
     if (unknown !== undefined) return yield* refuse(unknown)
     const id = typeof by === "string" ? by : WriteSession.keyOf(by)
     return yield* propose.one(named, sender, id, timeout, caller)
@@ -146,7 +146,7 @@ const senderOf = (
   owner: string
 ): Sender =>
   typeof by === "string"
-    ? { _tag: "Key", owner, key: by, fingerprint: Checked.fingerprint(operation) }
+    ? { _tag: "Key", owner, key: by, fingerprint: Validate.fingerprint(operation) }
     : { _tag: "Session", ...by }
 
 /** What a handler writes is the program's own, whoever calls: two callers may ask for the same payment. */
@@ -167,10 +167,10 @@ const readCommand = (data: Uint8Array, state: State, owner: string): Work.Work<R
         path: sender._tag === "Session" ? "operation" : "sender",
         issue: "this is how users write in their sessions, and nothing else is written so"
       })
-    return Work.andThen(Checked.checkInSteps(operation), (invalid): Read => {
+    return Work.andThen(Validate.checkInSteps(operation), (invalid): Read => {
       const refused =
         invalid ??
-        Checked.checkSender(sender) ??
+        Validate.checkSender(sender) ??
         systemWriteError(operation) ??
         (owns(state, owner, sender.session) ? undefined : expired(sender.session))
       return refused === undefined

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import * as Checked from "../../src/command/Checked.ts"
+import * as Validate from "../../src/command/validate.ts"
 import type { Operation, SingleOperation } from "../../src/command/Command.ts"
 import { date } from "../../src/value/Compare.ts"
 import type { LogIndex, LogTime } from "../../src/value/LogIndex.ts"
@@ -55,8 +55,8 @@ describe("what is right", () => {
     { _tag: "SetLanguage", language: 1 }
   ]
   it.each(right.map((each) => [each._tag, each] as const))("[ST2] %s passes", (_, each) => {
-    assert.isUndefined(Checked.check(each))
-    assert.isUndefined(Checked.checkOutside(each))
+    assert.isUndefined(Validate.check(each))
+    assert.isUndefined(Validate.checkOutside(each))
   })
 })
 
@@ -77,7 +77,7 @@ const deleteSome: SingleOperation = {
   limit: 1
 }
 
-const refused = (op: Operation, check = Checked.check) => {
+const refused = (op: Operation, check = Validate.check) => {
   const { _tag = "nothing", ...rest } = (check(op) ?? {}) as Record<string, unknown>
   return [
     _tag,
@@ -165,7 +165,7 @@ describe("what is refused", () => {
   ]
   it.each(outside)("[ST2] %s", (_, op, expected) => {
     assert.deepStrictEqual(refused(op), expected)
-    assert.deepStrictEqual(refused(op, Checked.checkOutside), expected)
+    assert.deepStrictEqual(refused(op, Validate.checkOutside), expected)
   })
 
   const inside: ReadonlyArray<readonly [string, Operation, ReadonlyArray<unknown>]> = [
@@ -198,32 +198,32 @@ describe("what is refused", () => {
   ]
   it.each(inside)("[ST2] %s, unless applying looks at it", (_, op, expected) => {
     assert.deepStrictEqual(refused(op), expected)
-    assert.isUndefined(Checked.checkOutside(op))
+    assert.isUndefined(Validate.checkOutside(op))
     const batch: Operation = { _tag: "Batch", operations: [op as SingleOperation] }
     assert.deepStrictEqual(refused(batch), ["BatchRefused", 0])
-    assert.isUndefined(Checked.checkOutside(batch))
+    assert.isUndefined(Validate.checkOutside(batch))
   })
 
   it("[ST2] senders by names that nobody can have", () => {
     const session = { _tag: "Session", session: "s", seq: 1, ack: 0 } as const
     const key = { _tag: "Key", owner: "o", key: "k", fingerprint: 0 } as const
     for (const sender of [session, key, { _tag: "System" } as const])
-      assert.isUndefined(Checked.checkSender(sender))
+      assert.isUndefined(Validate.checkSender(sender))
     for (const sender of [
       { ...session, session: "" },
       { ...key, owner: "\ud800" },
       { ...key, key: "x".repeat(129) }
     ])
-      assert.strictEqual(Checked.checkSender(sender)?._tag, "InvalidCommand")
+      assert.strictEqual(Validate.checkSender(sender)?._tag, "InvalidCommand")
   })
 
   it("[ST2] nothing that a schema lets through makes it throw", () => {
     fc.assert(
       fc.property(operation, (some) => {
-        const all = Checked.check(some)
-        const part = Checked.checkOutside(some)
+        const all = Validate.check(some)
+        const part = Validate.checkOutside(some)
         if (part !== undefined) assert.strictEqual(all?._tag, part._tag)
-        Checked.fingerprint(some)
+        Validate.fingerprint(some)
       }),
       runs(500)
     )
@@ -233,7 +233,7 @@ describe("what is refused", () => {
 const print = (newId: string) => {
   const one = add({ a: 1 }, newId)
   const batch: Operation = { _tag: "Batch", operations: [one, one] }
-  return [Checked.fingerprint(one), Checked.fingerprint(batch)]
+  return [Validate.fingerprint(one), Validate.fingerprint(batch)]
 }
 
 describe("the fingerprint of an operation", () => {
@@ -241,7 +241,7 @@ describe("the fingerprint of an operation", () => {
     fc.assert(
       fc.property(operation, (some) => {
         const other = disguised(some as unknown as Value) as unknown as Operation
-        assert.strictEqual(Checked.fingerprint(other), Checked.fingerprint(some))
+        assert.strictEqual(Validate.fingerprint(other), Validate.fingerprint(some))
       }),
       runs(300)
     )
@@ -273,6 +273,6 @@ describe("the fingerprint of an operation", () => {
       { _tag: "Batch", operations: [add({ a: 2 }), add({ a: 1 })] },
       { _tag: "Batch", operations: [] }
     ]
-    assert.strictEqual(new Set(each.map(Checked.fingerprint)).size, each.length)
+    assert.strictEqual(new Set(each.map(Validate.fingerprint)).size, each.length)
   })
 })

@@ -9,12 +9,12 @@ import { own, parsePath } from "../filter/Path.ts"
 import * as IndexKeys from "../state/IndexKeys.ts"
 import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
+import { sortedNames } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import type { Fields } from "../value/Value.ts"
+import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type * as Command from "./Command.ts"
 import { batchMax, documentMaxBytes, indexesMax } from "./Limits.ts"
-import { operationText } from "./operationText.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
 /** Why `operation` is refused on its own. @category predicates */
@@ -221,3 +221,23 @@ const invalid = (path: string, issue: string): OperationRefused => ({
   path,
   issue
 })
+
+/**
+ * Serializes an operation with sorted keys and without generated ids. Each member is serialized separately,
+ * because the rules for field names and depth apply per member.
+ */
+const operationText = (operation: Command.Operation): string => {
+  const members = operation as unknown as { readonly [name: string]: Value | undefined }
+  let text = ""
+  for (const name of sortedNames(operation)) {
+    const member = members[name]
+    if (name === "newId" || member === undefined) continue
+    if (operation._tag === "Batch" && name === "operations") {
+      text += `${name}:[${operation.operations.map(operationText).join(",")}] `
+      continue
+    }
+    const canonical = Canonical.ofFilter(member)
+    text += `${name}:${canonical._tag === "Canonical" ? canonical.text : ""} `
+  }
+  return text
+}

@@ -19,7 +19,7 @@ interface Placed {
 }
 
 /** @category models */
-export class Top {
+export class TopK {
   private readonly sort: Sort.Sort
   private readonly wanted: number
   private readonly after: Position | undefined

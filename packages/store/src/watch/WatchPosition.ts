@@ -6,17 +6,20 @@ import { next, type LogIndex } from "../value/LogIndex.ts"
  *
  * @category models
  */
-export interface Place {
+export interface WatchPosition {
   readonly index: LogIndex
   readonly op: number
 }
 
 /** After everything that entry `index` changes. @category constructors */
-export const after = (index: LogIndex): Place => ({ index: next(index), op: 0 })
+export const after = (index: LogIndex): WatchPosition => ({ index: next(index), op: 0 })
 
 /** @category predicates */
-export const isBefore = (a: Place, b: Place): boolean =>
+export const isBefore = (a: WatchPosition, b: WatchPosition): boolean =>
   a.index < b.index || (a.index === b.index && a.op < b.op)
 
 /** @category combinators */
-export const later = (a: Place, b: Place): Place => (isBefore(a, b) ? b : a)
+export const later = (a: WatchPosition, b: WatchPosition): WatchPosition => (isBefore(a, b) ? b : a)
+
+/** @deprecated Use `WatchPosition`. */
+export type Place = WatchPosition

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { makesRoom, recall } from "../../src/apply/exactlyOnce.ts"
-import * as Checked from "../../src/command/Checked.ts"
+import { makesRoom, recall } from "../../src/apply/deduplication.ts"
+import * as Validate from "../../src/command/validate.ts"
 import type { Sender } from "../../src/command/Command.ts"
 import { digest } from "../../src/state/Digest.ts"
 import * as Tree from "../../src/tree/Tree.ts"
@@ -18,7 +18,7 @@ const key = (op: Op, key = "k", owner = "o"): Sender => ({
   _tag: "Key",
   owner,
   key,
-  fingerprint: Checked.fingerprint(op as never)
+  fingerprint: Validate.fingerprint(op as never)
 })
 
 const written = { _tag: "Written" }

@@ -6,14 +6,14 @@ import * as Canonical from "../value/Canonical.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type { Page } from "./Query.ts"
-import type { Located } from "./Search.ts"
+import type { Located } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /** Of the values that a cursor holds: it has to fit into a message beside its page. */
 const positionMaxBytes = 64 * 1024
 
 /** @category models */
-export class Draft {
+export class PageBuilder {
   private readonly located: Located
   private readonly limit: number
   private readonly found: Array<Page["found"][number]> = []

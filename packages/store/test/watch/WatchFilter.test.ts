@@ -4,8 +4,8 @@ import type { Stored } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import type { LogIndex } from "../../src/value/LogIndex.ts"
 import { ChangeRing, type RingLimits } from "../../src/watch/ChangeRing.ts"
-import * as Place from "../../src/watch/Place.ts"
-import * as Watched from "../../src/watch/Watched.ts"
+import * as WatchPosition from "../../src/watch/WatchPosition.ts"
+import * as WatchFilter from "../../src/watch/WatchFilter.ts"
 import { entries, number, play, type Moment, type Step } from "./history.ts"
 
 const numRuns = Number(process.env["RUNS"] ?? 300)
@@ -19,8 +19,8 @@ const ringLimits: fc.Arbitrary<RingLimits> = fc.oneof(
   })
 )
 
-const lookLimits: fc.Arbitrary<Watched.LookLimits> = fc.oneof(
-  fc.constant(Watched.defaultLimits),
+const lookLimits: fc.Arbitrary<WatchFilter.LookLimits> = fc.oneof(
+  fc.constant(WatchFilter.defaultLimits),
   fc.record({
     changesMax: fc.integer({ min: 1, max: 5 }),
     seenMax: fc.integer({ min: 1, max: 3 }),
@@ -34,7 +34,7 @@ const range = fc
 type Range = typeof range extends fc.Arbitrary<infer A> ? A : never
 
 const matching =
-  ({ from, to }: Range): Watched.Watcher["matches"] =>
+  ({ from, to }: Range): WatchFilter.Watcher["matches"] =>
   ({ n }) =>
     (n as number) >= from && (n as number) <= to
 
@@ -73,27 +73,27 @@ const all = (moments: ReadonlyArray<Moment>, limits?: RingLimits) =>
   new Node(moments, limits).apply(Infinity)
 
 /** What is in the watched set after `moment`, by id. */
-const setAt = ({ documents }: Moment, { collection, matches }: Watched.Watcher) =>
+const setAt = ({ documents }: Moment, { collection, matches }: WatchFilter.Watcher) =>
   new Map(
     Array.from(documents.get(collection) ?? []).filter(([, { document }]) => matches(document))
   )
 
 /** Somebody who keeps the watched set by what is seen. */
 class Rebuilt {
-  readonly watcher: Watched.Watcher
-  place: Place.Place
+  readonly watcher: WatchFilter.Watcher
+  place: WatchPosition.WatchPosition
   readonly set: Map<string, Stored>
 
-  constructor(watcher: Watched.Watcher, moment: Moment) {
+  constructor(watcher: WatchFilter.Watcher, moment: Moment) {
     this.watcher = watcher
-    this.place = Place.after(moment.index)
+    this.place = WatchPosition.after(moment.index)
     this.set = setAt(moment, watcher)
   }
 
   /** Each kind must fit to what is known: an event too many or too few shows at once. */
-  take({ change, kind, next }: Watched.Seen): void {
-    assert.isFalse(Place.isBefore(change, this.place), "it was seen before")
-    assert.isTrue(Place.isBefore(change, next), "tokens grow")
+  take({ change, kind, next }: WatchFilter.Seen): void {
+    assert.isFalse(WatchPosition.isBefore(change, this.place), "it was seen before")
+    assert.isTrue(WatchPosition.isBefore(change, next), "tokens grow")
     assert.strictEqual(kind === "entered", !this.set.has(change.id))
     if (kind === "entered") assert.notStrictEqual(change.kind, "deleted")
     else assert.strictEqual(this.set.get(change.id), change.before)
@@ -108,23 +108,23 @@ const collectionOf = ({ state }: Moment, name: string) => Tree.get(state.collect
 /** Everything that `watcher` sees from `place` on at a node, up to a look that ends it. */
 const seenFrom = (
   node: Node,
-  watcher: Watched.Watcher,
-  place: Place.Place,
-  limits?: Watched.LookLimits
+  watcher: WatchFilter.Watcher,
+  place: WatchPosition.WatchPosition,
+  limits?: WatchFilter.LookLimits
 ) => {
-  const seen: Array<Watched.Seen> = []
+  const seen: Array<WatchFilter.Seen> = []
   for (;;) {
-    const looked = Watched.look(node.ring, node.moment.state, watcher, place, limits)
+    const looked = WatchFilter.look(node.ring, node.moment.state, watcher, place, limits)
     if (looked._tag !== "Forgotten") seen.push(...looked.seen)
     if (looked._tag !== "Seen") return { end: looked._tag as "Dropped" | "Forgotten" | "Now", seen }
     if (looked.done) return { end: "Now" as const, seen }
-    assert.isTrue(Place.isBefore(place, looked.next), "a look goes on")
+    assert.isTrue(WatchPosition.isBefore(place, looked.next), "a look goes on")
     place = looked.next
   }
 }
 
 /** Each collection of each moment of the history: where a watch may begin. */
-const beginnings = (moments: ReadonlyArray<Moment>, matches: Watched.Watcher["matches"]) =>
+const beginnings = (moments: ReadonlyArray<Moment>, matches: WatchFilter.Watcher["matches"]) =>
   moments.flatMap((moment) =>
     ["a", "b"].flatMap((collection) => {
       const found = collectionOf(moment, collection)
@@ -167,12 +167,12 @@ describe("Watched", () => {
           const { place, watcher } = rebuilt
           // A node that is behind is waited for before it is asked.
           if (moment.index < place.index - 1) continue
-          const looked = Watched.look(node.ring, moment.state, watcher, place, limits)
+          const looked = WatchFilter.look(node.ring, moment.state, watcher, place, limits)
           const current = collectionOf(moment, watcher.collection)
           const alive = current?.uid === watcher.uid
           if (looked._tag === "Forgotten") {
             assert.isTrue(alive && current.version >= place.index, "something was forgotten")
-            assert.isTrue(Place.isBefore(place, node.ring.oldest))
+            assert.isTrue(WatchPosition.isBefore(place, node.ring.oldest))
             rebuilt = undefined
             continue
           }
@@ -182,10 +182,11 @@ describe("Watched", () => {
             rebuilt = undefined
             continue
           }
-          assert.isFalse(Place.isBefore(looked.next, rebuilt.place))
+          assert.isFalse(WatchPosition.isBefore(looked.next, rebuilt.place))
           rebuilt.place = looked.next
           // A node that has not applied the entry in which the watch stands shows an older set.
-          if (!looked.done || Place.isBefore(Place.after(moment.index), place)) continue
+          if (!looked.done || WatchPosition.isBefore(WatchPosition.after(moment.index), place))
+            continue
           assert.isTrue(alive)
           assert.deepStrictEqual(rebuilt.set, setAt(moment, watcher))
         }
@@ -201,7 +202,7 @@ describe("Watched", () => {
         const remembers = all(moments)
         const forgets = all(moments, ring)
         for (const { moment, watcher } of beginnings(moments, matching(range))) {
-          const start = Place.after(moment.index)
+          const start = WatchPosition.after(moment.index)
           const { end, seen } = seenFrom(remembers, watcher, start)
           const places = [start, ...seen.map(({ next }) => next)]
           for (const [nth, place] of places.entries()) {
@@ -209,10 +210,10 @@ describe("Watched", () => {
             assert.deepStrictEqual(seenFrom(remembers, watcher, place, limits), expected)
             const other = seenFrom(forgets, watcher, place, limits)
             // Of a collection that is gone the rest may be forgotten; the watch ends all the same.
-            if (other.end === "Dropped" && Place.isBefore(place, forgets.ring.oldest))
+            if (other.end === "Dropped" && WatchPosition.isBefore(place, forgets.ring.oldest))
               assert.deepStrictEqual(other, { end, seen: [] })
             else if (other.end !== "Forgotten") assert.deepStrictEqual(other, expected)
-            else assert.isTrue(Place.isBefore(place, forgets.ring.oldest))
+            else assert.isTrue(WatchPosition.isBefore(place, forgets.ring.oldest))
           }
         }
       }),
@@ -240,7 +241,7 @@ describe("Watched", () => {
             const kind = did && does ? "changed" : does ? "entered" : "left"
             return did || does ? [{ kind, change }] : []
           })
-          const found = seenFrom(all(moments), watcher, Place.after(moment.index))
+          const found = seenFrom(all(moments), watcher, WatchPosition.after(moment.index))
           assert.strictEqual(found.end, drop < 0 ? "Now" : "Dropped")
           assert.deepStrictEqual(
             found.seen.map(({ change, kind }) => ({ kind, change })),
@@ -256,7 +257,7 @@ describe("Watched", () => {
     const two = [put("a", "2"), put("b", "1"), put("a", "3"), put("b", "1")]
     const node = all(play([[put("a", "1")], two, [put("a", "4")]]))
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
-    const { seen } = seenFrom(node, watcher, Place.after(1 as LogIndex))
+    const { seen } = seenFrom(node, watcher, WatchPosition.after(1 as LogIndex))
     assert.deepStrictEqual(
       seen.map(({ change, next }) => [change.id, next]),
       [
@@ -271,8 +272,8 @@ describe("Watched", () => {
     const moments = play([[put("a", "1")], [put("a", "2")]])
     const { ring } = all(moments)
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
-    const place = Place.after(1 as LogIndex)
-    const looked = Watched.look(ring, moments[1]!.state, watcher, place)
+    const place = WatchPosition.after(1 as LogIndex)
+    const looked = WatchFilter.look(ring, moments[1]!.state, watcher, place)
     assert.deepStrictEqual(looked, { _tag: "Seen", seen: [], next: place, done: true })
   })
 
@@ -282,10 +283,10 @@ describe("Watched", () => {
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
     for (const index of [1, 2, 3, 4] as Array<LogIndex>) {
       const dropped = { end: "Dropped" as const, seen: [] }
-      assert.deepStrictEqual(seenFrom(all(moments), watcher, Place.after(index)), dropped)
+      assert.deepStrictEqual(seenFrom(all(moments), watcher, WatchPosition.after(index)), dropped)
       const without = new Node(moments)
       without.jump(4)
-      assert.deepStrictEqual(seenFrom(without, watcher, Place.after(index)), dropped)
+      assert.deepStrictEqual(seenFrom(without, watcher, WatchPosition.after(index)), dropped)
     }
   })
 
@@ -294,9 +295,9 @@ describe("Watched", () => {
     const moments = play([[put("a", "1")], ...noise, [put("a", "2")]])
     const node = new Node(moments, { changesMax: 3, bytesMax: 1000 }).apply(51)
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
-    const place = Place.after(1 as LogIndex)
+    const place = WatchPosition.after(1 as LogIndex)
     assert.deepStrictEqual(seenFrom(node, watcher, place), { end: "Now", seen: [] })
-    const { seen } = seenFrom(node.apply(1), watcher, Place.after(node.moment.index))
+    const { seen } = seenFrom(node.apply(1), watcher, WatchPosition.after(node.moment.index))
     assert.strictEqual(seen.length, 0)
     assert.strictEqual(seenFrom(node, watcher, place).end, "Forgotten")
   })

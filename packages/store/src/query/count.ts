@@ -9,7 +9,7 @@ import { describe, plan, type Access, type Choice } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Explained, Query } from "./Query.ts"
 import { more, type More, type Reader } from "./Reader.ts"
-import { locate, run, type Search } from "./Search.ts"
+import { locate, run, type Search } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /** @category models */
@@ -43,7 +43,7 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
   // What is found through several entries is remembered, to count it once; not without a limit.
   const choice = { access, fallback: access.index?.multi === true ? fallback : undefined }
-  return new Tally(search, choice, Sort.byId, ({ matched }) => ({
+  return new CountingReader(search, choice, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
     count: matched
   }))
@@ -65,7 +65,7 @@ export const explain = (
   if (located._tag !== "Located") return located
   const { prepared, search } = located
   const choice = plan(search.collection, search.clauses, prepared.sort)
-  return new Tally(search, choice, prepared.sort, ({ access, matched, scanned }) => ({
+  return new CountingReader(search, choice, prepared.sort, ({ access, matched, scanned }) => ({
     _tag: "Explanation",
     explained: { ...describe(access), scanned, matched }
   }))
@@ -77,7 +77,7 @@ interface Total {
   readonly matched: number
 }
 
-class Tally<A> implements Reader<A> {
+class CountingReader<A> implements Reader<A> {
   readonly _tag = "Reader"
 
   private readonly search: Search

@@ -7,7 +7,7 @@
 import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
 
 /** @category models */
-export interface Units {
+export interface TextBuffer {
   units: Uint16Array
   length: number
   /** Bytes of the text in UTF-8, beyond one for each unit. */
@@ -15,24 +15,28 @@ export interface Units {
 }
 
 /** @category constructors */
-export const make = (): Units => ({ units: new Uint16Array(keptMax / 64), length: 0, extra: 0 })
+export const make = (): TextBuffer => ({
+  units: new Uint16Array(keptMax / 64),
+  length: 0,
+  extra: 0
+})
 
 /** Forgets the text, and the memory too if the text was unusually long. @category combinators */
-export const clear = (to: Units): void => {
+export const clear = (to: TextBuffer): void => {
   to.length = 0
   to.extra = 0
   if (to.units.length > keptMax) to.units = make().units
 }
 
 /** One unit below 128. @category combinators */
-export const putUnit = (to: Units, unit: number): void => {
+export const putUnit = (to: TextBuffer, unit: number): void => {
   if (to.length === to.units.length) grow(to, 1)
   to.units[to.length] = unit
   to.length += 1
 }
 
 /** Text of units below 128. @category combinators */
-export const putAscii = (to: Units, text: string): void => {
+export const putAscii = (to: TextBuffer, text: string): void => {
   if (to.length + text.length > to.units.length) grow(to, text.length)
   const { length, units } = to
   for (let at = 0; at < text.length; at += 1) units[length + at] = text.charCodeAt(at)
@@ -40,7 +44,7 @@ export const putAscii = (to: Units, text: string): void => {
 }
 
 /** Text in quotes, as JSON has it. False, and anything written, if it is not well-formed. @category combinators */
-export const putQuoted = (to: Units, text: string): boolean => {
+export const putQuoted = (to: TextBuffer, text: string): boolean => {
   if (to.length + text.length + 2 > to.units.length) grow(to, text.length + 2)
   const { length, units } = to
   units[length] = quote
@@ -53,7 +57,7 @@ export const putQuoted = (to: Units, text: string): boolean => {
 }
 
 /** Text that JSON writes as it is, behind the quote; false if it is another one. */
-const putPlain = ({ length, units }: Units, text: string): boolean => {
+const putPlain = ({ length, units }: TextBuffer, text: string): boolean => {
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
     if (unit > 0x7e || isEscaped(unit)) return false
@@ -63,7 +67,7 @@ const putPlain = ({ length, units }: Units, text: string): boolean => {
 }
 
 /** As `putPlain`: the runtime hands out a long text faster than its units one by one. */
-const putLong = ({ length, units }: Units, text: string): boolean => {
+const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
   const size = text.length
   const { read, written } = utf8.encodeInto(text, bytes)
   // Else it is not of ASCII. A part of such a text may fill `bytes` with just as many.
@@ -81,7 +85,7 @@ const utf8 = new TextEncoder()
 const bytes = new Uint8Array(16 * 1024)
 
 /** @category getters */
-export const textOf = ({ length, units }: Units): string => {
+export const textOf = ({ length, units }: TextBuffer): string => {
   let text = ""
   // In pieces: each unit is an argument, and there is a limit to those.
   for (let at = 0; at < length; at += pieceUnits)
@@ -95,7 +99,7 @@ const keptMax = 2 ** 20
 const pieceUnits = 4096
 const quote = 0x22
 
-const putEscaped = (to: Units, text: string): boolean => {
+const putEscaped = (to: TextBuffer, text: string): boolean => {
   if (to.length + text.length > to.units.length) grow(to, text.length)
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
@@ -106,7 +110,7 @@ const putEscaped = (to: Units, text: string): boolean => {
   return true
 }
 
-const grow = (to: Units, by: number) => {
+const grow = (to: TextBuffer, by: number) => {
   const units = new Uint16Array(2 * (to.length + by))
   units.set(to.units.subarray(0, to.length))
   to.units = units

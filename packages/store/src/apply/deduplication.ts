@@ -9,12 +9,11 @@
 import type { Sender } from "../command/Command.ts"
 import { unacknowledgedMax } from "../command/Limits.ts"
 import type { Result } from "../command/Result.ts"
-import { keyName, ofKey } from "../state/rememberedSum.ts"
+import { keyName, ofKey } from "../state/resultFingerprints.ts"
 import type { Remembered, Session, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import type { Draft } from "./Draft.ts"
-import * as resultBytes from "./resultBytes.ts"
+import type { Transaction } from "./Transaction.ts"
 
 type OfKey = Extract<Sender, { readonly _tag: "Key" }>
 type OfSession = Extract<Sender, { readonly _tag: "Session" }>
@@ -88,17 +87,17 @@ export const makesRoom = (
   const first = session === undefined ? undefined : Tree.first(session.results)
   return session === undefined || first === undefined || first[0] <= ack
     ? true
-    : resultBytes.ofSession(session) <= shareBytes
+    : bytesOfSession(session) <= shareBytes
 }
 
 /** Keeps the answer, and forgets those that the sender says it has. @category combinators */
-export const remember = (draft: Draft, sender: Sender, result: Result): void => {
-  if (sender._tag === "Key") rememberKey(draft, sender, result)
-  if (sender._tag === "Session") rememberInSession(draft, sender, result)
+export const remember = (tx: Transaction, sender: Sender, result: Result): void => {
+  if (sender._tag === "Key") rememberKey(tx, sender, result)
+  if (sender._tag === "Session") rememberInSession(tx, sender, result)
 }
 
-const rememberKey = (draft: Draft, sender: OfKey, result: Result) => {
-  const { edit, state } = draft
+const rememberKey = (tx: Transaction, sender: OfKey, result: Result) => {
+  const { edit, state } = tx
   const { index, time } = state
   const name = keyName(sender)
   const kept: Remembered = { index, time, fingerprint: sender.fingerprint, result }
@@ -107,17 +106,21 @@ const rememberKey = (draft: Draft, sender: OfKey, result: Result) => {
   state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, kept))
 }
 
-const rememberInSession = (draft: Draft, { ack, seq, session: id }: OfSession, result: Result) => {
-  const { edit, state } = draft
+const rememberInSession = (
+  tx: Transaction,
+  { ack, seq, session: id }: OfSession,
+  result: Result
+) => {
+  const { edit, state } = tx
   const before = Tree.get(state.sessions, id)
   // The command may have ended its own session.
   if (before === undefined) return
   const kept: Remembered = { index: state.index, time: state.time, fingerprint: 0, result }
   let results = Tree.set(before.results, seq, kept, edit)
-  let bytes = state.resultBytes + resultBytes.ofResult(kept)
+  let bytes = state.resultBytes + bytesOfResult(kept)
   let first = Tree.first(results)
   while (first !== undefined && first[0] <= ack) {
-    bytes -= resultBytes.ofResult(first[1])
+    bytes -= bytesOfResult(first[1])
     results = Tree.remove(results, first[0], edit)
     first = Tree.first(results)
   }
@@ -133,4 +136,19 @@ const after = (results: Session["results"], ack: number) => {
   let count = 0
   while (result.next()) count += 1
   return count
+}
+
+/** An answer, what it is remembered with, and its place in a tree. */
+const emptyBytes = 200
+
+/** About, and of its texts a byte a character. @category getters */
+export const bytesOfResult = ({ result }: Remembered): number =>
+  emptyBytes +
+  (result._tag === "Written" ? (result.id?.length ?? 0) : JSON.stringify(result).length)
+
+/** Of all results of a session. @category getters */
+export const bytesOfSession = ({ results }: Session): number => {
+  let all = 0
+  for (const [, kept] of Tree.entries(results)) all += bytesOfResult(kept)
+  return all
 }

@@ -18,7 +18,7 @@ import type { LogIndex } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import type { Change, Dropped } from "./Change.ts"
 import type { ChangeRing } from "./ChangeRing.ts"
-import * as Place from "./Place.ts"
+import * as WatchPosition from "./WatchPosition.ts"
 
 /** @category models */
 export interface Watcher {
@@ -34,7 +34,7 @@ export type Kind = "entered" | "changed" | "left"
 export interface Seen {
   readonly kind: Kind
   readonly change: Change
-  readonly next: Place.Place
+  readonly next: WatchPosition.WatchPosition
 }
 
 /**
@@ -48,7 +48,7 @@ export type Look =
   | {
       readonly _tag: "Seen"
       readonly seen: ReadonlyArray<Seen>
-      readonly next: Place.Place
+      readonly next: WatchPosition.WatchPosition
       readonly done: boolean
     }
   | { readonly _tag: "Dropped"; readonly seen: ReadonlyArray<Seen> }
@@ -99,7 +99,7 @@ export const look = (
   ring: ChangeRing,
   state: State,
   watcher: Watcher,
-  from: Place.Place,
+  from: WatchPosition.WatchPosition,
   limits: LookLimits = defaultLimits
 ): Look =>
   Work.finish(
@@ -111,13 +111,13 @@ export const lookInSteps = Work.fn(function* (
   ring: ChangeRing,
   state: State,
   watcher: Watcher & Matcher.Matcher,
-  from: Place.Place,
+  from: WatchPosition.WatchPosition,
   limits: LookLimits
 ): Work.Steps<Look> {
   const found = Tree.get(state.collections, watcher.collection)
   const current = found?.uid === watcher.uid ? found : undefined
-  const end = Place.later(from, Place.after(state.index))
-  if (Place.isBefore(from, ring.oldest)) {
+  const end = WatchPosition.later(from, WatchPosition.after(state.index))
+  if (WatchPosition.isBefore(from, ring.oldest)) {
     if (current === undefined) return { _tag: "Dropped", seen: [] }
     // What is forgotten happened to others: nothing is missed.
     return current.version < from.index
@@ -135,7 +135,7 @@ export const lookInSteps = Work.fn(function* (
     let kind = meaningInSteps(watcher, change)
     if (Work.isPaused(kind)) {
       kind = yield* Work.wait<Kind | undefined>(kind)
-      if (Place.isBefore(change, ring.oldest)) return until(change, seen)
+      if (WatchPosition.isBefore(change, ring.oldest)) return until(change, seen)
       at = ring.find(change)
     }
     if (kind === undefined) continue
@@ -153,7 +153,7 @@ export const lookInSteps = Work.fn(function* (
  * documents of a change.
  */
 const until = ({ index, op }: Change | Dropped, seen: ReadonlyArray<Seen>): Look => {
-  const next = Place.later({ index, op }, seen.at(-1)?.next ?? { index, op })
+  const next = WatchPosition.later({ index, op }, seen.at(-1)?.next ?? { index, op })
   return { _tag: "Seen", seen, next, done: false }
 }
 
@@ -165,12 +165,12 @@ const concerns = ({ collection, uid }: Change | Dropped, watcher: Watcher) =>
  * The next change of the collection in the same entry, else the next entry: then nothing has to be
  * remembered for as long as the collection stays as it is.
  */
-const following = (ring: ChangeRing, at: number, watcher: Watcher): Place.Place => {
+const following = (ring: ChangeRing, at: number, watcher: Watcher): WatchPosition.WatchPosition => {
   const { index } = ring.at(at)
   for (let after = at + 1; after < ring.length; after += 1) {
     const change = ring.at(after)
     if (change.index !== index) break
     if (concerns(change, watcher)) return { index, op: change.op }
   }
-  return Place.after(index)
+  return WatchPosition.after(index)
 }

@@ -19,7 +19,7 @@ import { next, type LogIndex, type LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
-export interface Draft {
+export interface Transaction {
   /** The draft's own copy, so its fields are changed in place. */
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
@@ -34,35 +34,39 @@ export const make = (
   state: State,
   { index, time }: { readonly index: LogIndex; readonly time: LogTime },
   edit: Tree.Edit
-): Draft => {
+): Transaction => {
   invariant(index === next(state.index), "ST4: entries are applied in order, without gaps")
   invariant(time >= state.time, "ST4: the time of the log never goes back")
   return { state: { ...state, index, time }, edit, changes: [] }
 }
 
 /** What was made so far stays as it is, whatever comes of this draft. @category combinators */
-export const protect = (draft: Draft): void => {
-  draft.edit = Tree.makeEdit()
+export const savepoint = (tx: Transaction): void => {
+  tx.edit = Tree.makeEdit()
 }
 
 /** @category getters */
-export const collection = ({ state }: Draft, name: string): Collection | undefined =>
+export const collection = ({ state }: Transaction, name: string): Collection | undefined =>
   Tree.get(state.collections, name)
 
 /** Puts `changed` in the place of `before`. @category combinators */
-export const keep = (draft: Draft, before: Collection | undefined, changed: Collection): void => {
-  const { edit, state } = draft
-  const dated = { ...changed, version: state.index }
-  state.collections = Tree.set(state.collections, changed.name, dated, edit)
+export const putCollection = (
+  tx: Transaction,
+  before: Collection | undefined,
+  changed: Collection
+): void => {
+  const { edit, state } = tx
+  const versioned = { ...changed, version: state.index }
+  state.collections = Tree.set(state.collections, changed.name, versioned, edit)
   state.documents += changed.documents.size - (before?.documents.size ?? 0)
   state.bytes += changed.bytes - (before?.bytes ?? 0)
   state.footprint += Footprint.ofCollection(changed) - (before ? Footprint.ofCollection(before) : 0)
 }
 
 /** Takes a collection away, with all that is in it. @category combinators */
-export const drop = (draft: Draft, dropped: Collection): void => {
+export const drop = (tx: Transaction, dropped: Collection): void => {
   const { bytes, documents, name, uid } = dropped
-  const { changes, edit, state } = draft
+  const { changes, edit, state } = tx
   state.collections = Tree.remove(state.collections, name, edit)
   state.documents -= documents.size
   state.bytes -= bytes
@@ -71,8 +75,8 @@ export const drop = (draft: Draft, dropped: Collection): void => {
 }
 
 /** Notes what was done to one document. @category combinators */
-export const note = (
-  { changes, state: { index } }: Draft,
+export const recordChange = (
+  { changes, state: { index } }: Transaction,
   { name: collection, uid }: Collection,
   { after, before, kind }: Pick<Change, "kind" | "before" | "after">
 ): void => {
@@ -86,7 +90,7 @@ export const note = (
 
 /** @category constructors */
 export const written = (
-  { state: { index } }: Draft,
+  { state: { index } }: Transaction,
   matched: number,
   modified: number,
   id?: string

@@ -1,0 +1,246 @@
+/**
+ * Puts a state together from the records of a snapshot.
+ *
+ * A snapshot may come from another node or from a file that somebody kept. So what is in it is
+ * checked as if it came in commands, and what later code relies on, such as the order of keys, is
+ * checked too.
+ */
+import * as Schema from "effect/Schema"
+import { bytesOfResult } from "../apply/deduplication.ts"
+import type { Refused } from "../command/Refusal.ts"
+import * as Validate from "../command/validate.ts"
+import * as Collections from "../state/Collections.ts"
+import * as Footprint from "../state/Footprint.ts"
+import { ofKey, ofSession } from "../state/resultFingerprints.ts"
+import {
+  byText,
+  empty,
+  emptyResults,
+  type Collection,
+  type Remembered,
+  type Session,
+  type State,
+  type Stored
+} from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
+import { isId } from "../value/Canonical.ts"
+import { isFields } from "../value/Compare.ts"
+import * as Fingerprint from "../value/Fingerprint.ts"
+import type { LogIndex } from "../value/LogIndex.ts"
+import type { Document, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import { CollectionRecord, KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
+
+/** What a snapshot says of the whole state, before all else. @category models */
+export type Start = Pick<State, "index" | "time" | "language">
+
+/** @category models */
+export interface StateBuilder {
+  /** What is wrong with the record, if anything is. Then no more may be added. */
+  readonly add: (record: Value) => Work.Work<string | undefined>
+  /** The state of all records, or what is wrong with it. */
+  readonly finish: () => Work.Steps<State | string>
+}
+
+/** @category constructors */
+export const makeStateBuilder = (start: Start): StateBuilder => {
+  const collections = makeCollections(start.index)
+  const sessions = makeSessions(start.index)
+  const keys = makeKeys(start.index)
+  return {
+    add: (record) => {
+      if (!Array.isArray(record)) return unknown
+      switch (record[0]) {
+        case "d":
+          return collections.addDocument(record)
+        case "c":
+          return collections.begin(record)
+        case "s":
+          return sessions.begin(record)
+        case "r":
+          return sessions.addResult(record)
+        case "k":
+          return keys.add(record)
+        default:
+          return unknown
+      }
+    },
+    *finish() {
+      const found = yield* collections.finish()
+      if (typeof found === "string") return found
+      return {
+        ...start,
+        collections: Tree.fromSorted(
+          byText,
+          found.map((collection) => [collection.name, collection] as const)
+        ),
+        documents: found.reduce((sum, { documents }) => sum + documents.size, 0),
+        bytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
+        footprint: found.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
+        ...sessions.finish(),
+        ...(yield* keys.finish())
+      }
+    }
+  }
+}
+
+const unknown = "a record of an unknown kind"
+
+interface OpenCollection {
+  readonly shape: Collections.Shape
+  readonly version: LogIndex
+  /** What a document is checked against: as `shape`, without documents. */
+  readonly empty: Collection
+  readonly stored: Array<Stored>
+}
+
+/** `index`: of the state, in which nothing is younger. @category constructors */
+const makeCollections = (index: LogIndex) => {
+  const done: Array<Collection> = []
+  let open: OpenCollection | undefined
+  /** The id of the document before; no id is empty. */
+  let last = ""
+
+  /** Only now its indexes are built, and their keys checked. */
+  function* close(): Work.Steps<string | undefined> {
+    if (open === undefined) return
+    const { shape, stored, version } = open
+    const restored = yield* Work.wait(Collections.restore(shape, version, stored))
+    if (restored._tag !== "Put") return refusal(`the collection "${shape.name}"`, restored)
+    done.push(restored.collection)
+    open = undefined
+    return
+  }
+
+  return {
+    begin: Work.fn(function* (record: Value): Work.Steps<string | undefined> {
+      const issue = yield* close()
+      if (issue !== undefined) return issue
+      const read = decodeCollection(record)
+      if (read._tag === "Failure") return read.failure.message
+      const [, uid, version, name, options, indexes] = read.success
+      const refused = Validate.check({
+        _tag: "CreateCollection",
+        collection: name,
+        indexes,
+        ...options
+      })
+      if (refused !== undefined) return refusal("a collection", refused)
+      if (uid > version || version > index) return `the collection "${name}" is of a later entry`
+      const before = done.at(-1)
+      if (before !== undefined && before.name >= name) return "collections are out of order"
+      const shape = { uid, name, options, indexes }
+      open = { shape, version, empty: Collections.make(shape), stored: [] }
+      last = ""
+      return
+    }),
+    addDocument: (record: ReadonlyArray<Value>): string | undefined => {
+      if (open === undefined) return "a document outside of a collection"
+      const { empty, stored } = open
+      const [, rev, document] = record
+      if (record.length !== 3 || !isIndex(rev, open.version) || !isDocument(document))
+        return `what is not a document in "${empty.name}"`
+      const { _id: id } = document
+      if (id <= last) return `documents of "${empty.name}" are out of order`
+      const checked = Collections.store(empty, document, rev)
+      if (checked._tag !== "Stored") return refusal(`"${id}" of "${empty.name}"`, checked)
+      stored.push(checked.stored)
+      last = id
+      return
+    },
+    *finish(): Work.Steps<ReadonlyArray<Collection> | string> {
+      return (yield* close()) ?? done
+    }
+  }
+}
+
+const decodeCollection = Schema.decodeUnknownResult(CollectionRecord)
+
+const isIndex = (value: Value | undefined, max: LogIndex): value is LogIndex =>
+  typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
+
+const isDocument = (value: Value | undefined): value is Document =>
+  isFields(value) && isId(value["_id"])
+
+const refusal = (what: string, refused: Refused) => `${what} is refused: ${JSON.stringify(refused)}`
+
+/** `last`: the index of the state, in which nothing is younger. @category constructors */
+const makeSessions = (last: LogIndex) => {
+  const edit = Tree.makeEdit()
+  let sessions = empty.sessions
+  let resultBytes = 0
+  let open: { readonly id: string; readonly session: Session } | undefined
+  let results: Array<readonly [number, Remembered]> = []
+
+  const close = () => {
+    if (open === undefined) return
+    const session = { ...open.session, results: Tree.fromSorted(emptyResults.compare, results) }
+    sessions = Tree.set(sessions, open.id, session, edit)
+    // The digest at the end then finds this part of it made.
+    ofSession(open.id, session)
+    results = []
+  }
+
+  return {
+    begin: (record: Value): string | undefined => {
+      close()
+      const read = decodeSession(record)
+      if (read._tag === "Failure") return read.failure.message
+      const [, id, owner, lowest, seen] = read.success
+      if (open !== undefined && open.id >= id) return "sessions are out of order"
+      open = { id, session: { owner, lowest, results: emptyResults, seen } }
+      return
+    },
+    addResult: (record: Value): string | undefined => {
+      if (open === undefined) return "a result outside of a session"
+      const read = decodeResult(record)
+      if (read._tag === "Failure") return read.failure.message
+      const [, seq, index, time, result] = read.success
+      if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
+      if (index > last) return `a result of session "${open.id}" is of a later entry`
+      const kept = { index, time, fingerprint: 0, result }
+      results.push([seq, kept])
+      resultBytes += bytesOfResult(kept)
+      return
+    },
+    finish: (): Pick<State, "sessions" | "resultBytes"> => {
+      close()
+      return { sessions, resultBytes }
+    }
+  }
+}
+
+/** `last`: the index of the state, in which nothing is younger. @category constructors */
+const makeKeys = (last: LogIndex) => {
+  const edit = Tree.makeEdit()
+  let { keys, keysSum } = empty
+  const order: Array<readonly [number, string]> = []
+  return {
+    add: (record: Value): string | undefined => {
+      const read = decodeKey(record)
+      if (read._tag === "Failure") return read.failure.message
+      const [, name, index, time, fingerprint, result] = read.success
+      if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
+      if (index > last) return "a result of a one-shot command is of a later entry"
+      order.push([index, name])
+      const kept = { index, time, fingerprint, result }
+      keys = Tree.set(keys, name, kept, edit)
+      keysSum = Fingerprint.add(keysSum, ofKey(name, kept))
+      return keys.size === order.length ? undefined : "two results of the same one-shot command"
+    },
+    *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum">> {
+      return {
+        keys,
+        keysSum,
+        keyOrder: yield* Work.wait(Tree.build(empty.keyOrder.compare, order))
+      }
+    }
+  }
+}
+
+const decodeSession = Schema.decodeUnknownResult(SessionRecord)
+const decodeResult = Schema.decodeUnknownResult(ResultRecord)
+const decodeKey = Schema.decodeUnknownResult(KeyRecord)
+
+const comesAfter = (entries: ReadonlyArray<readonly [number, unknown]>, key: number) =>
+  entries.length === 0 || entries.at(-1)![0] < key
