@@ -109,7 +109,7 @@ describe("SimNet", () => {
     assert.strictEqual(outcome(fiber), "waits")
     kernel.runUntil(6_000)
     assert.strictEqual(outcome(fiber), "the connection to 127.0.0.2:7400 has ended: it was cut")
-    there.heal(6_000)
+    there.restore(6_000)
     kernel.runUntil(600_000)
     assert.deepStrictEqual(served, [])
   })
