@@ -11,7 +11,9 @@ import * as Collection from "@distri/core/database/Collection"
 import { Database } from "@distri/core/database/Database"
 import { Halt } from "@distri/core/Halt"
 import { ClusterId } from "@distri/core/log/ReplicatedLog"
-import * as SingleNodeLog from "@distri/core/log/SingleNodeLog"
+import * as RaftLog from "@distri/core/log/RaftLog"
+import { RaftTransport } from "@distri/core/log/RaftTransport"
+import * as MemoryStorage from "@distri/core/log/storage/MemoryStorage"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -47,8 +49,16 @@ export const find = (state: State.State, filter: object): number => {
   return page._tag === "Page" ? page.page.found.length : 0
 }
 
+const NoPeers = Layer.succeed(RaftTransport, {
+  known: Effect.succeed([]),
+  call: () => () => Effect.die("this node has no peers"),
+  post: () => Effect.void,
+  heard: () => {}
+})
+
 const NodeDatabase = Database.layer().pipe(
-  Layer.provide(SingleNodeLog.layer({ cluster: ClusterId.make("benchmark") })),
+  Layer.provide(RaftLog.layer({ cluster: ClusterId.make("benchmark"), node: "only" })),
+  Layer.provide([MemoryStorage.layer(), NoPeers]),
   Layer.provide([Halt.layer, SecureRandom.layerWebCrypto])
 )
 

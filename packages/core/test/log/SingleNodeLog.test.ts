@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { ClusterId, LogIndex, LogRegressed, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import * as SingleNodeLog from "../../src/log/SingleNodeLog.ts"
+import * as SingleNodeLog from "./SingleNodeLog.ts"
 
 it.effect("[RL12] a log in memory that starts again is another log, and empty", () =>
   Effect.gen(function* () {

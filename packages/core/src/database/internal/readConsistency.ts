@@ -4,7 +4,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { State } from "@distri/store/state/State"
-import { CurrentBreaks } from "../../log/raft/Mutations.ts"
+import { CurrentMutations } from "../../log/raft/Mutations.ts"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
@@ -22,7 +22,7 @@ export interface Footing {
 /** Makes `copy` as new as a read asks for. */
 export const make = Effect.fnUntraced(function* (copy: Copy) {
   const log = yield* ReplicatedLog
-  const { readLocally } = yield* CurrentBreaks
+  const { readLocally } = yield* CurrentMutations
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let followed: string | undefined

@@ -1,4 +1,4 @@
-import { holds } from "../raft/pure/Circles.ts"
+import { holds } from "./pure/PollTargets.ts"
 import type { Survey } from "./pollPeers.ts"
 
 /** For so long all must have said that they have nothing. */

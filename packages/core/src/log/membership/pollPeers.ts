@@ -3,7 +3,7 @@ import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import { type JoinAnswer, JoinLog, type JoinQuestion } from "../LogServices.ts"
 import { callAt, LinkFailed, nodeAt, type RaftTransport } from "../RaftTransport.ts"
-import * as Circles from "../raft/pure/Circles.ts"
+import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
 /** How long an answer may take, and how long it counts. */
@@ -49,25 +49,25 @@ export const make = Effect.fnUntraced(function* (
     silentMs = 0
   }
 
-  const widening = Effect.fnUntraced(function* (situation: Circles.Situation) {
-    const ofLeader = yield* ask(Circles.ofLeader(situation))
+  const widening = Effect.fnUntraced(function* (situation: PollTargets.Situation) {
+    const ofLeader = yield* ask(PollTargets.ofLeader(situation))
     if (isLed(ofLeader) && nowMs() - ofLeader.lastAnsweredMs < leaderMaxMs) return ofLeader
-    const ofFew = yield* ask(Circles.few(situation))
+    const ofFew = yield* ask(PollTargets.few(situation))
     // While one of them may still answer, the answers of all would decide nothing either.
-    if (ofFew.mayAnswer || Circles.areEnough(situation, ofFew.answers)) return ofFew
+    if (ofFew.mayAnswer || PollTargets.areEnough(situation, ofFew.answers)) return ofFew
     return yield* ask(Array.from(situation.known.keys()))
   })
-  const isLed = (said: Survey) => said.answers.some((answer) => Circles.leads(answer, log))
+  const isLed = (said: Survey) => said.answers.some((answer) => PollTargets.leads(answer, log))
 
   const survey = Effect.fnUntraced(function* (
-    own: Pick<Circles.Situation, "id" | "leader" | "log" | "members">
+    own: Pick<PollTargets.Situation, "id" | "leader" | "log" | "members">
   ) {
     if (own.log !== log) ledNow()
     log = own.log
     const known = new Map((yield* peers.known).map((at) => [at, nodeAt(peers, at) ?? at]))
     const situation = { ...own, answers, known, silentMs, waitedMs: nowMs() - sinceMs }
     const said = yield* widening(situation)
-    if (!Circles.areEnough(situation, said.answers)) silentMs += nowMs() - roundAtMs
+    if (!PollTargets.areEnough(situation, said.answers)) silentMs += nowMs() - roundAtMs
     roundAtMs = nowMs()
     if (isLed(said)) ledNow()
     if (said.answers.length > 0) answers = said.answers

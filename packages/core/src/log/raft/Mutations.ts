@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 
 /** @category models */
-export interface Breaks {
+export interface Mutations {
   /** Says that a batch is durable before it is written (RL2). */
   readonly acknowledgeBeforeSync?: boolean
   /** Applies a write as if it came for the first time (ST7). */
@@ -17,6 +17,6 @@ export interface Breaks {
 }
 
 /** @internal */
-export const CurrentBreaks = Context.Reference<Breaks>("@distri/core/log/raft/Mutations", {
+export const CurrentMutations = Context.Reference<Mutations>("@distri/core/log/raft/Mutations", {
   defaultValue: () => ({})
 })

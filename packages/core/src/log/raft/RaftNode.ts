@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import { Unavailable } from "../ReplicatedLog.ts"
 import type { LogStorage } from "../storage/LogStorage.ts"
-import type { Breaks } from "./Mutations.ts"
+import type { Mutations } from "./Mutations.ts"
 import type { LogClock } from "./pure/LogClock.ts"
 import { checkMemory } from "./pure/checkMemory.ts"
 import { Barriers } from "./internal/readIndex.ts"
@@ -58,7 +58,7 @@ export interface CoreOptions {
   readonly retainedMaxBytes: number
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
-  readonly breaks: Breaks
+  readonly mutations: Mutations
   /** Runs a task after all that happens at this moment. */
   readonly soon: (task: () => void) => void
   /** An offered snapshot whose bytes have to be fetched first. Whether they are here already. */
@@ -106,7 +106,7 @@ export class Core {
   readonly leaderChanged = this.#leaderChange.next
 
   constructor(options: CoreOptions) {
-    const { breaks, id, log, random, restored, soon, storage } = options
+    const { mutations, id, log, random, restored, soon, storage } = options
     this.#options = options
     this.#turns = new Turns(() => this.#turn(), soon)
     this.id = id
@@ -126,13 +126,13 @@ export class Core {
       this.#durable.push(durable)
       this.#turns.now()
     }
-    this.disk = new DiskQueue(storage, onDurable, breaks, { nowMs: options.nowMs, slowAfterMs })
+    this.disk = new DiskQueue(storage, onDurable, mutations, { nowMs: options.nowMs, slowAfterMs })
     this.#proposals = new Proposals({
       proposalsMax: 10_000,
       proposalsMaxBytes: config.uncommittedMaxBytes
     })
     // Far away from the tokens of every other life of this memory.
-    this.#barriers = new Barriers((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, breaks)
+    this.#barriers = new Barriers((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, mutations)
   }
 
   get leads(): boolean {

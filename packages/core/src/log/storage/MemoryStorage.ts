@@ -9,7 +9,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
-import { piecesFrom } from "../internal/piecesFrom.ts"
 import { type Corrupt, Unavailable } from "../ReplicatedLog.ts"
 import { expectSnapshot } from "./internal/expectSnapshot.ts"
 import { LogStorage, type StoredSnapshot } from "./LogStorage.ts"
@@ -126,5 +125,17 @@ const makeSnapshots = (maxBytes: number) => {
           ? Stream.fail(new Unavailable({ reason: "SnapshotGone" }))
           : Stream.fromIterable(piecesFrom(found.pieces, offset))
       })
+  }
+}
+
+/** The pieces without the first `offset` bytes. */
+export function* piecesFrom(
+  pieces: ReadonlyArray<Uint8Array>,
+  offset: number
+): Generator<Uint8Array> {
+  let before = 0
+  for (const piece of pieces) {
+    if (before + piece.length > offset) yield piece.subarray(Math.max(0, offset - before))
+    before += piece.length
   }
 }

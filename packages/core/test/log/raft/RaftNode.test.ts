@@ -153,7 +153,7 @@ const make = Effect.fnUntraced(function* (
     retainedMaxBytes: 1024 * 1024,
     tickMs: 100,
     raft: {},
-    breaks: {},
+    mutations: {},
     onWanted: () => {},
     soon: (task) => dispatcher.scheduleTask(task, 0),
     hasSnapshot: () => true

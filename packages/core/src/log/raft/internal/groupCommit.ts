@@ -6,7 +6,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { LogStorage, StorageFailed } from "../../storage/LogStorage.ts"
-import type { Breaks } from "../Mutations.ts"
+import type { Mutations } from "../Mutations.ts"
 
 interface Compaction {
   readonly snapshot: SnapshotMeta
@@ -38,7 +38,7 @@ export interface Durable {
 export class DiskQueue {
   readonly #storage: LogStorage["Service"]
   readonly #onDurable: (durable: Durable) => void
-  readonly #breaks: Breaks
+  readonly #mutations: Mutations
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
   readonly #wake = Latch.makeUnsafe(false)
@@ -54,7 +54,7 @@ export class DiskQueue {
   constructor(
     storage: LogStorage["Service"],
     onDurable: (durable: Durable) => void,
-    breaks: Breaks,
+    mutations: Mutations,
     clock: {
       readonly nowMs: () => number
       /** A write that takes longer is slow. */
@@ -65,7 +65,7 @@ export class DiskQueue {
     this.#slowAfterMs = clock.slowAfterMs
     this.#storage = storage
     this.#onDurable = onDurable
-    this.#breaks = breaks
+    this.#mutations = mutations
   }
 
   add(batch: Batch): void {
@@ -138,7 +138,7 @@ export class DiskQueue {
       this.#measure(startedMs)
       this.#onDurable(durable)
     })
-    return this.#breaks.acknowledgeBeforeSync === true
+    return this.#mutations.acknowledgeBeforeSync === true
       ? Effect.andThen(tell, written)
       : Effect.andThen(written, tell)
   }

@@ -1,6 +1,6 @@
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { Unavailable } from "../../ReplicatedLog.ts"
-import type { Breaks } from "../Mutations.ts"
+import type { Mutations } from "../Mutations.ts"
 
 export type Answer = LogIndex | Unavailable
 
@@ -26,17 +26,17 @@ export class Barriers {
   readonly #next = new Set<Waiting>()
   #startedMs = 0
   #token: number
-  readonly #breaks: Breaks
+  readonly #mutations: Mutations
 
   /** `firstToken`: above those of every earlier life of this memory, or far away from them. */
-  constructor(firstToken: number, breaks: Breaks) {
+  constructor(firstToken: number, mutations: Mutations) {
     this.#token = firstToken
-    this.#breaks = breaks
+    this.#mutations = mutations
   }
 
   /** Waits for the next round. Returns what gives the place up. */
   add(nowMs: number, answer: (answer: Answer) => void): () => void {
-    const joins = this.#breaks.joinRunningRound === true && this.#running.size > 0
+    const joins = this.#mutations.joinRunningRound === true && this.#running.size > 0
     const waiting: Waiting = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), answer }
     ;(joins ? this.#running : this.#next).add(waiting)
     return () => {

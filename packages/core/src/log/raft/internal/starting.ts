@@ -16,7 +16,7 @@ import { Uptime } from "../../../Uptime.ts"
 import { RaftTransport } from "../../RaftTransport.ts"
 import { LogId, LogIndex } from "../../ReplicatedLog.ts"
 import { LogStorage } from "../../storage/LogStorage.ts"
-import { CurrentBreaks } from "../Mutations.ts"
+import { CurrentMutations } from "../Mutations.ts"
 import { olderCopy } from "../pure/checkMemory.ts"
 import { LogClock } from "../pure/LogClock.ts"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
@@ -50,7 +50,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { id, own, remote, ...config } = options
   const storage = yield* LogStorage
   const halt = yield* Halt
-  const breaks = yield* CurrentBreaks
+  const mutations = yield* CurrentMutations
   const scope = yield* Effect.scope
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const machine = yield* machineOf(config.nowMs)
@@ -88,7 +88,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       restored,
       storage,
       outboxes,
-      breaks,
+      mutations,
       hasSnapshot,
       soon: machine.soon,
       random: machine.random,

@@ -6,7 +6,7 @@
  * two decisions still need an answer from every address (LM1, LM19).
  */
 import type { JoinAnswer } from "../../LogServices.ts"
-import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
+import { nodeOf } from "./VoterPolicy.ts"
 
 /** Up to so many nodes, each keeps a connection to every other. */
 export const meshMax = 7

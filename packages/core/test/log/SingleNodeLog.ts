@@ -9,28 +9,32 @@
  * Memory is bounded by refusing, not by forgetting: when the retained entries reach their limit,
  * `append` fails with `Overloaded` until a snapshot is written and the log is trimmed (RL13).
  */
+import { type LogTime, next, start } from "@distri/store/value/LogIndex"
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { invariant } from "../invariant.ts"
-import { Overloaded } from "../rpc/RpcError.ts"
-import * as KeptSnapshots from "./internal/keptSnapshots.ts"
-import * as RetainedEntries from "./internal/retainedEntries.ts"
+import { invariant } from "../../src/invariant.ts"
 import {
+  type ClusterId,
   Compacted,
+  entryBytes,
   entryMaxBytes,
+  type LogEntry,
   LogId,
+  type LogIndex,
   LogRegressed,
   ReplicatedLog,
+  type SnapshotRef,
   TooLarge,
-  Unavailable,
-  type ClusterId,
-  type LogEntry,
-  type LogIndex
-} from "./ReplicatedLog.ts"
+  Unavailable
+} from "../../src/log/ReplicatedLog.ts"
+import { piecesFrom } from "../../src/log/storage/MemoryStorage.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 
 /**
  * @category configuration
@@ -68,8 +72,8 @@ const noRoom = Effect.fail(new Overloaded({ retryAfterMs: 500, reason: "log" }))
 const make = Effect.fnUntraced(function* (options: Options) {
   const random = yield* SecureRandom.SecureRandom
   const identity = LogId.make(yield* random.uuidV4())
-  const retained = RetainedEntries.make(options.retainedMaxBytes ?? 64 * mebibyte)
-  const snapshots = KeptSnapshots.make(identity, options.snapshotMaxBytes ?? 1024 * mebibyte)
+  const retained = makeEntries(options.retainedMaxBytes ?? 64 * mebibyte)
+  const snapshots = makeSnapshots(identity, options.snapshotMaxBytes ?? 1024 * mebibyte)
   const maxBytes = options.entryMaxBytes ?? entryMaxBytes
 
   let closed = false
@@ -145,3 +149,94 @@ const endsBefore = (from: LogIndex, identity: LogId, last: LogIndex) =>
     expected: `${identity} up to ${from - 1}`,
     found: `${identity} up to ${last}`
   })
+
+/** How many entries a reader gets at once: enough to batch, few enough to yield between. */
+const batchMax = 256
+
+/** The entries that a log in memory still holds, and a signal for the readers at its end. */
+const makeEntries = (maxBytes: number) => {
+  const entries: Array<LogEntry> = []
+  let first = next(start)
+  let time = 0 as LogTime
+  let bytes = 0
+  const full = Latch.makeUnsafe()
+  let grown = Deferred.makeUnsafe<void>()
+
+  const last = () => (first + entries.length - 1) as LogIndex
+  const wake = () => {
+    const signal = grown
+    grown = Deferred.makeUnsafe()
+    Deferred.doneUnsafe(signal, Effect.void)
+  }
+  return {
+    first: () => first,
+    last,
+    /** Ends the wait of every reader; each looks again. */
+    wake,
+    /** Waits until the next `wake`. */
+    changed: Effect.suspend(() => Deferred.await(grown)),
+    /** Waits until the next entry for which there is no room. */
+    full: full.await,
+    /** Nothing, if there is no room. */
+    add: (nowMs: number, data: Uint8Array): LogIndex | undefined => {
+      if (bytes + entryBytes(data) > maxBytes) {
+        // Only who waits now goes on.
+        full.openUnsafe()
+        full.closeUnsafe()
+        return undefined
+      }
+      time = Math.max(time, Math.floor(nowMs)) as LogTime
+      const index = next(last())
+      // A copy: the caller may go on to use its buffer.
+      entries.push({ index, time, kind: "command", data: data.slice() })
+      bytes += entryBytes(data)
+      wake()
+      return index
+    },
+    from: (index: LogIndex): ReadonlyArray<LogEntry> =>
+      entries.slice(index - first, index - first + batchMax),
+    /** Lets go of everything up to `through`. */
+    drop: (through: LogIndex) => {
+      const dropped = entries.splice(0, Math.max(0, through - first + 1))
+      for (const entry of dropped) bytes -= entryBytes(entry.data)
+      first = (first + dropped.length) as LogIndex
+    }
+  }
+}
+
+interface Kept {
+  readonly ref: SnapshotRef
+  readonly pieces: ReadonlyArray<Uint8Array>
+}
+
+/** The last two complete snapshots of a log in memory: a reader of the older one may finish. */
+const makeSnapshots = (log: LogId, maxBytes: number) => {
+  let kept: ReadonlyArray<Kept> = []
+  const latest = () => kept[0]?.ref
+
+  return {
+    latest,
+    read: (ref: SnapshotRef, offset = 0): Effect.Effect<Stream.Stream<Uint8Array>, Unavailable> => {
+      const found = kept.find((snapshot) => snapshot.ref.id === ref.id)
+      return found === undefined
+        ? Effect.fail(new Unavailable({ reason: "SnapshotGone" }))
+        : Effect.succeed(Stream.fromIterable(piecesFrom(found.pieces, offset)))
+    },
+    write: Effect.fnUntraced(function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
+      const pieces: Array<Uint8Array> = []
+      let bytes = 0
+      yield* Stream.runForEach(data, (piece) => {
+        bytes += piece.length
+        if (bytes > maxBytes) return new Unavailable({ reason: "StorageFull" })
+        pieces.push(piece.slice())
+        return Effect.void
+      })
+      // From here on nothing waits, so a snapshot is either complete or was never there (RL11).
+      const newest = latest()
+      if (newest !== undefined && newest.index >= at) return newest
+      const ref: SnapshotRef = { id: `${log}/${at}`, index: at, bytes }
+      kept = [{ ref, pieces }, ...kept.slice(0, 1)]
+      return ref
+    })
+  }
+}
