@@ -58,8 +58,9 @@ const run = async (scenario: Scenario): Promise<number> => {
 const known = Object.keys(scenarios)
 const names = process.argv.length > 2 ? process.argv.slice(2) : known
 if (!names.every((name) => known.includes(name))) {
-  print(`usage: check-limits [${known.join(" | ")}] ...`)
-  process.exit(2)
+  print(`pnpm check-limits [${known.join(" | ")}] ...`)
+  print(`Takes a node to the limits of the database. Fails if one step takes over ${stepMaxMs} ms.`)
+  process.exit(names.includes("--help") ? 0 : 2)
 }
 let worstMs = 0
 for (const name of names) {

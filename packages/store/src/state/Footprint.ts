@@ -31,10 +31,12 @@ const ofValue = (value: Value): number => {
   return isDate(value) ? 112 : ofFields(value as Fields)
 }
 
-/** One such character, and all take two bytes. */
-const wide = /[\u0100-\uffff]/
-
-const ofText = (text: string) => 20 + (wide.test(text) ? 2 : 1) * text.length
+/** If one character is outside Latin-1, all take two bytes. */
+const ofText = (text: string) => {
+  let bits = 0
+  for (let at = 0; at < text.length; at += 1) bits |= text.charCodeAt(at)
+  return 20 + (bits > 0xff ? 2 : 1) * text.length
+}
 
 /** A list of nothing but numbers holds them in its slots. */
 const ofList = (items: ReadonlyArray<Value>) => {
@@ -50,7 +52,7 @@ const ofFields = (fields: Fields) => {
   let last = 0
   for (const name of names) {
     sum += ofValue(fields[name]!)
-    if (names.length < 128 && !likeData.test(name)) continue
+    if (names.length < 128 && !isLikeData(name)) continue
     sum += 80 + ofText(name)
     // Names that are numbers come in order, and are places in a list while the gaps are small.
     const gap = Number(name) - last
@@ -61,4 +63,16 @@ const ofFields = (fields: Fields) => {
   return sum
 }
 
-const likeData = /^.{32}|^\d|\d.*\d|[^\w$]/
+/** Whether a field name looks like an id or a date, and not like an identifier of a program. */
+const isLikeData = (name: string): boolean => {
+  if (name.length >= 32) return true
+  let digits = 0
+  for (let at = 0; at < name.length; at += 1) {
+    const lowerCase = name.charCodeAt(at) | 0x20
+    if (lowerCase >= 0x61 && lowerCase <= 0x7a) continue
+    const char = name[at]!
+    if (char === "_" || char === "$") continue
+    if (char < "0" || char > "9" || at === 0 || ++digits > 1) return true
+  }
+  return false
+}
