@@ -1,4 +1,4 @@
-/** The costliest operations that the limits in docs/database.md allow. Those of a scenario run in order. */
+/** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
 import type { Client } from "@distri/core/client/Client"
 import type { SingleOperation, UserOperation } from "@distri/store/command/Command"
 import * as Limits from "@distri/store/command/Limits"
