@@ -21,7 +21,7 @@ it.live("the story is told on this machine", () =>
   )
 )
 
-it.live("the program of docs/peers.md prints what the page awaitLine", () =>
+it.live("the program of docs/peers.md prints what the page shows", () =>
   Effect.gen(function* () {
     const [address] = yield* FreePorts.find(1)
     const { folder, invite, photo } = yield* startCloud([[address!, thisMachine]])
