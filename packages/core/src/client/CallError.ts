@@ -1,6 +1,4 @@
-/**
- * What a call can fail with, besides the service's own typed errors.
- */
+/** The errors that a call can fail with, besides the service's own typed errors. */
 import * as Schema from "effect/Schema"
 import type {
   BodyTooLarge,
@@ -16,7 +14,7 @@ import type {
 import type { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
 
 /**
- * No node of the cloud could be asked; the request did not start. `tried` says why for each.
+ * No node could take the request, so it did not start. `tried` gives the reason for each node.
  *
  * @category errors
  * @since 0.1.0
@@ -32,11 +30,11 @@ export class CloudUnreachable extends Schema.TaggedError<CloudUnreachable>()("Cl
 }
 
 /**
- * The connection broke after the request was sent, and the service must not be repeated: it ran,
- * or it did not. With an `idempotencyKey` the same call may be made again and takes effect once.
+ * The connection broke after the request was sent, and the client could not safely retry. The call may or may
+ * not have run. If `idempotencyKey` is set, a retry with that key takes effect only once.
  *
- * `before`: the node that was lost before `node`, while it had the same call. No third one gets it,
- * since the call itself may be what ends them.
+ * `before`: another node that was lost earlier while it handled the same call. The client does not try a
+ * third node, because the call itself may be crashing them.
  *
  * @category errors
  * @since 0.1.0
@@ -49,15 +47,16 @@ export class UnknownOutcome extends Schema.TaggedError<UnknownOutcome>()("Unknow
 }) {
   override get message() {
     const { before, node, service } = this
-    const what = `nobody knows whether ${service} ran`
+    const what = `outcome of ${service} unknown`
     return before === undefined
-      ? `${what}: ${node} was lost while it worked on it`
-      : `${what}: first ${before}, then ${node} was lost while it worked on it. Perhaps the call ends them: look into their logs before you repeat it`
+      ? `${what}: ${node} was lost after the request was sent`
+      : `${what}: first ${before}, then ${node} was lost after the request was sent. The call may be crashing the nodes: check their logs before you retry`
   }
 }
 
 /**
- * A service that was called by bytes failed with one of its typed errors. `error` is its JSON.
+ * A service that was called by name (`sendData`) failed with one of its typed errors. `error` is that error
+ * as JSON.
  *
  * @category errors
  * @since 0.1.0
@@ -74,8 +73,9 @@ export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceErr
 /**
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
- * - Ran and broke: `ServiceFailed`. - Nobody knows: `UnknownOutcome`.
- * - `DeadlineExceeded` and `VersionMismatch` say whether the call started.
+ * - Ran and failed: `ServiceFailed`, `ServiceError`.
+ * - May have run: `UnknownOutcome`.
+ * - `DeadlineExceeded` and `VersionMismatch` report whether the call started.
  *
  * @category models
  * @since 0.1.0
@@ -96,13 +96,13 @@ export type CallError =
   | InvalidPayload
 
 /**
- * A stream has ended early, and its handler was interrupted. A new call can go on from here, on another node.
+ * A stream ended early, and its handler was interrupted. A new call can resume the work on another node.
  *
- * - `reason`: the node stops or has handed the call back (`Draining`), its connection broke (`Lost`), or no
- *   item moved within the timeout (`Idle`).
- * - `received`: the items that the caller got.
- * - `taken`: the caller's items after which the handler asked for more. It may have seen later ones, and a
- *   handler that buffers items has not stored all of these.
+ * - `reason`: the node is stopping or can no longer serve the call (`Draining`), the connection broke
+ *   (`Lost`), or no item was sent or received within the timeout (`Idle`).
+ * - `received`: the number of items that the caller received.
+ * - `taken`: the number of input items that the handler consumed; an item counts once the handler asks for
+ *   more. The handler may have seen later items, and if it buffers, it may not have stored all of these.
  *
  * @category errors
  * @since 0.1.0
@@ -117,9 +117,9 @@ export class StreamBroken extends Schema.TaggedError<StreamBroken>()("StreamBrok
   override get message() {
     const { node, reason, received, service, taken } = this
     const why = {
-      Draining: `${node} serves it no longer; call again to go on from there`,
-      Lost: `the connection to ${node} broke; call again to go on from there`,
-      Idle: `${node} took no item, and gave no item or result, in time; if the stream has such pauses, give it a longer timeout`
+      Draining: `${node} stopped serving the stream; call again to resume`,
+      Lost: `the connection to ${node} broke; call again to resume`,
+      Idle: `${node} consumed no item and sent no item or result within the timeout; if the stream has such pauses, give it a longer timeout`
     }
     return `the stream of ${service} broke (items received: ${received}, taken by the handler: ${taken}): ${why[reason]}`
   }

@@ -22,7 +22,7 @@ it.effect.each([
   ["was lost, and then refused", [losing(true), full, behind], true],
   ["is still at a node", [full, Effect.never], true]
 ] as const)(
-  "[CL9] when its time is over, a call that %s knows if it may have started",
+  "[CL9] at its deadline, a call that %s reports whether it may have started",
   ([, ends, started]) =>
     Effect.gen(function* () {
       const runCall = yield* makeRunCall
@@ -33,13 +33,13 @@ it.effect.each([
       } as const
       const call = rawCall(runCall, { form, isLoad: true, repeat: "read" }, { timeout: "1 second" })
       const late = yield* Effect.forkChild(Effect.flip(call))
-      // What is still at a node may end with its word.
+      // A call that was sent waits a little longer, for the node's own timeout reply.
       yield* TestClock.adjust("1100 millis")
       assert.deepInclude(yield* Fiber.join(late), { _tag: "DeadlineExceeded", started })
     }).pipe(Effect.provide(nodes(ends)))
 )
 
-/** A node for each end of an attempt. There is another one, which takes long to answer a dial. */
+/** One node per scripted attempt, plus one that is slow to accept a dial. */
 const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
   const connections = new Map(
     ends.map((end, at) => {

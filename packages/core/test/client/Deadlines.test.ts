@@ -6,7 +6,7 @@ import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import { type Expirable, makeDeadlines } from "../../src/client/internal/call.ts"
 
-it.effect("the end of one call may end others, and the rest still end in time", () =>
+it.effect("if expiring one call removes others, the remaining calls still expire on time", () =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
     const deadlines = yield* makeDeadlines(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
@@ -35,7 +35,7 @@ it.effect("the end of one call may end others, and the rest still end in time", 
   })
 )
 
-it.effect("calls end in time also when their client has ended", () =>
+it.effect("calls expire on time after their client has closed", () =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
     const scope = yield* Scope.make()

@@ -21,8 +21,8 @@ const webServer = new FrameTooLarge({ remote: address(7403), bytes: 0x48545450, 
 const at = (name: string, port: number, more: Partial<UpdateInfo> = {}) =>
   reportOf(name, { address: address(port), services: [service("Execute")], ...more })
 
-describe("a placed call", () => {
-  it.effect("[CL1] that nobody takes names every node and why", () =>
+describe("NodeSelector", () => {
+  it.effect("[CL1] reports why each node could not take the call", () =>
     Effect.gen(function* () {
       yield* reported(
         at("full", 7401),
@@ -42,7 +42,7 @@ describe("a placed call", () => {
     }).pipe(Effect.provide(connectedTo(["full", "behind"])))
   )
 
-  it.effect("waits for the room that a full node has promised to others", () => {
+  it.effect("waits for the retry delay that a full node returned to another call", () => {
     const dialled: Array<string> = []
     return Effect.gen(function* () {
       yield* reported(at("full", 7401))
@@ -52,12 +52,12 @@ describe("a placed call", () => {
       assert.isUndefined(answer.pollUnsafe())
       yield* TestClock.adjust("201 millis")
       yield* Fiber.join(answer)
-      // Once, and not again and again until then.
+      // The call waits once instead of polling.
       assert.deepStrictEqual(dialled, [address(7403)])
     }).pipe(Effect.provide(connectedTo(["full"], dialled)))
   })
 
-  it.effect.each([gone, webServer])("soon ends where no node is, as with %s", (why) =>
+  it.effect.each([gone, webServer])("gives up early if no node runs at the address: %s", (why) =>
     Effect.gen(function* () {
       const answer = yield* Effect.forkChild(Effect.flip(call({ timeoutMs: 30_000 })))
       yield* TestClock.adjust("5 seconds")
@@ -81,7 +81,7 @@ const reported = Effect.fnUntraced(function* (...infos: ReadonlyArray<UpdateInfo
   yield* Effect.forEach(infos, (info) => table.report(info))
 })
 
-/** The node refuses somebody else. */
+/** Records that the node rejected another call as overloaded. */
 const overload = Effect.fnUntraced(function* (name: string, retryAfterMs: number) {
   const placement = yield* Placement
   const candidates = new Set([nodeId(name)])
@@ -89,7 +89,7 @@ const overload = Effect.fnUntraced(function* (name: string, retryAfterMs: number
   ticket.done({ _tag: "Overloaded", retryAfterMs })
 })
 
-/** A write that whoever gets it answers. */
+/** A write that any node answers. */
 const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: number }) {
   const runCall = yield* makeRunCall
   const form = {
@@ -100,7 +100,7 @@ const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: n
   return yield* rawCall(runCall, { form, isLoad: true, repeat: "keyed" }, { timeout: timeoutMs })
 }, Effect.scoped)
 
-/** Connections to these nodes, and none to those that are `dialled`. Of the others, the one at port 7403 does not run. */
+/** A pool connected to these nodes. It records dials in `dialled`. The node at port 7403 is not running. */
 const connectedTo = (
   names: ReadonlyArray<string>,
   dialled: Array<string> = [],

@@ -1,4 +1,4 @@
-/** What a client says about the nodes of its cloud. */
+/** Tests the `Client.nodes` stream. */
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -14,7 +14,7 @@ import { Placement } from "../../src/nodes/Placement.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { reportOf } from "../cloud/support.ts"
 
-it.effect("[CL10] who reads the nodes slowly gets the newest, and not all in between", () =>
+it.effect("[CL10] a slow subscriber to the nodes gets the latest value only", () =>
   Effect.gen(function* () {
     let table: NodeTable["Service"] | undefined
     const placement = Layer.unwrap(

@@ -18,8 +18,8 @@ interface Payload {
 }
 
 /**
- * Reads of documents whose content is their id, and what was asked for. `many` answers for several, and a
- * single one is answered after `pause`.
+ * A batcher that records its requests. Each document contains its id. `many` answers batches; a single read
+ * is answered after `pause`.
  */
 const reading = (
   many: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<unknown>, unknown> = (ids) =>
@@ -46,7 +46,7 @@ const reading = (
 const stored = (id: string) => (id === "gone" ? null : { document: { _id: id }, rev: 1 })
 const together = { concurrency: "unbounded" } as const
 
-it.effect("reads of one turn travel together, each with its own answer", () =>
+it.effect("batches the reads of one tick, and gives each its own result", () =>
   Effect.gen(function* () {
     const { read, sent } = reading()
     const found = yield* Effect.forEach(["1", "gone", "3"], (id) => read(id), together)
@@ -57,7 +57,7 @@ it.effect("reads of one turn travel together, each with its own answer", () =>
   })
 )
 
-it.effect("a read alone waits for no others, and many may follow one", () =>
+it.effect("sends a sequential read immediately, and still batches the reads that follow", () =>
   Effect.gen(function* () {
     const answers: Array<() => void> = []
     const pause = Effect.callback<void>((resume) => {
@@ -74,7 +74,7 @@ it.effect("a read alone waits for no others, and many may follow one", () =>
   })
 )
 
-it.effect("any number of reads that are answered at once follow each other", () =>
+it.effect("handles a long sequence of reads that complete synchronously", () =>
   Effect.gen(function* () {
     const { read, sent } = reading()
     yield* Effect.repeat(read("1"), { times: 9999 })
@@ -82,7 +82,7 @@ it.effect("any number of reads that are answered at once follow each other", () 
   })
 )
 
-it.effect("[CL12] reads that ask for something else, or have another time, go by themselves", () =>
+it.effect("[CL12] does not batch reads with different options or deadlines", () =>
   Effect.gen(function* () {
     const { read, sent } = reading()
     const request = { idempotencyKey: undefined, seen: 0, log: "", deadlineMs: 500 }
@@ -112,7 +112,7 @@ it.effect("[CL12] reads that ask for something else, or have another time, go by
   })
 )
 
-it.effect("what one answer does not hold is asked for again", () =>
+it.effect("requests the documents that did not fit into a reply again", () =>
   Effect.gen(function* () {
     const { read, sent } = reading((ids) => Effect.succeed(ids.slice(0, 2).map(stored)))
     const ids = ["1", "2", "3", "4", "5"]
@@ -124,25 +124,27 @@ it.effect("what one answer does not hold is asked for again", () =>
   })
 )
 
-it.effect("nodes that know no request for many are asked for each, and only later for many", () =>
-  Effect.gen(function* () {
-    const unknown = new ServiceNotFound({
-      service: "distri/GetDocuments",
-      offered: ["GetDocument"]
+it.effect(
+  "sends reads one by one if no node supports batches, and tries batching again later",
+  () =>
+    Effect.gen(function* () {
+      const unknown = new ServiceNotFound({
+        service: "distri/GetDocuments",
+        offered: ["GetDocument"]
+      })
+      const { pass, read, sent } = reading(() => Effect.fail(unknown))
+      const two = Effect.forEach(["1", "2"], (id) => read(id), together)
+      assert.deepStrictEqual(yield* two, ["1", "2"])
+      assert.deepStrictEqual(sent.splice(0), ["a 1+2 10000", "a 1 10000", "a 2 10000"])
+      yield* two
+      assert.deepStrictEqual(sent.splice(0), ["a 1 10000", "a 2 10000"])
+      pass(60_000)
+      yield* two
+      assert.strictEqual(sent.length, 3)
     })
-    const { pass, read, sent } = reading(() => Effect.fail(unknown))
-    const two = Effect.forEach(["1", "2"], (id) => read(id), together)
-    assert.deepStrictEqual(yield* two, ["1", "2"])
-    assert.deepStrictEqual(sent.splice(0), ["a 1+2 10000", "a 1 10000", "a 2 10000"])
-    yield* two
-    assert.deepStrictEqual(sent.splice(0), ["a 1 10000", "a 2 10000"])
-    pass(60_000)
-    yield* two
-    assert.strictEqual(sent.length, 3)
-  })
 )
 
-it.effect("where the last node that takes many has gone, the others take each", () =>
+it.effect("sends reads one by one if the last node that supports batches is gone", () =>
   Effect.gen(function* () {
     const gone = new NotReady({ node: "a", state: "starting" })
     const { pass, read, sent } = reading(() =>
@@ -159,7 +161,7 @@ it.effect("where the last node that takes many has gone, the others take each", 
   })
 )
 
-it.effect("what is refused for all is each one's answer", () =>
+it.effect("fails each read with the error of its batch", () =>
   Effect.gen(function* () {
     const { read, sent } = reading(() => Effect.fail(new CollectionNotFound({ collection: "a" })))
     const errors = yield* Effect.forEach(["1", "2"], (id) => Effect.flip(read(id)), together)
@@ -171,7 +173,7 @@ it.effect("what is refused for all is each one's answer", () =>
   })
 )
 
-it.effect("[CL13] a request ends once all of its reads are given up, and not before", () =>
+it.effect("[CL13] cancels a request only when all its reads are cancelled", () =>
   Effect.gen(function* () {
     let ended = 0
     const { read, sent } = reading(() =>
@@ -181,7 +183,7 @@ it.effect("[CL13] a request ends once all of its reads are given up, and not bef
     const [early, first, second] = yield* Effect.forEach(["0", "1", "2"], begin)
     yield* Fiber.interrupt(early!)
     yield* Effect.repeat(Effect.yieldNow, { until: () => sent.length > 0 })
-    // A read given up before the turn was over was never sent.
+    // A read that was cancelled within the tick was never sent.
     assert.deepStrictEqual(sent, ["a 1+2 10000"])
     yield* Fiber.interrupt(first!)
     assert.strictEqual(ended, 0)

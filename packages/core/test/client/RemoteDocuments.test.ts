@@ -15,19 +15,21 @@ it.effect.each([
   [new NotReady({ node, state: "starting" }), "CursorExpired"],
   [new UnknownOutcome({ service, node }), "CursorExpired"],
   [new DeadlineExceeded({ service, started: true }), "DeadlineExceeded"]
-] as const)("[DB19] a snapshot whose node answers %s is %s", ([answer, expected]) =>
-  Effect.gen(function* () {
-    const call = ((_service, _payload, { node } = {}) =>
-      Effect.fail(
-        node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
-      )) as RemoteDocuments.Call
-    const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
-    const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
-    assert.strictEqual(error._tag, expected)
-  }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
+] as const)(
+  "[DB19] if the node of a snapshot fails with %s, the read fails with %s",
+  ([answer, expected]) =>
+    Effect.gen(function* () {
+      const call = ((_service, _payload, { node } = {}) =>
+        Effect.fail(
+          node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
+        )) as RemoteDocuments.Call
+      const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
+      const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
+      assert.strictEqual(error._tag, expected)
+    }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[DB19] a snapshot is read on when only the connection to its node was lost", () =>
+it.effect("[DB19] retries a snapshot read if only the connection to its node was lost", () =>
   Effect.gen(function* () {
     const page = { found: [], version: 7 }
     let lost = 1

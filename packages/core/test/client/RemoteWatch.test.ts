@@ -23,7 +23,7 @@ const seed = Number(process.env["SEED"] ?? 1)
 
 const homes = ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]
 
-/** What becomes of a call: it is answered, refused, or answered but the answer is lost. */
+/** The scripted outcome of a call: answered, rejected, or answered with the reply lost. */
 type Fate = "answered" | "refused" | "full" | "lost"
 
 interface Asked {
@@ -32,7 +32,7 @@ interface Asked {
   readonly poll: WatchPoll
 }
 
-/** Three nodes over one log, and a watcher who reaches them by calls that may fail. */
+/** Three nodes that share one log, and a watch whose calls to them may fail. */
 const cloud = Effect.fnUntraced(function* (
   rings: ReadonlyArray<number>,
   script: {
@@ -56,7 +56,7 @@ const cloud = Effect.fnUntraced(function* (
       const at = options.node === undefined ? place(n) : homes.indexOf(options.node)
       const node = nodes[at]!
       asked.push({ node: homes[at]!, placed: options.node === undefined, poll })
-      // A call that is placed goes elsewhere by itself when it is refused.
+      // If a call without a fixed node is rejected, the client retries it on another node.
       const end = options.node === undefined ? "answered" : fate(n, at)
       if (end === "refused") return Effect.fail(new Draining({ node: homes[at]! }))
       if (end === "full")
@@ -85,15 +85,15 @@ const cloud = Effect.fnUntraced(function* (
   return { log, nodes, applyAll, asked, watched, watch }
 })
 
-/** Lets everybody run, and whoever pauses go on. */
+/** Lets all fibers run, including those in a backoff. */
 const settle = Effect.repeat(
   Effect.andThen(TestClock.adjust(2000), Effect.repeat(Effect.yieldNow, { times: 5 })),
   { times: 3 }
 )
 
-describe("a watch from afar", () => {
+describe("a client's watch", () => {
   it.effect(
-    "[ST16] shows every change once, in order, whichever calls fail and whoever answers",
+    "[ST16] delivers every change once and in order, whichever calls fail and whichever node replies",
     () => {
       const operation = fc.oneof(
         fc.tuple(fc.constantFrom("1", "2", "3"), fc.nat({ max: 9 })).map(([id, n]) => put(id, n)),
@@ -127,7 +127,7 @@ describe("a watch from afar", () => {
         const { events, fiber } = yield* watched({ collection: "a", from })
         for (const { node, operations } of writes) {
           log.append(batch(...operations))
-          // Only some of the nodes have it when the watcher is awake.
+          // Only some nodes have the change when the watch polls.
           yield* nodes[node]!.apply()
           yield* settle
         }
@@ -150,23 +150,21 @@ describe("a watch from afar", () => {
     120_000
   )
 
-  it.effect(
-    "[ST16] asks the nodes that may remember more before it says that a token is too old",
-    () =>
-      Effect.gen(function* () {
-        const { applyAll, asked, log, nodes, watched } = yield* cloud([2, 3, 1e5])
-        const { token: from } = yield* nodes[0]!.poll({ collection: "a" })
-        for (let n = 1; n < 10; n += 1) log.append(put("1", n))
-        yield* applyAll
-        const { events } = yield* watched({ collection: "a", from })
-        assert.strictEqual(events.length, 9)
-        // It goes on where it was answered.
-        assert.strictEqual(asked.findLast(({ placed }) => !placed)?.node, homes[2])
-      }).pipe(Effect.scoped)
+  it.effect("[ST16] tries the other nodes before it reports that a token has expired", () =>
+    Effect.gen(function* () {
+      const { applyAll, asked, log, nodes, watched } = yield* cloud([2, 3, 1e5])
+      const { token: from } = yield* nodes[0]!.poll({ collection: "a" })
+      for (let n = 1; n < 10; n += 1) log.append(put("1", n))
+      yield* applyAll
+      const { events } = yield* watched({ collection: "a", from })
+      assert.strictEqual(events.length, 9)
+      // The watch continues on the node that replied.
+      assert.strictEqual(asked.findLast(({ placed }) => !placed)?.node, homes[2])
+    }).pipe(Effect.scoped)
   )
 
   it.effect(
-    "[ST16] says that it is too late when nobody remembers, and where it stood if it had read",
+    "[ST16] fails if no node retains the changes, with a resume token if the watch had advanced",
     () =>
       Effect.gen(function* () {
         const { applyAll, log, nodes, watch, watched } = yield* cloud([2, 3, 2])
@@ -195,7 +193,7 @@ describe("a watch from afar", () => {
       }).pipe(Effect.scoped)
   )
 
-  it.effect("a watcher who does not ask costs nobody anything", () =>
+  it.effect("does not poll while the consumer is not pulling", () =>
     Effect.gen(function* () {
       const { asked, watch } = yield* cloud([10, 10, 10])
       const stands = yield* watch({ collection: "a" }).pipe(
@@ -208,7 +206,7 @@ describe("a watch from afar", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("it waits at the node that answered, and is placed anew after a wait for nothing", () =>
+  it.effect("long-polls the node that replied, and chooses a node again after an empty poll", () =>
     Effect.gen(function* () {
       const { asked, watched } = yield* cloud([10, 10, 10], { place: (n) => (n === 0 ? 0 : 1) })
       yield* watched({ collection: "a" })
@@ -229,7 +227,7 @@ describe("a watch from afar", () => {
   )
 
   it.effect(
-    "[ST16] the first answer after a read may have changes already; they come after its token",
+    "[ST16] emits the ready token before any changes in the first reply after the initial read",
     () =>
       Effect.gen(function* () {
         const { log, nodes, watched } = yield* cloud([10, 10, 10], { place: () => 1 })
@@ -243,7 +241,7 @@ describe("a watch from afar", () => {
       }).pipe(Effect.scoped)
   )
 
-  it.effect("[CL17] a node that stops hands its round back, and another one has the next", () =>
+  it.effect("[CL17] if a node stops during a poll, another node serves the next poll", () =>
     Effect.gen(function* () {
       const { applyAll, asked, log, watched } = yield* cloud([10, 10, 10], {
         place: (n) => (n === 0 ? 0 : 1),
@@ -258,7 +256,7 @@ describe("a watch from afar", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("a node that keeps failing is not asked again and again", () =>
+  it.effect("backs off from a node that keeps failing", () =>
     Effect.gen(function* () {
       const { asked, watched } = yield* cloud([10, 10, 10], { fate: () => "full" })
       const { fiber } = yield* watched({ collection: "a" })

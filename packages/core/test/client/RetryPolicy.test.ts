@@ -13,23 +13,26 @@ const begun: RetryPolicy.Outcome = { _tag: "Failed", reason: "Aborted" }
 const lost: RetryPolicy.Outcome = { _tag: "Failed", reason: "NodeLost" }
 const noNodes: RetryPolicy.Outcome = { _tag: "NoNodeAvailable", permanent: false }
 
-describe("Attempts", () => {
+describe("RetryPolicy", () => {
   it.each<RetryPolicy.Outcome>([
     { _tag: "Failed", reason: "NotSent" },
     { _tag: "Refused", permanent: false },
     { _tag: "Overloaded", retryAfterMs: 100 }
-  ])("[CL14] what did not start goes elsewhere at once and costs nothing: $_tag", (outcome) => {
-    let state = RetryPolicy.initial("once")
-    for (const name of ["a", "b", "c", "d"]) {
-      const [next, decision] = RetryPolicy.step(state, node(name), outcome, context())
-      assert.strictEqual(decision._tag, "TryAnotherNode")
-      state = next
+  ])(
+    "[CL14] retries a request that did not start on another node, without using the budget: $_tag",
+    (outcome) => {
+      let state = RetryPolicy.initial("once")
+      for (const name of ["a", "b", "c", "d"]) {
+        const [next, decision] = RetryPolicy.step(state, node(name), outcome, context())
+        assert.strictEqual(decision._tag, "TryAnotherNode")
+        state = next
+      }
+      assert.strictEqual(state.exclude.size, 4)
     }
-    assert.strictEqual(state.exclude.size, 4)
-  })
+  )
 
   it.each(["read", "pure", "keyed"] as const)(
-    "[CL14] [CL15] an unknown outcome of a %s call is sent again once for free, then by budget",
+    "[CL14] [CL15] retries a %s call with an unknown outcome once for free, then from the budget",
     (repeat) => {
       let spent = 0
       const spend = () => ++spent === 1
@@ -48,7 +51,7 @@ describe("Attempts", () => {
     }
   )
 
-  it("[CL15] a call under which two nodes were lost goes to no third one", () => {
+  it("[CL15] does not try a third node after two were lost during a call", () => {
     const rich = context({ spend: () => true })
     const [first, again] = RetryPolicy.step(RetryPolicy.initial("pure"), node("a"), lost, rich)
     assert.strictEqual(again._tag, "TryAnotherNode")
@@ -62,7 +65,7 @@ describe("Attempts", () => {
   })
 
   it.each(["read", "pure", "keyed"] as const)(
-    "[CL26] a %s call leaves a silent node the first time, and waits for the next one",
+    "[CL26] a %s call abandons the first silent node, but waits for the second",
     (repeat) => {
       const state = RetryPolicy.initial(repeat)
       assert.isTrue(RetryPolicy.abandonsSilentNode(state))

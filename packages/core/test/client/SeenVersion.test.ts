@@ -11,16 +11,16 @@ const told = (
   return [log, version]
 }
 
-it("[DB10] what was seen of a log never becomes less", () => {
+it("[DB10] the seen version of a log never decreases", () => {
   assert.deepStrictEqual(told(["a", 5], ["a", 3], ["", 9]), ["a", 5])
 })
 
-it("[DB10] another log counts from its first answer on, with its own versions", () => {
+it("[DB10] switches to a new log and its version on the first reply from that log", () => {
   assert.deepStrictEqual(told(["a", 5], ["b", 1]), ["b", 1])
 })
 
-it("[DB10] a node that has not heard of the new log does not lead back to the old one", () => {
+it("[DB10] a node that is still on the previous log does not switch the client back", () => {
   assert.deepStrictEqual(told(["a", 5], ["b", 1], ["a", 6]), ["b", 1])
-  // If it goes on for long, the first answer was the one that had not heard.
+  // If replies from the previous log keep arriving, that log is the current one after all.
   assert.deepStrictEqual(told(["a", 5], ["b", 1], ["a", 6, 100_000]), ["a", 6])
 })

@@ -19,7 +19,7 @@ import { rawCall, connectionTo, losing, refusing } from "./connections.ts"
 const lost = new UnknownOutcome({ service: "Execute", node: "a" })
 const noLeader = new Unavailable({ reason: "NoLeader" })
 
-it("[CL15] a write is in doubt when one attempt broke, whatever another node says of its own", () => {
+it("[CL15] the outcome of a write stays unknown if another node rejects its retry", () => {
   const full = new Overloaded({ retryAfterMs: 50, reason: "log" })
   const expired = new SessionExpired({ session: "s" })
   const unacknowledged = new TooManyUnacknowledged({ session: "s", max: 1024 })
@@ -29,7 +29,7 @@ it("[CL15] a write is in doubt when one attempt broke, whatever another node say
   }
 })
 
-it("[CL15] what a write came to is the same for all attempts", () => {
+it("[CL15] reports the write's own error even after an attempt with an unknown outcome", () => {
   const mismatch = { _tag: "RevisionMismatch" }
   assert.strictEqual(resolveUnknownOutcome("Execute", lost, mismatch), mismatch)
   assert.strictEqual(resolveUnknownOutcome("Thumbnail", lost, noLeader), noLeader)
@@ -43,7 +43,7 @@ it.effect.each([
   ["handed it back when it had begun", handedBack(true), "UnknownOutcome"],
   ["handed it back before", handedBack(false), undefined]
 ] as const)(
-  "[CL9] [CL15] an answer says whether a node that %s may have run it",
+  "[CL9] [CL15] a reply reports whether a node that %s may have run the call",
   ([, end, unknownOutcome]) =>
     Effect.gen(function* () {
       const answer = yield* call("Execute").pipe(
@@ -55,7 +55,7 @@ it.effect.each([
     })
 )
 
-it.effect("[CL15] a call under which two nodes were lost names both", () =>
+it.effect("[CL15] if two nodes were lost during a call, the error names both", () =>
   Effect.gen(function* () {
     const ends = ["a", "b", "c"].map((name) => connectionTo(name, losing(true)))
     const error = yield* Effect.flip(call("Thumbnail")).pipe(Effect.provide(nodes(...ends)))
@@ -64,7 +64,7 @@ it.effect("[CL15] a call under which two nodes were lost names both", () =>
   })
 )
 
-/** Calls the service, and gives the answer as it came. */
+/** Calls the service and returns the raw reply. */
 const call = Effect.fnUntraced(function* (service: string) {
   const runCall = yield* makeRunCall
   const form = {
@@ -82,7 +82,7 @@ const call = Effect.fnUntraced(function* (service: string) {
   return yield* Fiber.join(answer)
 }, Effect.scoped)
 
-/** Connections, of which the first that was not tried is taken. */
+/** Fake connections, and a Placement that picks the first untried one. */
 const nodes = (...connections: ReadonlyArray<ClientConnection>) =>
   Layer.mergeAll(
     NodeTable.layer,

@@ -15,7 +15,7 @@ type Answer = Effect.Effect<
   CallError
 >
 
-/** What `writes` makes of requests, each answered by `answer`, and what it sent: sizes and time left. */
+/** A batcher whose requests `answer` handles. Records the size and the timeout of each request. */
 const sending = Effect.fnUntraced(function* (
   answer: (commands: ReadonlyArray<Uint8Array>) => Answer
 ) {
@@ -37,7 +37,7 @@ const answered: (commands: ReadonlyArray<Uint8Array>) => Answer = (commands) =>
 const command = (number: number, bytes = 10) => new Uint8Array(bytes).fill(number)
 const together = { concurrency: "unbounded" } as const
 
-it.effect("[DB24] writes of one turn travel together, each with its own answer", () =>
+it.effect("[DB24] batches the writes of one tick, and gives each its own result", () =>
   Effect.gen(function* () {
     const { sent, write } = yield* sending(answered)
     const ids = yield* Effect.forEach(
@@ -52,7 +52,7 @@ it.effect("[DB24] writes of one turn travel together, each with its own answer",
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] what is large, or has another deadline, goes by itself", () =>
+it.effect("[DB24] sends a write separately if it is large or has a different deadline", () =>
   Effect.gen(function* () {
     const { sent, write } = yield* sending(answered)
     const writes = [
@@ -76,7 +76,7 @@ it.effect("[DB24] what is large, or has another deadline, goes by itself", () =>
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] one that is refused or given up changes nothing for the others", () =>
+it.effect("[DB24] a rejected or cancelled write does not affect the rest of its batch", () =>
   Effect.gen(function* () {
     const gate = yield* Deferred.make<void>()
     const { sent, write } = yield* sending((commands) =>
@@ -97,31 +97,33 @@ it.effect("[DB24] one that is refused or given up changes nothing for the others
     yield* Deferred.succeed(gate, undefined)
     assert.strictEqual((yield* Fiber.join(fibers[0]!))._tag, "Written")
     assert.strictEqual((yield* Effect.flip(Fiber.join(fibers[1]!)))._tag, "Overloaded")
-    // Who gave up before the turn was over was never sent.
+    // A write that was cancelled within the tick was never sent.
     assert.deepStrictEqual(sent, [{ count: 3, timeout: 1000 }])
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] [CL15] a request in doubt says for each write how to ask again", () =>
-  Effect.gen(function* () {
-    const lost = new UnknownOutcome({ service: "ExecuteAll", node: "a", idempotencyKey: "call" })
-    const late = new DeadlineExceeded({ service: "ExecuteAll", started: true })
-    for (const error of [lost, late]) {
-      const { write } = yield* sending(() => Effect.fail(error))
-      const errors = yield* Effect.forEach(
-        ["k1", "k2"],
-        (key) => Effect.flip(write(key, command(1), 1000)),
-        together
-      )
-      assert.deepStrictEqual(
-        errors.map((failure) => ({ ...failure })),
-        ["k1", "k2"].map((idempotencyKey) => ({ ...error, idempotencyKey }))
-      )
-    }
-  }).pipe(Effect.scoped)
+it.effect(
+  "[DB24] [CL15] if the outcome of a batch is unknown, each write fails with its own idempotency key",
+  () =>
+    Effect.gen(function* () {
+      const lost = new UnknownOutcome({ service: "ExecuteAll", node: "a", idempotencyKey: "call" })
+      const late = new DeadlineExceeded({ service: "ExecuteAll", started: true })
+      for (const error of [lost, late]) {
+        const { write } = yield* sending(() => Effect.fail(error))
+        const errors = yield* Effect.forEach(
+          ["k1", "k2"],
+          (key) => Effect.flip(write(key, command(1), 1000)),
+          together
+        )
+        assert.deepStrictEqual(
+          errors.map((failure) => ({ ...failure })),
+          ["k1", "k2"].map((idempotencyKey) => ({ ...error, idempotencyKey }))
+        )
+      }
+    }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] [CL15] a write that is refused after an attempt in doubt is in doubt", () =>
+it.effect("[DB24] [CL15] the outcome of a write stays unknown if its retry is rejected", () =>
   Effect.gen(function* () {
     const unknownOutcome = new UnknownOutcome({
       service: "ExecuteAll",
@@ -136,7 +138,7 @@ it.effect("[DB24] [CL15] a write that is refused after an attempt in doubt is in
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] nobody waits for a client that has ended, or a request that broke", () =>
+it.effect("[DB24] writes do not hang if the client closes or their request fails", () =>
   Effect.gen(function* () {
     const scope = yield* Scope.make()
     const { sent, write } = yield* Scope.provide(
@@ -165,9 +167,9 @@ it.effect("[DB24] nobody waits for a client that has ended, or a request that br
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] nobody waits for a client that ended in the turn in which it was to send", () =>
+it.effect("[DB24] writes do not hang if the client closes in the tick of the flush", () =>
   Effect.gen(function* () {
-    // In one of these turns the request has been made up, and has not begun.
+    // In one of these ticks, the request has been created but not started.
     for (let turns = 0; turns < 6; turns += 1) {
       const scope = yield* Scope.make()
       const { write } = yield* Scope.provide(
@@ -185,7 +187,7 @@ it.effect("[DB24] nobody waits for a client that ended in the turn in which it w
   })
 )
 
-it.effect("[DB24] [CL13] a request ends once all of its writes are given up, and not before", () =>
+it.effect("[DB24] [CL13] cancels a request only when all its writes are cancelled", () =>
   Effect.gen(function* () {
     let ended = 0
     const { sent, write } = yield* sending(() =>

@@ -1,4 +1,4 @@
-/** Connections to nodes that are not there, for tests of what a client does with their answers. */
+/** Fake connections with scripted replies, for tests of the client. */
 import type { RunCall } from "../../src/client/internal/call.ts"
 import * as Effect from "effect/Effect"
 import { type ClientConnection, type Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
@@ -13,7 +13,7 @@ export const refusing = (refusal: RpcError) =>
   Effect.succeed<Reply>({ head: { outcome: "refused", size: 0, load, refusal }, body })
 export const losing = (started: boolean) => Effect.fail(new RequestLost({ node: "a", started }))
 
-/** Each request to the node ends as `end` says. */
+/** A connection on which `end` determines the outcome of each request. */
 export const connectionTo = (
   name: string,
   end: Effect.Effect<Reply, RequestLost> = Effect.succeed(answer)
@@ -37,7 +37,7 @@ export const connectionTo = (
     cancel: () => {}
   }) as Partial<ClientConnection> as ClientConnection
 
-/** Carries a call out, and gives its answer as it came, with what is in doubt about it. */
+/** Runs a call. Returns the raw reply, and the error of an earlier attempt that may have run. */
 export const rawCall = (
   runCall: RunCall,
   call: Parameters<RunCall>[1],

@@ -1,16 +1,14 @@
 /**
- * One call on its way: through its attempts, within its deadline, to one answer.
+ * Runs the attempts of one call until a node replies, `RetryPolicy` gives up, or the deadline passes.
  *
  * ```
- *   begin ──▶ place ──▶ attempt ──▶ answered ──▶ the caller
- *               ▲          │
- *               │          ▼
- *               └─────── missed ──▶ the caller, when the rules say that there is no use
+ *   begin ──▶ selectNode ──▶ attempt ──▶ answered ──▶ result
+ *                 ▲             ▼
+ *                 └─────── retryOrFail ──▶ error
  * ```
  *
- * Each step is a plain call, so that a call costs no fiber where nothing has to be waited for but the
- * answer. What takes time (a probe, a dial, a pause) runs in a fiber of its own. The rules are in
- * `../pure/Attempts.ts`.
+ * The steps are synchronous method calls, so a call that only waits for its reply needs no extra fiber. Slow
+ * steps (a probe, a dial, a backoff) run in a fiber of their own.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -36,7 +34,7 @@ import * as SeenVersion from "../pure/SeenVersion.ts"
 import type { CallSpec, Deadlines, Expirable, DecodeReply } from "./call.ts"
 import type { NodeSelector, Selection } from "./nodeSelector.ts"
 
-/** What all calls of a client share. */
+/** The state that all calls of a client share. */
 export interface ClientState {
   readonly selector: NodeSelector
   readonly deadlines: Deadlines
@@ -47,21 +45,21 @@ export interface ClientState {
   seen: SeenVersion.SeenVersion
 }
 
-/** What the caller wants done. */
+/** The parameters of a call, which are the same for all its attempts. */
 export interface CallPlan {
   readonly service: string
   readonly repeat: Repeat
   readonly call: CallSpec
   readonly idempotencyKey: string | undefined
-  /** The one node that is asked. */
+  /** If set, the call goes to this node only and is not retried. */
   readonly node: Address | undefined
   readonly startMs: number
   readonly deadlineMs: number
 }
 
-/** Where nothing was ever there, nothing is waited for as long as for a cloud that is busy. */
+/** If the client has never reached a node, a call gives up after this long, even before its deadline. */
 const unreachableMaxMs = 5000
-/** The node ends what it has as well, and knows whether it had begun: so long its word is waited for. */
+/** Extra wait after the deadline for the node's own timeout reply, which reports whether the handler started. */
 const replyGraceMs = 100
 
 export class Call<A, E> implements Request, Expirable {
@@ -77,15 +75,15 @@ export class Call<A, E> implements Request, Expirable {
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
   #retry: RetryPolicy.State
   #form: Form
-  /** The node that is asked, while it has not answered. */
+  /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
   #ticket: Ticket | undefined
   #id = 0
-  /** Whether the request has left, or still waits for room. */
+  /** False while the request is still queued in the connection. */
   #isSent = false
-  /** What is waited for beside an answer. */
+  /** The slow step in progress, if any. */
   #fiber: Fiber.Fiber<unknown, unknown> | undefined
-  /** Once an attempt may have run, no later refusal says that the call did not start. */
+  /** Set once an attempt may have run. Replaces later rejections, which would imply that the call never ran. */
   #unknownOutcome: CallError | undefined
   #lastError: CallError | undefined
   #firstLostNode: NodeId | undefined
@@ -126,7 +124,7 @@ export class Call<A, E> implements Request, Expirable {
     else this.#attempt(selection)
   }
 
-  /** The caller has gone. */
+  /** Cancels the call when the calling fiber is interrupted. */
   interrupt(): void {
     if (this.#isDone) return
     this.#close()
@@ -139,7 +137,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#await(selection, (selection) => this.#attempt(selection))
   }
 
-  /** Goes on with what `effect` gives, or with why there is none. */
+  /** Forks `effect` and passes its value to `next`. A failure retries or ends the call. */
   #await<B>(effect: Effect.Effect<B, AttemptFailed | CallError>, next: (value: B) => void): void {
     const fiber = Effect.runForkWith(this.#context)(effect)
     this.#fiber = fiber
@@ -176,10 +174,10 @@ export class Call<A, E> implements Request, Expirable {
     else this.#id = id
   }
 
-  // As a request of a connection.
+  // The `Request` interface, which ClientConnection calls.
 
   get canRetryElsewhere(): (() => boolean) | undefined {
-    // Who has nowhere else to go waits for a node that only pauses.
+    // If no other node can serve the call, wait for this one to resume.
     return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
       ? this.#shared.selector.hasChoice
       : undefined
@@ -204,7 +202,7 @@ export class Call<A, E> implements Request, Expirable {
     if (refusal !== undefined && !this.#isDone) return this.#rejected(reply, refusal)
     if (load.version !== shared.seen.version || load.log !== shared.seen.log)
       shared.seen = SeenVersion.update(shared.seen, load, shared.nowMs())
-    // The last reply of a stream.
+    // A stream gets a second reply when it ends. The first reply has already completed this call.
     if (this.#isDone) return
     this.#ticket?.done(
       answered,
@@ -228,7 +226,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#endAttempt(fromLostConnection(to.node, this.#identity(), started))
   }
 
-  // As one of those that have a deadline.
+  // The `Expirable` interface, which the deadline timer calls.
 
   expire(): void {
     if (
@@ -263,7 +261,7 @@ export class Call<A, E> implements Request, Expirable {
     const { budget, nowMs, selector, random } = this.#shared
     if (outcome._tag === "Failed" && outcome.reason !== "NotSent") this.#unknownOutcome ??= error
     if (outcome._tag !== "NoNodeAvailable") this.#lastError = error
-    // It has nowhere else to go.
+    // The caller chose the node, so there is no other node to try.
     if (this.#plan.node !== undefined) return this.#end(Effect.fail(error))
     const now = nowMs()
     const giveUpMs = selector.hasReachedCloud() ? Infinity : this.#plan.startMs + unreachableMaxMs
@@ -287,7 +285,7 @@ export class Call<A, E> implements Request, Expirable {
     }
   }
 
-  /** Why the call goes to no third node, if two were lost while they had it. */
+  /** If `node` is the second node lost during this call, returns an error that names both. */
   #lostTwice(node: NodeId | undefined): CallError | undefined {
     const before = this.#firstLostNode
     return before !== undefined && node !== undefined && before !== node
@@ -295,7 +293,6 @@ export class Call<A, E> implements Request, Expirable {
       : undefined
   }
 
-  /** Stops what is under way. */
   #cancelAttempt(): void {
     this.#connection?.cancel(this.#id)
     this.#connection = undefined
@@ -313,7 +310,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#resume(result)
   }
 
-  /** A defect is its caller's, and not that of the connection. */
+  /** An exception while decoding must fail this call only, not the connection's read loop. */
   #decode(reply: Reply): Effect.Effect<A, E> {
     try {
       return this.#decodeReply(reply, this.#form, this.#unknownOutcome)
@@ -339,7 +336,7 @@ const answered = { _tag: "Answered" } as const
 export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
   readonly node: NodeId | undefined
   readonly outcome: O
-  /** What the caller gets if nothing is left to try. */
+  /** The error of the call if it is not retried. */
   readonly error: CallError
 
   constructor(node: NodeId | undefined, outcome: O, error: CallError) {
@@ -357,7 +354,7 @@ interface CallIdentity {
   readonly idempotencyKey?: string
 }
 
-/** What a refusal says about the call. A `RpcError` is its final answer. */
+/** Classifies a node's rejection. A rejection that must not be retried is returned unchanged. */
 const fromRejection = (
   node: NodeId,
   call: CallIdentity,
@@ -388,7 +385,6 @@ const fromRejection = (
   }
 }
 
-/** What a lost connection says about the call. */
 const fromLostConnection = (node: NodeId, call: CallIdentity, started: boolean): NodeFailure =>
   new AttemptFailed(
     node,

@@ -1,66 +1,68 @@
+/** Decides when the read and write batchers flush, and cancels a request once all its operations are cancelled. */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 
-/** One operation of a caller. Several may travel in one request. */
+/** One read or write. Several may share a request. */
 export interface Operation<Answer> {
-  /** Undefined once the caller has given up. */
+  /** Delivers the result to the caller. Undefined once the operation is cancelled. */
   answer: ((answer: Answer) => void) | undefined
-  /** Ends the request that carries it, if the callers of all its operations have given up. */
-  abandon: (() => void) | undefined
+  /** Interrupts the request that carries this operation, if all of its operations are cancelled. */
+  cancelRequest: (() => void) | undefined
 }
 
 export const isAwaited = ({ answer }: Operation<never>): boolean => answer !== undefined
 
-export const giveUp = (operation: Operation<never>): Effect.Effect<void> =>
+export const cancel = (operation: Operation<never>): Effect.Effect<void> =>
   Effect.sync(() => {
     operation.answer = undefined
-    operation.abandon?.()
+    operation.cancelRequest?.()
   })
 
 /**
- * Decides when requests leave. The operations that begin in one turn travel together, so a request leaves
- * at the end of the turn. A caller that is alone has nothing to wait for: what it begins after its answer
- * leaves at once.
+ * Normally flushes at the end of the event loop tick, so that the operations of one tick share a request. A
+ * single sequential caller gains nothing from that delay. So when the only operation in flight completes, any
+ * operation that its callback starts is flushed immediately.
  */
 export class BatchScheduler {
-  /** Sends what has begun. */
-  readonly #send: () => void
-  readonly #hasBegun: () => boolean
+  /** Sends the pending operations. */
+  readonly #flush: () => void
+  readonly #hasPending: () => boolean
   readonly #requests = new Set<Fiber.Fiber<unknown, unknown>>()
-  #isAtOnce = false
+  #flushImmediately = false
 
-  constructor(send: () => void, hasBegun: () => boolean) {
-    this.#send = send
-    this.#hasBegun = hasBegun
+  constructor(flush: () => void, hasPending: () => boolean) {
+    this.#flush = flush
+    this.#hasPending = hasPending
   }
 
-  /** The first operation of a turn has begun. `soon` runs a task at the end of the turn. */
-  begin(soon: (task: () => void) => void): void {
-    if (!this.#isAtOnce) soon(this.#send)
+  /** Call this for the first operation of a tick. `defer` runs a task at the end of the tick. */
+  begin(defer: (task: () => void) => void): void {
+    if (!this.#flushImmediately) defer(this.#flush)
   }
 
-  /** `request` carries `operations`. `answer` tells them how it ended. */
-  follow<A, E>(
+  /** Tracks the `request` that carries `operations`, and calls `answer` when it ends. */
+  track<A, E>(
     request: Fiber.Fiber<A, E>,
     operations: ReadonlyArray<Operation<never>>,
     answer: (exit: Exit.Exit<A, E>) => void
   ): void {
-    const abandon = () => {
+    const cancelRequest = () => {
       if (!operations.some(isAwaited)) request.interruptUnsafe()
     }
-    for (const operation of operations) operation.abandon = abandon
+    for (const operation of operations) operation.cancelRequest = cancelRequest
     this.#requests.add(request)
-    // If requests fail at once, each would begin the next before it returns, without end.
-    const hasWaited = request.pollUnsafe() === undefined
+    // Do not flush immediately after a request that completed synchronously: that could recurse without
+    // limit.
+    const isAsync = request.pollUnsafe() === undefined
     request.addObserver((exit) => {
       this.#requests.delete(request)
-      const isAlone = this.#requests.size === 0 && operations.length === 1 && !this.#hasBegun()
-      this.#isAtOnce = isAlone && hasWaited
+      const isAlone = this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
+      this.#flushImmediately = isAlone && isAsync
       answer(exit)
-      if (!this.#isAtOnce) return
-      this.#isAtOnce = false
-      this.#send()
+      if (!this.#flushImmediately) return
+      this.#flushImmediately = false
+      this.#flush()
     })
   }
 

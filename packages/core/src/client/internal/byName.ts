@@ -1,4 +1,4 @@
-/** Calls services by name, with the caller's own bytes. */
+/** Implements the untyped calls of `Client` (`sendData` and its variants): a service name and raw bytes. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -17,11 +17,16 @@ import * as Streaming from "./streaming.ts"
 
 type Calls = Pick<Client["Service"], "sendData" | "sendDataWithParams" | "streamData">
 type Params = ReadonlyArray<string>
-type Given = [data: unknown, service: string, params: Params, options?: CallOptions | undefined]
+type CallArguments = [
+  data: unknown,
+  service: string,
+  params: Params,
+  options?: CallOptions | undefined
+]
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(
-    [body, service, params, options]: Given,
+    [body, service, params, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
     flow?: Flow,
     opened?: Request["opened"]
@@ -29,15 +34,16 @@ export const make = (runCall: RunCall): Calls => {
     Effect.withFiber(({ context }) => {
       if (typeof service !== "string" || !Array.isArray(params))
         throw new TypeError(
-          `after the data comes the name of the service, and then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
+          `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
-      if (!isBytes(body)) return Effect.fail(noBytes(service, body))
-      const { codecs, target: plain } = knownOf(service)
+      if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
+      const { codecs, target: plain } = cachedForm(service)
       const target: Form["target"] =
         params.length === 0 && flow === undefined
           ? plain
           : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
-      // These are no load. Of other services their name does not say it.
+      // Streams, watches and stats requests do not count towards a node's load. The client does not have the
+      // definitions of other services, so it assumes that they count.
       const isLoad = !flow && service !== Watch._tag && service !== StatsService._tag
       return runCall(
         context,
@@ -46,18 +52,18 @@ export const make = (runCall: RunCall): Calls => {
         decodeReply
       )
     })
-  const streamed = (gives: boolean, [data, service, params, options]: Given) => {
+  const streamed = (returnsStream: boolean, [data, service, params, options]: CallArguments) => {
     const input = Stream.isStream(data) ? data : undefined
-    const first: Given = [input ? new Uint8Array() : data, service, params, options]
-    const flow = flowOf(input !== undefined, gives)
+    const first: CallArguments = [input ? new Uint8Array() : data, service, params, options]
+    const flow = flowOf(input !== undefined, returnsStream)
     return Effect.succeed<Streaming.Streamed>({
       input,
       timeout: options?.timeout,
       open: (opened) => send(first, (_, form) => Effect.succeed(form), flow, opened)
     })
   }
-  const sendDataWithParams = (...given: Given) =>
-    Stream.isStream(given[0]) ? Streaming.result(streamed(false, given)) : send(given, resultOf)
+  const sendDataWithParams = (...args: CallArguments) =>
+    Stream.isStream(args[0]) ? Streaming.result(streamed(false, args)) : send(args, resultOf)
   return {
     sendDataWithParams,
     sendData: (data: unknown, service: string, options?: CallOptions) =>
@@ -74,24 +80,25 @@ const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unkn
   return outcome === error ? codecs.decode(reply) : Effect.fail(outcome)
 }
 
-const known = new Map<string, Omit<Form, "body">>()
-const knownMax = 1000
+const cache = new Map<string, Omit<Form, "body">>()
+const cacheMax = 1000
 
-/** What the calls of a service without parameters have in common. */
-const knownOf = (service: string) => {
-  if (!known.has(service)) {
-    if (known.size >= knownMax) known.clear()
-    known.set(service, {
+/** The cached target and codecs for calls of `service` without parameters. */
+const cachedForm = (service: string) => {
+  if (!cache.has(service)) {
+    if (cache.size >= cacheMax) cache.clear()
+    cache.set(service, {
       target: { service, mode: "bytes", params: [] },
       codecs: codecsOf(service)
     })
   }
-  return known.get(service)!
+  return cache.get(service)!
 }
 
 const codecsOf = (service: string): Codecs => {
   const items = singly({
-    encode: (item) => (isBytes(item) ? Effect.succeed(item) : Effect.fail(noBytes(service, item))),
+    encode: (item) =>
+      isBytes(item) ? Effect.succeed(item) : Effect.fail(notBytesError(service, item)),
     decode: Effect.succeed
   })
   return {
@@ -104,13 +111,16 @@ const codecsOf = (service: string): Codecs => {
   }
 }
 
-/** Also of another realm, as in tests that run in a `vm`. */
+/** Also accepts a `Uint8Array` from another realm, as in tests that run in a `vm`. */
 const isBytes = (data: unknown): data is Uint8Array =>
   data instanceof Uint8Array || Object.prototype.toString.call(data) === "[object Uint8Array]"
 
-/** Without types anything may come. Sent as it is, a text would arrive as so many zeros. */
-const noBytes = (service: string, data: unknown) => {
-  const cure =
+/**
+ * JavaScript callers can pass any value. Without this error, a string would be sent as zero bytes of the same
+ * length.
+ */
+const notBytesError = (service: string, data: unknown) => {
+  const advice =
     Symbol.asyncIterator in Object(data)
       ? "for a service that takes a stream, wrap it: Stream.fromAsyncIterable(data, (error) => error)"
       : typeof data === "string"
@@ -120,7 +130,7 @@ const noBytes = (service: string, data: unknown) => {
           : ArrayBuffer.isView(data)
             ? "take its bytes: new Uint8Array(data.buffer, data.byteOffset, data.byteLength)"
             : "encode the value, for example as JSON: new TextEncoder().encode(JSON.stringify(value))"
-  return new InvalidPayload({ service, issue: `the data has to be a Uint8Array; ${cure}` })
+  return new InvalidPayload({ service, issue: `the data has to be a Uint8Array; ${advice}` })
 }
 
 const parseJson = (body: Uint8Array): Schema.Json =>

@@ -1,4 +1,4 @@
-/** Calls services by type. */
+/** Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas. */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Request } from "../../rpc/ClientConnection.ts"
@@ -10,24 +10,26 @@ import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts
 import type { CallDetailed } from "./remoteDocuments.ts"
 import * as Streaming from "./streaming.ts"
 
-type Calls = Pick<Client["Service"], "call" | "stream" | "upload"> & { readonly ask: CallDetailed }
-type Given = [service: Service.Any, payload: unknown, options?: CallOptions | undefined]
+type Calls = Pick<Client["Service"], "call" | "stream" | "upload"> & {
+  readonly callDetailed: CallDetailed
+}
+type CallArguments = [service: Service.Any, payload: unknown, options?: CallOptions | undefined]
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(
     context: Context.Context<never>,
-    [service, payload, options]: Given,
+    [service, payload, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
     opened?: Request["opened"]
   ) => {
     const typed = ServiceCodec.of(service)
     const { isLoad, repeat } = typed
-    const carry = (form: ServiceCodec.Form) =>
+    const run = (form: ServiceCodec.Form) =>
       runCall(context, { form, typed, payload, isLoad, repeat, opened }, options, decodeReply)
     const form = typed.encode(payload)
-    return isDone(form) ? carry(form.value) : Effect.flatMap(form, carry)
+    return isDone(form) ? run(form.value) : Effect.flatMap(form, run)
   }
-  const streamed = (method: "stream" | "upload", [service, payload, options]: Given) =>
+  const streamed = (method: "stream" | "upload", [service, payload, options]: CallArguments) =>
     Effect.map(
       Streaming.split(method, service, payload),
       ({ fields, input }): Streaming.Streamed => ({
@@ -39,17 +41,17 @@ export const make = (runCall: RunCall): Calls => {
           )
       })
     )
-  const upload = (...given: Given) => Streaming.result(streamed("upload", given))
+  const upload = (...args: CallArguments) => Streaming.result(streamed("upload", args))
   return {
-    call: (...given: Given) =>
+    call: (...args: CallArguments) =>
       Effect.withFiber(({ context }) =>
-        ServiceCodec.of(given[0]).flow === undefined
-          ? send(context, given, resultOf)
-          : upload(...given)
+        ServiceCodec.of(args[0]).flow === undefined
+          ? send(context, args, resultOf)
+          : upload(...args)
       ),
-    ask: (...given: Given) =>
-      Effect.withFiber(({ context }) => send(context, given, withUnknownOutcome)),
-    stream: (...given: Given) => Streaming.items(streamed("stream", given)),
+    callDetailed: (...args: CallArguments) =>
+      Effect.withFiber(({ context }) => send(context, args, withUnknownOutcome)),
+    stream: (...args: CallArguments) => Streaming.items(streamed("stream", args)),
     upload
   } as Calls
 }

@@ -1,5 +1,6 @@
 /**
- * Makes the calls of a client. What becomes of one is in `call.ts`.
+ * Starts the calls of a client: validates each call, sets its deadline and idempotency key, and passes it to
+ * `attempts.ts`, which sends and retries it. One shared timer enforces the deadlines of all calls.
  */
 import { unremembered } from "@distri/store/apply/deduplication"
 import * as Clock from "effect/Clock"
@@ -32,19 +33,19 @@ import { makeNodeSelector } from "./nodeSelector.ts"
 const defaultTimeoutMs = 30_000
 const timeoutMaxMs = 600_000
 
-/** A call as it is asked for. */
+/** What to send. `form` is the encoded request, with the codecs for its reply. */
 export interface CallSpec extends Pick<Request, "isLoad" | "opened"> {
   readonly form: Form
-  /** Absent: the call is by name, and the nodes say. */
+  /** Whether the service is safe to retry. Absent in a call by name, which uses what the nodes report. */
   readonly repeat?: Repeat | undefined
-  /** Encodes `payload` for a node that takes another form. */
+  /** Encodes `payload` again for a node that needs a different encoding. */
   readonly typed?: Typed
   readonly payload?: unknown
 }
 
 /**
- * Makes the result of an answer, which has the form of its request. `unknownOutcome`: why an earlier attempt may have
- * run, if one may.
+ * Converts a reply into the result of the call. `form` is the request as it was last sent. If an earlier
+ * attempt may have run, `unknownOutcome` is the error of that attempt.
  */
 export type DecodeReply<A, E> = (
   reply: Reply,
@@ -60,8 +61,8 @@ interface Options {
 }
 
 /**
- * Carries a call out, and gives what `decode` makes of its answer. The time of the call begins now. `context`:
- * that of the fiber that makes it.
+ * Runs a call and returns its decoded reply. The timeout starts when this function is called. `context` is
+ * the context of the calling fiber.
  */
 export type RunCall = <A, E>(
   context: Context.Context<never>,
@@ -85,12 +86,12 @@ export const makeRunCall = Effect.gen(function* () {
     random: () => generator.nextDoubleUnsafe(),
     seen: SeenVersion.initial
   }
-  // A random number for each client and a count are as unique as a random number for each call.
+  // A random prefix per client plus a counter is as unique as a random key per call.
   const keyPrefix = yield* random.uuidV7()
   let lastKey = 0
 
   const reportedRepeat = (service: string) => repeatOf(SubscriptionRef.getUnsafe(nodes), service)
-  /** Once a node is connected, it has said what it offers. */
+  /** Connects to a node if none is connected: its first report lists the services that it offers. */
   const ensureConnection = Effect.suspend(() =>
     pool.connected().size === 0 ? Effect.ignore(pool.another(new Set())) : Effect.void
   )
@@ -142,7 +143,7 @@ export const makeRunCall = Effect.gen(function* () {
 
 const noOptions: Options = {}
 
-/** What the nodes say of a service that is called by name, as far as they are known. */
+/** The `repeat` option of a service, if a known node reports that service. */
 const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat | undefined => {
   for (const { info } of nodes.values()) {
     const offered = NodeStats.offered(info.services, service)
@@ -151,23 +152,23 @@ const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat
   return undefined
 }
 
-/** What no node would take, said without asking one. */
+/** Rejects a request head that exceeds the protocol's limits, without contacting a node. */
 const checkHead = (
   { target: { params = [], service } }: Form,
   key: string | undefined
 ): InvalidPayload | undefined => {
   const issue =
     service.length > nameMaxLength || (key?.length ?? 0) > nameMaxLength
-      ? `its name and its idempotency key have at most ${nameMaxLength} characters`
+      ? `the service name and the idempotency key may each have at most ${nameMaxLength} characters`
       : params.join("").length + params.length * 4 > paramsMaxLength
-        ? `its parameters have at most ${paramsMaxLength} characters; put the rest into the data`
+        ? `the parameters may have at most ${paramsMaxLength} characters; put the rest into the data`
         : undefined
   return issue === undefined
     ? undefined
     : new InvalidPayload({ service: service.slice(0, nameMaxLength), issue })
 }
 
-/** Typed errors of writes that are about the attempt, and not about the write. */
+/** Write errors that describe a single attempt. Any other result is the same for all attempts of a write. */
 const attemptErrors: ReadonlyArray<string> = [
   "Unavailable",
   "Overloaded",
@@ -175,7 +176,13 @@ const attemptErrors: ReadonlyArray<string> = [
   ...unremembered
 ]
 
-/** `error`, unless nobody knows whether the call ran. */
+/**
+ * Chooses the error to report if a node rejects a write after an earlier attempt may have run.
+ *
+ * A rejection such as "no leader", "full" or "session expired" applies only to the attempt that the node
+ * received. The earlier attempt may still be in the log, so this function returns `unknownOutcome` for those
+ * rejections, and `error` otherwise.
+ */
 export const resolveUnknownOutcome = <E>(
   service: string,
   unknownOutcome: CallError | undefined,
@@ -188,7 +195,7 @@ export const resolveUnknownOutcome = <E>(
 
 export interface Expirable {
   readonly deadlineMs: number
-  /** Where it stands among all. -1: nowhere. */
+  /** The position in the timer's array, or -1 if not scheduled. */
   timerIndex: number
   expire(): void
 }
@@ -203,7 +210,7 @@ export interface Deadlines {
  * the earliest deadline. Nearly all calls have ended by then, so scanning the remaining ones is cheap.
  */
 export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
-  // Not a `Set`: one that changes as often keeps what was in it alive, and the garbage collector busy.
+  // An array, because a `Set` that changes this often retains deleted entries and slows garbage collection.
   const entries: Array<Expirable> = []
   const wakeUp = Latch.makeUnsafe(false)
   let wakeMs = Infinity
@@ -221,7 +228,7 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
     const now = nowMs()
     wakeMs = Infinity
     for (const entry of entries.slice()) {
-      // The end of one before it may have ended this one.
+      // Expiring an earlier entry may have removed this one.
       if (entry.timerIndex < 0) continue
       if (entry.deadlineMs > now) wakeMs = Math.min(wakeMs, entry.deadlineMs)
       else {
@@ -239,7 +246,8 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
   }).pipe(Effect.forever({ disableYield: true }))
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   let isClosed = false
-  // A call may outlast its client, or begin after it. Without calls, that fiber holds no timer.
+  // Calls can still run after the client has closed, so the loop restarts outside the scope. While there are
+  // no calls, the loop holds no timer and does not keep the process alive.
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       isClosed = true

@@ -1,9 +1,8 @@
 /**
- * Finds the node for the next attempt of a call, and a connection to it.
+ * Selects the node for the next attempt of a call, and returns a connection to it.
  *
- * `selectNow` says at once where nothing has to be waited for, as for nearly all calls. `select` probes and
- * dials: a node is taken from those that are connected, and while none of them will do, one more is
- * dialled.
+ * A write goes to the leader if the leader is connected. Otherwise Placement picks among the connected nodes.
+ * If none of them can take the request, the selector dials one more node and asks Placement again.
  */
 import * as Effect from "effect/Effect"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -18,7 +17,7 @@ import * as Address from "../../transport/Address.ts"
 import { type CallError, CloudUnreachable } from "../CallError.ts"
 import { AttemptFailed } from "./attempts.ts"
 
-/** Where an attempt goes. The ticket counts as a request under way until it is done. */
+/** The target of an attempt. Placement counts the request as in flight until `ticket.done` is called. */
 export interface Selection {
   readonly to: ClientConnection
   readonly ticket: Ticket | undefined
@@ -48,7 +47,6 @@ export const makeNodeSelector = Effect.gen(function* () {
   const table = yield* NodeTable
   const placement = yield* Placement
   const scope = yield* Effect.scope
-  /** Some node was connected once, or took a connection and was too busy to speak. */
   let reached = false
 
   const selectionOf = (ticket: Ticket): Selection | undefined => {
@@ -64,7 +62,7 @@ export const makeNodeSelector = Effect.gen(function* () {
     return ticket === undefined ? undefined : selectionOf(ticket)
   }
 
-  /** Interrupted only while it waits, or a ticket would count for ever. */
+  /** Interruptible only while it waits: a dropped ticket would count as in flight forever. */
   const select = (
     service: string,
     exclude: ReadonlySet<NodeId>
@@ -86,7 +84,7 @@ export const makeNodeSelector = Effect.gen(function* () {
             const selection = yield* pickAmong(new Set([leader]))
             if (!(selection instanceof NoNodeAvailable)) return selection
           } else if (leader !== undefined) {
-            // The next write goes there; this one does not wait for the connection.
+            // Connect to the leader in the background, for later writes. This write does not wait.
             yield* restore(Effect.forkIn(Effect.ignore(pool.node(leader)), scope))
           }
           const selection = yield* pickAmong(candidates)
@@ -102,7 +100,6 @@ export const makeNodeSelector = Effect.gen(function* () {
       })
     )
 
-  /** The node at this address, which the caller has chosen. */
   const connectTo = (
     service: string,
     address: Address.Address
@@ -133,15 +130,14 @@ const connectedLeader = (pool: ConnectionPool["Service"], table: NodeTable["Serv
   return leader !== undefined && pool.connected().has(leader) ? new Set([leader]) : undefined
 }
 
-/** Nothing listens there, or another kind of server does. */
+/** Dial errors which mean that nothing listens at the address, or that the server is not a Distri node. */
 const notANodeErrors: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
 
-/** What leaves no hope for a process that one node refuses. */
+/** If one node rejects this client and all other dials fail with these errors, retrying cannot help. */
 const rejectedOrDownErrors: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
 
 const noNodes: ReadonlySet<NodeId> = new Set()
 
-/** Whether more than one node could take a request. */
 const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
   let ready = 0
   for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values())
@@ -150,8 +146,8 @@ const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
 }
 
 /**
- * A node that keeps quiet about services which this client may not call, and says nothing of this one: it is
- * asked, and says why, so that no other has to be tried.
+ * Finds a connected node that lists only the services that this client may call, and does not list `service`.
+ * The request is sent there anyway: the node's rejection gives the reason, which saves dialling other nodes.
  */
 const nodeHidingServices = (
   service: string,
@@ -168,7 +164,7 @@ const nodeHidingServices = (
   return undefined
 }
 
-/** A write goes to who leads the log, as far as anybody knows; any other node would forward it. */
+/** The leader, according to the latest reports. Any other node would have to forward a write. */
 const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => {
   for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
     const { node, role, state } = info
@@ -179,8 +175,8 @@ const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => 
 }
 
 /**
- * Nobody is left, as placement says of those that are connected, and the other addresses of theirs.
- * It is final when the reachable nodes lack the service, or speak another version.
+ * Builds the failure for a call that found no node, from Placement's reasons and the failed dials. The
+ * failure is permanent if the reachable nodes lack the service, have another version, or reject this client.
  */
 const explainNoNode = (
   { retryAfterMs, service, tried }: NoNodeAvailable,
@@ -197,7 +193,7 @@ const explainNoNode = (
   const error = unreachable(service, failedDials)
   if (candidates.size === 0 && error._tag !== "CloudUnreachable")
     return noNodeAvailable(error, { permanent: true })
-  // What an address answered says more of its node than that it is not connected.
+  // For a node that was dialled, report the dial error instead of Placement's "is not connected".
   const dialled = new Set<string>(failedDials.map(({ address }) => address))
   const skipped = tried.filter(({ node }) => !dialled.has(views.get(node)?.info.address ?? ""))
   return noNodeAvailable(
@@ -214,7 +210,10 @@ const noNodeAvailable = (
   outcome: { readonly permanent: boolean; readonly retryAfterMs?: number }
 ) => new AttemptFailed(undefined, { _tag: "NoNodeAvailable", ...outcome }, error)
 
-/** What each address answered; when all speak another version, or refuse this process, just that. */
+/**
+ * Combines failed dials into one error: `NotAuthorized` if the running nodes reject this client,
+ * `VersionMismatch` if all have another version, and otherwise `CloudUnreachable` with each dial error.
+ */
 const unreachable = (
   service: string,
   failedDials: ReadonlyArray<Unreachable>

@@ -1,9 +1,8 @@
 /**
- * Sends the reads by id that begin in one turn together: a request costs much more than finding a
- * document.
+ * Batches the reads by id that start in one event loop tick, because a request costs much more than a lookup.
  *
- * Each gets its own answer. One that is alone is an ordinary `GetDocument`, and so is each of those that
- * no node took together: a node of an earlier release takes one at a time.
+ * Each read gets its own result. A single read is sent as a plain `GetDocument`. If no node accepts a batch,
+ * its reads are also sent one by one: nodes of an earlier release lack `GetDocuments`.
  */
 import type * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -18,11 +17,11 @@ import { GetDocument, GetDocuments } from "../../database/DatabaseServices.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import type { CallError } from "../CallError.ts"
 import type { Call } from "./remoteDocuments.ts"
-import { BatchScheduler, giveUp, isAwaited, type Operation } from "./batchScheduler.ts"
+import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/** A node finds so many documents in less than a millisecond. */
-const requestMax = 64
-/** Once no node took many together, they go one by one for so long. */
+/** A node looks up this many documents in less than a millisecond. */
+const batchMax = 64
+/** If no node offers `GetDocuments`, batching is turned off for this long. */
 const oneByOneMs = 60_000
 
 type Failure = ReadError | CallError
@@ -32,14 +31,15 @@ interface Read extends Operation<Answer> {
   readonly id: string
 }
 
-/** Reads that ask alike. */
-interface Group {
+/** Reads with the same collection, options and deadline. */
+interface Batch {
   readonly collection: string
   readonly options: ReadOptions
-  /** Of the fiber that began the first one. */
+  /** The context of the fiber that started the first read. */
   readonly context: Context.Context<never>
-  /** When the request ends that they all work for. */
+  /** If the reads were started inside a handler, the deadline of the request being handled. */
   readonly deadlineMs: number
+  /** When the reads' own timeout expires. */
   readonly untilMs: number
   readonly reads: Array<Read>
 }
@@ -47,12 +47,12 @@ interface Group {
 /** `Documents.get` of a client. */
 export const make = (call: Call, nowMs: () => number): Documents<CallError>["get"] => {
   const reads = new Reads(call, nowMs)
-  return (collection, id, options = none) =>
+  return (collection, id, options = noOptions) =>
     Effect.withFiber((fiber) =>
       Effect.callback((resume) => {
-        const read: Read = { id, answer: resume, abandon: undefined }
+        const read: Read = { id, answer: resume, cancelRequest: undefined }
         reads.begin(fiber, collection, options, read)
-        return giveUp(read)
+        return cancel(read)
       })
     )
 }
@@ -60,13 +60,13 @@ export const make = (call: Call, nowMs: () => number): Documents<CallError>["get
 class Reads {
   readonly #call: Call
   readonly #nowMs: () => number
-  /** Those of this turn. */
-  #begun: Array<Group> = []
-  /** The last one of each collection. */
-  readonly #open = new Map<string, Group>()
+  /** The batches of the current tick, not sent yet. */
+  #pending: Array<Batch> = []
+  /** The newest pending batch of each collection, which further reads may join. */
+  readonly #open = new Map<string, Batch>()
   readonly #scheduler = new BatchScheduler(
-    () => this.#sendBegun(),
-    () => this.#begun.length > 0
+    () => this.#flush(),
+    () => this.#pending.length > 0
   )
   #oneByOneUntilMs = -Infinity
 
@@ -85,46 +85,46 @@ class Reads {
     const last = this.#open.get(collection)
     const joins =
       last !== undefined &&
-      last.reads.length < requestMax &&
+      last.reads.length < batchMax &&
       last.deadlineMs === deadlineMs &&
       last.options.consistency === options.consistency &&
       last.options.maxLag === options.maxLag &&
       last.options.timeout === options.timeout
     if (joins) return void last.reads.push(read)
     const { context, currentDispatcher } = fiber
-    if (this.#begun.length === 0)
+    if (this.#pending.length === 0)
       this.#scheduler.begin((task) => currentDispatcher.scheduleTask(task, 0))
     const untilMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
-    const group = { collection, options, context, deadlineMs, untilMs, reads: [read] }
-    this.#begun.push(group)
-    this.#open.set(collection, group)
+    const batch = { collection, options, context, deadlineMs, untilMs, reads: [read] }
+    this.#pending.push(batch)
+    this.#open.set(collection, batch)
   }
 
-  #sendBegun(): void {
-    const groups = this.#begun
-    this.#begun = []
+  #flush(): void {
+    const batches = this.#pending
+    this.#pending = []
     this.#open.clear()
-    for (const group of groups) this.#send(group, group.reads)
+    for (const batch of batches) this.#send(batch, batch.reads)
   }
 
-  /** Sends those of `some`, which are of `group`, whose callers have not given up. */
-  #send(group: Group, some: ReadonlyArray<Read>): void {
-    const reads = some.filter(isAwaited)
-    if (reads.length > 1 && this.#nowMs() >= this.#oneByOneUntilMs) this.#request(group, reads)
-    else this.#sendEach(group, reads)
+  /** Sends a subset of a batch's reads, skipping the cancelled ones. */
+  #send(batch: Batch, subset: ReadonlyArray<Read>): void {
+    const reads = subset.filter(isAwaited)
+    if (reads.length > 1 && this.#nowMs() >= this.#oneByOneUntilMs) this.#request(batch, reads)
+    else this.#sendEach(batch, reads)
   }
 
-  #sendEach(group: Group, reads: ReadonlyArray<Read>): void {
-    for (const read of reads) this.#request(group, [read])
+  #sendEach(batch: Batch, reads: ReadonlyArray<Read>): void {
+    for (const read of reads) this.#request(batch, [read])
   }
 
-  #request(group: Group, reads: ReadonlyArray<Read>): void {
-    const request = Effect.runForkWith(group.context)(this.#found(group, reads))
-    this.#scheduler.follow(request, reads, (exit) => this.#answer(group, reads, exit))
+  #request(batch: Batch, reads: ReadonlyArray<Read>): void {
+    const request = Effect.runForkWith(batch.context)(this.#fetch(batch, reads))
+    this.#scheduler.track(request, reads, (exit) => this.#answer(batch, reads, exit))
   }
 
-  #found(
-    { collection, options, untilMs }: Group,
+  #fetch(
+    { collection, options, untilMs }: Batch,
     reads: ReadonlyArray<Read>
   ): Effect.Effect<ReadonlyArray<Found | null>, Failure> {
     const fresh = freshness(options)
@@ -139,7 +139,7 @@ class Reads {
   }
 
   #answer(
-    group: Group,
+    batch: Batch,
     reads: ReadonlyArray<Read>,
     exit: Exit.Exit<ReadonlyArray<Found | null>, Failure>
   ): void {
@@ -147,25 +147,25 @@ class Reads {
       const all = exit.value
       for (const [at, found] of all.entries())
         reads[at]?.answer?.(Exit.succeed(Option.fromNullOr(found)))
-      // All together were more than one answer holds.
+      // If the documents did not all fit into one reply, request the rest.
       const rest = reads.slice(all.length)
-      return all.length > 0 ? this.#send(group, rest) : this.#sendEach(group, rest)
+      return all.length > 0 ? this.#send(batch, rest) : this.#sendEach(batch, rest)
     }
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))
-    const isOfMany = reads.length > 1 && error !== undefined && ofMany.has(error._tag)
-    if (!isOfMany) for (const read of reads) read.answer?.(Exit.failCause(exit.cause))
+    const isBatchOnly = reads.length > 1 && error !== undefined && batchOnlyErrors.has(error._tag)
+    if (!isBatchOnly) for (const read of reads) read.answer?.(Exit.failCause(exit.cause))
     else {
       if (error._tag === "ServiceNotFound") this.#oneByOneUntilMs = this.#nowMs() + oneByOneMs
-      this.#sendEach(group, reads.filter(isAwaited))
+      this.#sendEach(batch, reads.filter(isAwaited))
     }
   }
 }
 
-const none: ReadOptions = {}
+const noOptions: ReadOptions = {}
 const defaultTimeout = Duration.seconds(10)
 
-/** What ends a request for many, and may not end one for each. */
-const ofMany: ReadonlySet<string> = new Set([
+/** Errors of a batch after which its reads may still succeed one by one. */
+const batchOnlyErrors: ReadonlySet<string> = new Set([
   "ServiceNotFound",
   "VersionMismatch",
   "NotReady",
@@ -173,7 +173,7 @@ const ofMany: ReadonlySet<string> = new Set([
   "UnknownOutcome"
 ])
 
-/** As it is on the wire: a lag in milliseconds, and no field without a value. */
+/** The consistency options in wire format: `maxLag` in milliseconds, and undefined fields omitted. */
 export const freshness = ({ consistency, maxLag }: ReadOptions) => ({
   ...(consistency !== undefined && { consistency }),
   ...(maxLag !== undefined && { maxLag: millisOf(maxLag) })

@@ -32,7 +32,6 @@ import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
 import * as ReadBatcher from "./readBatcher.ts"
-import { freshness } from "./readBatcher.ts"
 import * as WriteBatcher from "./writeBatcher.ts"
 
 /** `Client.call`. */
@@ -42,68 +41,80 @@ export type Call = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallError>
 
-/** `unknownOutcome`: why an earlier attempt of the call may have run, if one may. */
+/** If an earlier attempt of the call may have run, `unknownOutcome` is the error of that attempt. */
 export interface Answered<S extends Service.Any> {
   readonly value: Service.Success<S>
   readonly unknownOutcome: CallError | undefined
 }
 
-/** As `Call`. */
+/** Like `Call`, but also reports whether an earlier attempt may have run. */
 export type CallDetailed = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>,
   options?: CallOptions
 ) => Effect.Effect<Answered<S>, Service.Error<S> | CallError>
 
-export const make = Effect.fnUntraced(function* (call: Call, ask: CallDetailed) {
+export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const documents: Omit<Documents<CallError>, "watch"> = {
-    execute: yield* writer(call, ask, nowMs),
+    execute: yield* makeExecute(call, callDetailed, nowMs),
     read: (query, { consistency, cursor, limit, maxLag, mode, timeout } = {}) => {
       const payload = {
         query,
-        ...freshness({ consistency, maxLag }),
-        ...given({ cursor, limit: limit && Math.min(limit, pageMax), mode })
+        ...ReadBatcher.freshness({ consistency, maxLag }),
+        ...definedFields({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       } as Service.Payload<typeof ReadCollection>
       const readAt = (options: CallOptions) => call(ReadCollection, payload, options)
-      const read = readAt(waiting(timeout)).pipe(
-        Effect.catchTag("CursorElsewhere", ({ home }) => atHome(home, readAt, waiting(timeout)))
+      const read = readAt(callOptions(timeout)).pipe(
+        Effect.catchTag("CursorElsewhere", ({ home }) =>
+          readAtOwner(home, readAt, callOptions(timeout))
+        )
       )
-      return checked(query.filter, read)
+      return withValidFilter(query.filter, read)
     },
     get: ReadBatcher.make(call, nowMs),
     count: (collection, filter, { timeout, ...fresh } = {}) =>
-      checked(
+      withValidFilter(
         filter,
         call(
           CountDocuments,
-          { collection, ...freshness(fresh), ...given({ filter }) },
-          waiting(timeout)
+          { collection, ...ReadBatcher.freshness(fresh), ...definedFields({ filter }) },
+          callOptions(timeout)
         )
       ),
     describe: (collection, { timeout } = {}) =>
-      call(DescribeCollection, { collection }, waiting(timeout)).pipe(
+      call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
     explain: (query, { timeout, ...fresh } = {}) =>
-      checked(query.filter, call(ExplainQuery, { query, ...freshness(fresh) }, waiting(timeout)))
+      withValidFilter(
+        query.filter,
+        call(ExplainQuery, { query, ...ReadBatcher.freshness(fresh) }, callOptions(timeout))
+      )
   }
   return documents
 })
 
-/** Numbers its writes in a session, unless the caller names them. */
-const writer = Effect.fnUntraced(function* (call: Call, ask: CallDetailed, nowMs: () => number) {
+/**
+ * Builds `Documents.execute`. A write without an idempotency key gets a sequence number in the client's write
+ * session, so that the database can deduplicate retries.
+ */
+const makeExecute = Effect.fnUntraced(function* (
+  call: Call,
+  callDetailed: CallDetailed,
+  nowMs: () => number
+) {
   const random = yield* SecureRandom.SecureRandom
-  const write = yield* WriteBatcher.make(ask)
+  const write: WriteBatcher.WriteBatcher = yield* WriteBatcher.make(callDetailed)
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
 
-  /** `timeout`, or what is left to the request that the fiber works for, if that is less. */
+  /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
   const leftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
     Math.min(millisOf(timeout), deadlineMs - nowMs())
 
-  // The ticket's name is the key, so an error in doubt says how to ask again.
-  const numbered = (
+  // The ticket's name is the idempotency key, so an `UnknownOutcome` gives the caller a key to retry with.
+  const inSession = (
     operation: UserOperation,
     ticket: WriteSession.Ticket,
     timeout: Duration.Input
@@ -112,57 +123,57 @@ const writer = Effect.fnUntraced(function* (call: Call, ask: CallDetailed, nowMs
       write(WriteSession.keyOf(ticket), encoded(operation, ticket), leftMs(timeout, request))
     )
 
-  /** With an open session, sends the write at once, and waits for its answer only. */
-  const quick = (named: UserOperation, timeout: Duration.Input) =>
+  /** The fast path: if the session has a ticket available, queues the write without waiting. */
+  const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
     Effect.withFiber<Written, WriteError | CallError>((fiber) => {
-      const refused = Validate.check(named)
+      const refused = Validate.check(prepared)
       if (refused !== undefined) return Effect.fail(toRefusal(refused))
       const request = Context.get(fiber.context, CurrentRequest)
       return Effect.callback((resume) => {
         const ticket = session.take()
-        if (ticket === undefined) return resume(slow(named, { timeout }))
+        if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
         const ms = leftMs(timeout, request)
         const untilMs = nowMs() + ms
         const ended = (exit: WriteBatcher.Answer) =>
           resume(
             session.ended(ticket, exit)
-              ? slow(named, { timeout: Math.max(0, untilMs - nowMs()) })
+              ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
               : exit
           )
-        const abandon = write.begin(WriteSession.keyOf(ticket), encoded(named, ticket), ms, ended)
+        const cancel = write.begin(WriteSession.keyOf(ticket), encoded(prepared, ticket), ms, ended)
         return Effect.suspend(() => {
           session.ended(ticket, Exit.interrupt())
-          return abandon
+          return cancel
         })
       })
     })
 
-  const slow = Effect.fnUntraced(function* (
+  const slowPath = Effect.fnUntraced(function* (
     operation: UserOperation,
     { idempotencyKey, timeout = "10 seconds" }: WriteOptions = {}
   ): Effect.fn.Return<Written, WriteError | CallError> {
-    const named = yield* withIds(random, operation)
-    const refused = Validate.check(named)
+    const prepared = yield* withIds(random, operation)
+    const refused = Validate.check(prepared)
     if (refused !== undefined) return yield* Effect.fail(toRefusal(refused))
     if (idempotencyKey === undefined)
       return yield* session(timeout, (ticket, left) =>
         ticket === undefined
-          ? call(Execute, { operation: named }, { timeout: left })
-          : numbered(named, ticket, left)
+          ? call(Execute, { operation: prepared }, { timeout: left })
+          : inSession(prepared, ticket, left)
       )
     const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
-      ? call(Execute, { operation: named }, { timeout, idempotencyKey })
-      : numbered(named, ticket, timeout)
+      ? call(Execute, { operation: prepared }, { timeout, idempotencyKey })
+      : inSession(prepared, ticket, timeout)
   })
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
     const { idempotencyKey, timeout = defaultTimeout } = options
-    if (idempotencyKey !== undefined) return slow(operation, options)
-    const named = withIds(random, operation)
-    return Exit.isExit(named) && Exit.isSuccess(named)
-      ? quick(named.value as UserOperation, timeout)
-      : Effect.flatMap(named, (operation) => quick(operation, timeout))
+    if (idempotencyKey !== undefined) return slowPath(operation, options)
+    const prepared = withIds(random, operation)
+    return Exit.isExit(prepared) && Exit.isSuccess(prepared)
+      ? fastPath(prepared.value as UserOperation, timeout)
+      : Effect.flatMap(prepared, (operation) => fastPath(operation, timeout))
   }
 })
 
@@ -173,42 +184,47 @@ const encoded = (operation: UserOperation, { ack, seq, session }: WriteSession.T
 /** Made once, as every write uses it. */
 const defaultTimeout = Duration.seconds(10)
 
-/** Refuses an invalid filter before it is sent: JSON might drop the part that is wrong. */
-const checked = <A, E>(
+/** Rejects an invalid filter before it is sent: JSON might drop the part that is wrong. */
+const withValidFilter = <A, E>(
   filter: unknown,
-  ask: Effect.Effect<A, E>
+  read: Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
   const parsed = filter === undefined ? undefined : parseFilter(filter)
   return parsed === undefined || parsed._tag === "Filter"
-    ? ask
+    ? read
     : Effect.fail(new FilterError(parsed))
 }
 
 const toRefusal = Schema.decodeSync(Refusal)
 
-/** Asks the one node that keeps the snapshot. If it cannot answer, the snapshot is gone. */
-const atHome = <A>(
+/**
+ * Reads from `home`, the only node that holds the cursor's snapshot. If that node is gone, the cursor
+ * expires.
+ */
+const readAtOwner = <A>(
   home: string,
-  ask: (options: CallOptions) => Effect.Effect<A, ReadError | CallError>,
+  read: (options: CallOptions) => Effect.Effect<A, ReadError | CallError>,
   options: CallOptions
 ): Effect.Effect<A, ReadError | CallError> => {
   const address = Address.parse(home)
   return address._tag === "Failure"
     ? Effect.fail(new CursorExpired())
-    : ask({ ...options, node: address.success }).pipe(
+    : read({ ...options, node: address.success }).pipe(
         // Perhaps only the connection was lost, and a read can be repeated safely.
         Effect.retry({ times: 1, while: ({ _tag }) => _tag === "UnknownOutcome" }),
-        Effect.catchTag(homeIsGone, () => Effect.fail(new CursorExpired()))
+        Effect.catchTag(ownerGoneErrors, () => Effect.fail(new CursorExpired()))
       )
 }
 
 /** The node does not run, is stopping, has restarted, or was lost during the read. */
-const homeIsGone = ["CloudUnreachable", "Draining", "NotReady", "UnknownOutcome"] as const
+const ownerGoneErrors = ["CloudUnreachable", "Draining", "NotReady", "UnknownOutcome"] as const
 
-const waiting = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({ timeout })
+const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({ timeout })
 
-type Given<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
+type DefinedFields<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
 
 /** The fields that have a value: on the wire, absent and `undefined` differ. */
-const given = <T extends object>(fields: T): Given<T> =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Given<T>
+const definedFields = <T extends object>(fields: T): DefinedFields<T> =>
+  Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => value !== undefined)
+  ) as DefinedFields<T>

@@ -1,4 +1,7 @@
-/** Watches from afar, in rounds that any node can answer. */
+/**
+ * Implements `Documents.watch` for a client by long polling. Each poll carries a resume token, so any node
+ * can serve it, and a watch survives the loss of a node.
+ */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
@@ -18,34 +21,36 @@ import type { Call } from "./remoteDocuments.ts"
 type Failure = WatchError | CallError
 
 /**
- * - `home`: the node that is asked and waits. Nobody, after it failed, or had nothing for a while:
- *   then placement chooses, so that watches move to nodes that joined and away from old ones.
- * - `failures`: one after the other, of homes and of all nodes that were asked.
+ * - `pinnedNode`: the node to long-poll. It is cleared after a failure or an empty long poll. Placement then
+ *   chooses again, so that watches spread to new nodes over time.
+ * - `failures`: the number of consecutive failed polls, on any node.
  */
 interface Position {
   readonly after: WatchPoll["after"]
-  readonly home: Address.Address | undefined
+  readonly pinnedNode: Address.Address | undefined
   readonly failures: number
 }
 
-/** `Documents.watch` over `call`. `table` names the nodes that may remember more than others. */
+/** `table` lists the nodes to fall back to, since some may retain older changes than others. */
 export const watch = (
   call: Call,
   read: Documents<CallError>["read"],
   table: Pick<NodeTable["Service"], "nodes">
 ): Documents<CallError>["watch"] => {
-  const round = makeRound(call, table)
+  const pollOnce = makePollOnce(call, table)
 
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
-    const given = typeof after === "string" ? after : undefined
-    const start: Position = { after, home: undefined, failures: 0 }
-    return Stream.paginate({ ...start, ready: given !== undefined }, ({ ready, ...position }) =>
-      Effect.map(round(spec, position, given), ([{ events, start }, moved]) => {
-        const news: ReadonlyArray<ChangeEvent> = ready
-          ? events
-          : [{ kind: "ready", token: start }, ...events]
-        return [news, Option.some({ ...moved, ready: true })] as const
-      })
+    const initialToken = typeof after === "string" ? after : undefined
+    const start: Position = { after, pinnedNode: undefined, failures: 0 }
+    return Stream.paginate(
+      { ...start, ready: initialToken !== undefined },
+      ({ ready, ...position }) =>
+        Effect.map(pollOnce(spec, position, initialToken), ([{ events, start }, moved]) => {
+          const emitted: ReadonlyArray<ChangeEvent> = ready
+            ? events
+            : [{ kind: "ready", token: start }, ...events]
+          return [emitted, Option.some({ ...moved, ready: true })] as const
+        })
     )
   }
 
@@ -58,83 +63,85 @@ export const watch = (
   }
 }
 
-/** One answer, from whichever node, and the position after it. */
-const makeRound = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
-  /** The answer of another node, if one has it. */
-  const elsewhere = Effect.fnUntraced(function* (
+/** Builds the function that polls until a node replies, and returns the reply with the next position. */
+const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
+  /** After one node could not serve a poll, tries each ready node in turn. */
+  const tryOtherNodes = Effect.fnUntraced(function* (
     poll: WatchPoll,
     failure: ResumeExpired | Unavailable,
-    given: string | undefined
+    initialToken: string | undefined
   ): Effect.fn.Return<WatchReply, Failure> {
     let why = failure
     for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
       const node = Address.parse(info.address)
       if (status === "down" || info.state !== "ready" || node._tag === "Failure") continue
-      const options = { node: node.success, timeout: askMax } as const
+      const options = { node: node.success, timeout: fallbackTimeout } as const
       const answer = yield* Effect.result(call(Watch, poll, options))
       if (answer._tag === "Success") return answer.success
       if (answer.failure._tag === "ResumeExpired") why = older(why, answer.failure)
-      else if (final.has(answer.failure._tag)) return yield* Effect.fail(answer.failure)
+      else if (permanentErrors.has(answer.failure._tag)) return yield* Effect.fail(answer.failure)
     }
     const { after } = poll
-    // Who has read something was there when the rest was forgotten.
-    const late = why._tag === "ResumeExpired" && typeof after === "string" && after !== given
-    return yield* late ? new SlowConsumer({ resume: after }) : why
+    // If the watch has advanced past its initial token, the token expired because the consumer fell behind.
+    const fellBehind =
+      why._tag === "ResumeExpired" && typeof after === "string" && after !== initialToken
+    return yield* fellBehind ? new SlowConsumer({ resume: after }) : why
   })
 
   return Effect.fnUntraced(function* (
     { collection, filter }: WatchSpec,
     { after, ...position }: Position,
-    given: string | undefined
+    initialToken: string | undefined
   ): Effect.fn.Return<readonly [WatchReply, Position], Failure> {
     const poll: WatchPoll = {
       collection,
       ...(filter !== undefined && { filter }),
       ...(after !== undefined && { after })
     }
-    let { failures, home } = position
+    let { failures, pinnedNode } = position
     for (;;) {
-      const asked: Effect.Effect<WatchReply, Failure> =
-        home === undefined
+      const request: Effect.Effect<WatchReply, Failure> =
+        pinnedNode === undefined
           ? call(Watch, poll)
-          : call(Watch, { ...poll, waitMs: waitMaxMs }, { ...waiting, node: home })
+          : call(Watch, { ...poll, waitMs: waitMaxMs }, { ...longPollOptions, node: pinnedNode })
       const answer = yield* Effect.result(
-        Effect.catchTag(asked, ["ResumeExpired", "Unavailable"], (failure) =>
-          elsewhere(poll, failure, given)
+        Effect.catchTag(request, ["ResumeExpired", "Unavailable"], (failure) =>
+          tryOtherNodes(poll, failure, initialToken)
         )
       )
       if (answer._tag === "Success") {
         const { events, node, token } = answer.success
-        const idle = home !== undefined && events.length === 0
-        if (home !== undefined || events.length > 0) failures = 0
+        const idle = pinnedNode !== undefined && events.length === 0
+        if (pinnedNode !== undefined || events.length > 0) failures = 0
         return [
           answer.success,
-          { after: token, home: idle ? undefined : addressOf(node), failures }
+          { after: token, pinnedNode: idle ? undefined : addressOf(node), failures }
         ]
       }
       const { failure } = answer
-      // A call that was placed went elsewhere by itself for as long as there was hope.
-      const hopeless = failure._tag === "Unavailable" ? failures >= failuresMax : home === undefined
-      if (hopeless || final.has(failure._tag)) return yield* Effect.fail(failure)
-      home = undefined
-      yield* Effect.sleep(pauseMs(failures))
+      // Without `pinnedNode`, the call has already been retried on other nodes.
+      const isExhausted =
+        failure._tag === "Unavailable" ? failures >= failuresMax : pinnedNode === undefined
+      if (isExhausted || permanentErrors.has(failure._tag)) return yield* Effect.fail(failure)
+      pinnedNode = undefined
+      yield* Effect.sleep(backoffMs(failures))
       failures++
     }
   })
 }
 
-/** The longest wait of a node, and the time of a call. */
-const waiting: CallOptions = { timeout: waitMaxMs + 10_000 }
-const askMax = "5 seconds"
+/** The longest time that a node holds a poll, plus a margin for the call itself. */
+const longPollOptions: CallOptions = { timeout: waitMaxMs + 10_000 }
+const fallbackTimeout = "5 seconds"
 
-/** The first time there is none: a node that stops said so, and another one has the answer. */
-const pauseMs = (failures: number) => (failures === 0 ? 0 : Math.min(25 * 2 ** failures, 2000))
+/** The first retry is immediate: usually one node is shutting down, and another can serve the poll. */
+const backoffMs = (failures: number) => (failures === 0 ? 0 : Math.min(25 * 2 ** failures, 2000))
 
-/** Pauses of about 30 s in all, as long as a call tries. */
+/** The backoffs add up to about 30 s, the default timeout of a call. */
 const failuresMax = 20
 
-/** What every node would say. */
-const final: ReadonlySet<string> = new Set<WatchError["_tag"]>([
+/** Errors that end the watch, because retrying cannot help. */
+const permanentErrors: ReadonlySet<string> = new Set<WatchError["_tag"]>([
   "CollectionNotFound",
   "FilterError",
   "ResumeExpired",

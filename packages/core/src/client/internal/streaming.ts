@@ -1,8 +1,8 @@
 /**
- * The caller's end of a call that takes or gives a stream.
+ * The caller's side of a call that takes or returns a stream.
  *
- * Until a node has opened it, it is a call as any other: it goes elsewhere, and its input is not touched.
- * From then on it stays with that node, and `StreamBroken` says how far it came.
+ * Until a node accepts the call, it is retried like any other call, and the input stream is not consumed.
+ * After that the call is bound to that node. If it then breaks, `StreamBroken` reports its progress.
  */
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
@@ -21,14 +21,14 @@ import { StreamBroken } from "../CallError.ts"
 import type { Form } from "../../rpc/codec/ServiceCodec.ts"
 
 export interface Streamed {
-  /** Makes the request, and gives the form in which a node has opened it. */
+  /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (opened: (stream: OpenStream) => void) => Effect.Effect<Form, unknown, Scope.Scope>
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
   /** The longest time without an item in either direction. */
   readonly timeout: Duration.Input | undefined
 }
 
-/** The items of a service that gives a stream. */
+/** The items of a service that returns a stream. */
 export const items = (call: Effect.Effect<Streamed, unknown>) =>
   Stream.unwrap(Effect.map(Effect.flatMap(call, begin), ({ items }) => items))
 
@@ -54,8 +54,8 @@ const begin = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds"
     if (reply === undefined) return broken("Lost")
     const { refusal } = reply.head
     if (refusal === undefined) return codecs.decode(reply)
-    const isHandedBack = refusal._tag === "Draining" || refusal._tag === "NotReady"
-    return isHandedBack ? broken("Draining") : Effect.fail(refusal)
+    const isRedirect = refusal._tag === "Draining" || refusal._tag === "NotReady"
+    return isRedirect ? broken("Draining") : Effect.fail(refusal)
   }
   const result = yield* Effect.cached(Effect.flatMap(Deferred.await(last), outcomeOf))
 
@@ -86,7 +86,7 @@ const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
 const methodFor = (flow: Parts.Flow | undefined) =>
   flow === undefined ? "call" : flow === "a stream in" ? "upload" : "stream"
 
-/** Parts a payload into its stream and its other fields. `method`: the one that the caller has used. */
+/** Splits a payload into its stream and its other fields. Throws if `method` is wrong for this service. */
 export const split = Effect.fnUntraced(function* (
   method: "stream" | "upload",
   service: Service.Any,

@@ -1,8 +1,8 @@
 /**
- * Sends the writes that begin in one turn together: a request costs much more than a write.
+ * Batches the writes that start in one event loop tick, because a request costs much more than a write.
  *
- * Each stays what it is by itself: its number in the session makes it take effect once, whatever
- * happens to the others, and the call that carries it may be repeated for all of them.
+ * A batch is not a transaction: each write succeeds or fails independently. The database deduplicates each
+ * write by its sequence number in the session, so a whole batch is safe to retry.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -16,31 +16,38 @@ import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import { resolveUnknownOutcome } from "./call.ts"
 import type { Answered, CallDetailed } from "./remoteDocuments.ts"
-import { BatchScheduler, giveUp, isAwaited, type Operation } from "./batchScheduler.ts"
+import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/** Of many that begin together, some are on their way while the first are answered. */
-const requestMax = 32
-/** So much still travels in the frame of its request. A larger write goes alone. */
-const requestMaxBytes = 60 * 1024
-/** Writes whose time ends so close together, in ms and of what they have, share the earlier deadline. */
-const sameMs = 100
-const sameShare = 0.05
+/** A larger burst is split into several requests, which the node can process as a pipeline. */
+const batchMax = 32
+/** This many bytes fit into the request's own frame. A larger write is sent alone. */
+const batchMaxBytes = 60 * 1024
+/** Writes share a batch only if their timeouts differ by at most 100 ms and 5%. The shortest timeout applies. */
+const timeoutToleranceMs = 100
+const timeoutToleranceRatio = 0.05
 
 type Failure = WriteError | CallError
 
 export type Answer = Exit.Exit<Written, Failure>
 
+export interface WriteBatcher {
+  /** Sends one write, encoded as a command, and waits for its result. */
+  (key: string, command: Uint8Array, timeoutMs: number): Effect.Effect<Written, Failure>
+  /** The callback form, for the hot path. Returns an effect that cancels the write. */
+  readonly begin: Writes["begin"]
+}
+
 interface Write extends Operation<Answer> {
-  /** Names the write, to ask about it again. */
+  /** The idempotency key with which the caller can retry the write. */
   readonly key: string
   readonly command: Uint8Array
   readonly timeoutMs: number
 }
 
-/** Runs with the scope. Returns what sends one write, encoded as a command, and waits for its answer. */
-export const make = Effect.fnUntraced(function* (ask: CallDetailed) {
+/** When the scope closes, all unfinished writes fail. */
+export const make = Effect.fnUntraced(function* (call: CallDetailed) {
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
-  const writes = new Writes(ask, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
+  const writes = new Writes(call, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
     dispatcher.scheduleTask(task, 0)
   )
   yield* Effect.addFinalizer(() => writes.close)
@@ -49,29 +56,28 @@ export const make = Effect.fnUntraced(function* (ask: CallDetailed) {
     (key: string, command: Uint8Array, timeoutMs: number) =>
       Effect.callback<Written, Failure>((resume) => begin(key, command, timeoutMs, resume)),
     { begin }
-  )
+  ) satisfies WriteBatcher
 })
 
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class Writes {
-  readonly #ask: CallDetailed
+  readonly #call: CallDetailed
   readonly #fork: Fork
-  readonly #soon: (task: () => void) => void
-  #begun: Array<Write> = []
+  readonly #defer: (task: () => void) => void
+  #pending: Array<Write> = []
   readonly #scheduler = new BatchScheduler(
-    () => this.#sendBegun(),
-    () => this.#begun.length > 0
+    () => this.#flush(),
+    () => this.#pending.length > 0
   )
   #isClosed = false
 
-  constructor(ask: CallDetailed, fork: Fork, soon: (task: () => void) => void) {
-    this.#ask = ask
+  constructor(call: CallDetailed, fork: Fork, defer: (task: () => void) => void) {
+    this.#call = call
     this.#fork = fork
-    this.#soon = soon
+    this.#defer = defer
   }
 
-  /** Returns what gives the write up. */
   begin(
     key: string,
     command: Uint8Array,
@@ -82,31 +88,31 @@ class Writes {
       answer(closed)
       return Effect.void
     }
-    const write: Write = { key, command, timeoutMs, answer, abandon: undefined }
-    this.#begun.push(write)
-    if (this.#begun.length === 1) this.#scheduler.begin(this.#soon)
-    return giveUp(write)
+    const write: Write = { key, command, timeoutMs, answer, cancelRequest: undefined }
+    this.#pending.push(write)
+    if (this.#pending.length === 1) this.#scheduler.begin(this.#defer)
+    return cancel(write)
   }
 
-  /** Ends when all writes are answered. */
+  /** Fails the pending writes and interrupts the requests in flight. Completes once every write has a result. */
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosed = true
-    for (const { answer } of this.#begun) answer?.(closed)
-    this.#begun = []
+    for (const { answer } of this.#pending) answer?.(closed)
+    this.#pending = []
     return this.#scheduler.interruptAll
   })
 
-  #sendBegun(): void {
-    const writes = this.#begun.filter(isAwaited)
-    this.#begun = []
-    for (const group of groups(writes)) this.#send(group)
+  #flush(): void {
+    const writes = this.#pending.filter(isAwaited)
+    this.#pending = []
+    for (const batch of toBatches(writes)) this.#send(batch)
   }
 
   #send(writes: ReadonlyArray<Write>): void {
     const commands = writes.map(({ command }) => command)
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
-    const request = this.#fork(this.#ask(ExecuteAll, { commands }, { timeout }))
-    this.#scheduler.follow(request, writes, (exit) => {
+    const request = this.#fork(this.#call(ExecuteAll, { commands }, { timeout }))
+    this.#scheduler.track(request, writes, (exit) => {
       for (const [at, write] of writes.entries()) write.answer?.(answerOf(exit, at, write))
     })
   }
@@ -114,29 +120,30 @@ class Writes {
 
 const service = ExecuteAll._tag
 
-/** In the order in which they began, as far as sizes and deadlines let them go together. */
-const groups = (writes: ReadonlyArray<Write>): ReadonlyArray<ReadonlyArray<Write>> => {
-  const found: Array<Array<Write>> = []
+/** Splits writes into batches by count, size and timeout, keeping their order. */
+const toBatches = (writes: ReadonlyArray<Write>): ReadonlyArray<ReadonlyArray<Write>> => {
+  const batches: Array<Array<Write>> = []
   let bytes = 0
   for (const write of writes) {
-    const last = found.at(-1)
+    const last = batches.at(-1)
     bytes += write.command.length
     const fits =
       last !== undefined &&
-      last.length < requestMax &&
-      bytes <= requestMaxBytes &&
-      isClose(last[0]!.timeoutMs, write.timeoutMs)
+      last.length < batchMax &&
+      bytes <= batchMaxBytes &&
+      isSimilarTimeout(last[0]!.timeoutMs, write.timeoutMs)
     if (fits) last.push(write)
     else {
-      found.push([write])
+      batches.push([write])
       bytes = write.command.length
     }
   }
-  return found
+  return batches
 }
 
-const isClose = (one: number, other: number): boolean =>
-  Math.abs(one - other) <= Math.min(sameMs, sameShare * Math.max(one, other))
+const isSimilarTimeout = (one: number, other: number): boolean =>
+  Math.abs(one - other) <=
+  Math.min(timeoutToleranceMs, timeoutToleranceRatio * Math.max(one, other))
 
 const answerOf = (
   exit: Exit.Exit<Answered<typeof ExecuteAll>, Failure>,
@@ -148,22 +155,22 @@ const answerOf = (
     const outcome = value[at]
     if (outcome?._tag === "Written") return Exit.succeed(outcome)
     return outcome === undefined
-      ? unknown(key, "a node that answered less than it was asked")
-      : Exit.fail(named(resolveUnknownOutcome(service, unknownOutcome, outcome), key))
+      ? unknown(key, "a node that returned too few results")
+      : Exit.fail(withKey(resolveUnknownOutcome(service, unknownOutcome, outcome), key))
   }
   const { cause } = exit
   if (Cause.hasInterruptsOnly(cause)) return unknown(key, "this client")
-  return Exit.failCause(Cause.map(cause, (error) => named(error, key)))
+  return Exit.failCause(Cause.map(cause, (error) => withKey(error, key)))
 }
 
 const unknown = (idempotencyKey: string, node: string) =>
   Exit.fail(new UnknownOutcome({ service, node, idempotencyKey }))
 
-/** Of a client that has ended. */
+/** The result of a write that was not sent because the client has closed. */
 const closed = Exit.fail(new CloudUnreachable({ service, tried: [] }))
 
-/** What ended the request, as it is to be told about one of its writes. */
-const named = (error: Failure, key: string): Failure => {
+/** Puts the idempotency key of one write into an error of its batch. */
+const withKey = (error: Failure, key: string): Failure => {
   if (error._tag === "UnknownOutcome")
     return new UnknownOutcome({ service: error.service, node: error.node, idempotencyKey: key })
   if (error._tag === "DeadlineExceeded")

@@ -1,5 +1,5 @@
 /**
- * Limits re-sends to a tenth of the calls of the last 10 seconds, plus 10 at once (CL14).
+ * Limits retries to 10% of the calls of the last 10 seconds, plus a reserve of 10 (CL14).
  *
  * Without a budget, clients of a slow cloud send everything twice, and make it slower.
  */
@@ -7,7 +7,7 @@ export interface RetryBudget {
   /** Calls of each of the last 10 seconds, by second modulo 10. */
   readonly calls: Float64Array
   second: number
-  /** Re-sends of the window; what is older fades out. */
+  /** Recent retries. The count decays by a tenth each second. */
   spent: number
 }
 
@@ -27,7 +27,7 @@ export const called = (budget: RetryBudget, nowMs: number): void => {
   budget.calls[at] = budget.calls[at]! + 1
 }
 
-/** Takes one re-send. `false`: there is none left now. */
+/** Takes one retry from the budget. Returns `false` if none is left. */
 export const spend = (budget: RetryBudget, nowMs: number): boolean => {
   advance(budget, nowMs)
   const calls = budget.calls.reduce((sum, count) => sum + count, 0)

@@ -1,10 +1,10 @@
 /**
- * Decides what a call does after each attempt: answer, try elsewhere, wait, or give up.
+ * Decides what a call does after a failed attempt: try another node, wait, or give up.
  *
- * The question behind every branch is whether the request may have started. If not, it goes
- * elsewhere at once and for free. If nobody knows, only a service that may be repeated is sent
- * again, and beyond the first time that costs retry budget (CL14, CL15). A call under which two nodes
- * were lost goes to no third one: its handler may be what ends them.
+ * If the request certainly did not start, the call tries another node at once, at no cost to the retry
+ * budget. If the request may have started, the call is retried only if its service is safe to repeat, and
+ * each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling a
+ * call, no third node is tried: the handler may be crashing them.
  *
  * Pure: time and randomness arrive as numbers.
  */
@@ -41,9 +41,9 @@ export type Decision =
   | { readonly _tag: "TryAnotherNode" }
   /** Wait, then try any node again. */
   | { readonly _tag: "Wait"; readonly ms: number }
-  /** Nobody can serve it: the last refusal is the answer. */
+  /** No node can serve the call in time: fail with the last error. */
   | { readonly _tag: "GiveUp" }
-  /** It may have happened, and must not happen twice. */
+  /** The call may have run and cannot be retried: fail with `UnknownOutcome`. */
   | { readonly _tag: "Ambiguous" }
 
 export interface State {
@@ -53,17 +53,18 @@ export interface State {
   /** Nodes that can never serve this call. */
   readonly incompatible: ReadonlySet<NodeId>
   readonly waits: number
+  /** The number of retries after an attempt that may have started. */
   readonly resends: number
-  /** Nodes that were lost while they had the call. */
+  /** The number of nodes that were lost while handling the call. */
   readonly losses: number
   readonly lossesMax: number
-  /** The earliest time at which a node that was full may have room. */
+  /** The shortest delay that an overloaded node asked for, or 0 if none did. */
   readonly retryAfterMs: number
 }
 
 const noNodes: ReadonlySet<NodeId> = new Set()
 
-/** `isDatabase`: the service is one of the database's, which end no node. */
+/** `isDatabase`: the database's services are trusted not to crash a node, so lost nodes are not limited. */
 export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => ({
   repeat,
   lossesMax: isDatabase ? Infinity : 2,
@@ -76,9 +77,9 @@ export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => (
 })
 
 /**
- * Whether the next attempt ends in doubt when its node says nothing for 3 s (CL26). Only the first
- * one does: by then a silent node is suspect, so the next attempt gets one only where there is no
- * other, and waits for it.
+ * Whether the next attempt is abandoned if its node sends nothing for 3 s (CL26). A call does this at most
+ * once. After 3 s a silent node is suspect, so a retry goes to a silent node only if there is no other, and
+ * then it is better to wait.
  */
 export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0
@@ -87,8 +88,8 @@ const backoffMinMs = 10
 const backoffMaxMs = 1000
 
 /**
- * Takes the outcome of an attempt at `node`. `remainingMs`: what is left of the call. `random`: 0
- * to 1, for jitter. `spend` takes one re-send from the budget, if there is one.
+ * Decides the next step after an attempt at `node`. `remainingMs`: the time until the deadline. `random`: 0
+ * to 1, for jitter. `spend` takes one retry from the budget, and returns `false` if none is left.
  */
 export const step = (
   state: State,
@@ -123,7 +124,7 @@ export const step = (
       return [next, free || context.spend() ? tryAnother : { _tag: "Ambiguous" }]
     }
     case "NoNodeAvailable": {
-      // When every refusal was final, waiting cannot help.
+      // If every rejection was permanent, waiting cannot help.
       const allIncompatible =
         state.incompatible.size > 0 && state.incompatible.size === state.exclude.size
       const isPermanent = allIncompatible || outcome.permanent
@@ -143,11 +144,11 @@ export const step = (
   }
 }
 
-/** The earlier of two times at which nodes have room; 0 is none. */
+/** The shorter of two delays, where 0 means "not set". */
 const sooner = (one: number, other: number): number =>
   one === 0 || other === 0 ? one + other : Math.min(one, other)
 
-/** What a node asked for plus up to half, or full jitter on a growing backoff. */
+/** The delay that a node asked for plus up to 50% jitter, or else exponential backoff with full jitter. */
 const waitMs = (state: State, random: number): number =>
   state.retryAfterMs > 0
     ? state.retryAfterMs * (1 + random / 2)

@@ -1,13 +1,17 @@
-/** Which version of which log a caller has seen, of what the nodes told it. */
+/**
+ * Tracks the highest database version that a client has seen in replies. Each request carries that version,
+ * so that a node that lags behind does not serve the client older data (DB10).
+ */
 
 /**
  * @category models
  * @since 0.1.0
  */
 export interface SeenVersion {
+  /** The id of the replicated log that `version` belongs to. */
   readonly log: string
   readonly version: number
-  /** The log that was followed before, and when it was left. */
+  /** The log that the client tracked before `log`, and when it switched. */
   readonly previousLog: string
   readonly switchedAtMs: number
 }
@@ -19,11 +23,11 @@ export interface SeenVersion {
 export const initial: SeenVersion = { log: "", version: 0, previousLog: "", switchedAtMs: 0 }
 
 /**
- * After an answer of a node with this log and version.
+ * Records the log and version that a reply carried.
  *
- * Versions of two logs do not compare; the newer answer says which log counts now. But a node that
- * has not heard of the new log yet must not lead back to the old one, so that one is not believed
- * until every node has heard.
+ * Versions of different logs are not comparable, so the client switches to the log of the latest reply. But a
+ * node that is still on the previous log must not switch the client back, so replies from that log are
+ * ignored for a minute.
  *
  * @category combinators
  * @since 0.1.0
@@ -33,12 +37,12 @@ export const update = (
   { log, version }: { readonly log: string; readonly version: number },
   nowMs: number
 ): SeenVersion => {
-  // A node that has not reached the writer yet, or has stopped following it, names no log.
+  // A node reports no log if it has not reached the leader yet, or has stopped following it.
   if (log === "") return seen
   if (log === seen.log) return version > seen.version ? { ...seen, version } : seen
   if (log === seen.previousLog && nowMs - seen.switchedAtMs < switchBackAfterMs) return seen
   return { log, version, previousLog: seen.log, switchedAtMs: nowMs }
 }
 
-/** More than a follower takes to ask the writer again. */
+/** Longer than a follower needs to contact the leader and learn of a new log. */
 const switchBackAfterMs = 60_000
