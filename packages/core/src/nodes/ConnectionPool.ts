@@ -1,10 +1,9 @@
 /**
  * Keeps connections to the nodes of a cloud: finds them, dials them, notices when they break.
  *
- * It starts with the addresses it was given and learns the others from the reports that every node
- * sends. Addresses are dialled, and nodes are told apart by their names. Each node has at most one
- * connection, shared by all calls. A dial that failed is not repeated at once: until a pause is over,
- * 100 ms to 5 s, the answer is why it failed.
+ * The pool starts with the seed addresses and discovers the others from the nodes' reports. It identifies a
+ * node by name, not by address, and all calls to a node share one connection. After a failed dial the address
+ * is in backoff (100 ms to 5 s), and further dials fail immediately with the same error.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -31,7 +30,7 @@ import { AddressBook, type Entry, backoffError } from "./internal/addressBook.ts
 import { Names } from "./Names.ts"
 import { NodeTable } from "./NodeTable.ts"
 
-/** Who this process is, and where it finds the first nodes. @category models */
+/** The identity of this process, and the first addresses to dial. @category models */
 export interface ConnectionPoolOptions {
   /** Addresses to begin with. One that answers is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
@@ -53,25 +52,25 @@ export class ConnectionPool extends Context.Service<
   {
     /** The nodes that are connected now. */
     readonly connected: () => ReadonlyMap<NodeId, ClientConnection>
-    /** Every address known: given, registered or reported. */
+    /** All known addresses: seeds, registered and discovered ones. */
     readonly addresses: Effect.Effect<ReadonlySet<Address.Address>>
     readonly register: (address: Address.Address) => Effect.Effect<void>
-    /** The node that answered at `address`, or that is said to be there. */
+    /** The node that answered at `address`, or that advertises it. */
     readonly nodeAt: (address: string) => NodeId | undefined
-    /** The node was heard: a pause before it is dialled again is over. */
+    /** Resets the dial backoff of a node from which a message has arrived. */
     readonly heard: (node: string) => void
-    /** Closes the connections to all other nodes, once their requests are answered. */
+    /** Closes the connections to nodes that are not needed, once their pending requests have completed. */
     readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
     readonly to: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
     /**
-     * The connection to the node of this name, wherever it is now; dialled if there is none. Fails with what
-     * each of its addresses answered.
+     * The connection to the node with this name, dialled if there is none. Fails with the dial error of each
+     * of the node's addresses.
      */
     readonly node: (name: string) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
     /**
-     * Connects to one more node that is not in `exclude`, trying them one after the other. Fails
-     * with what each answered when none can be reached.
+     * Connects to one more node that is not in `exclude`. If none can be reached, fails with the dial error
+     * of each address.
      */
     readonly another: (
       exclude: ReadonlySet<NodeId>
@@ -84,7 +83,7 @@ export class ConnectionPool extends Context.Service<
     Layer.effect(ConnectionPool, make(options))
 }
 
-/** After so long without an answer the next address is tried, too. */
+/** If a dial takes longer than this, the next address is dialled in parallel. */
 const nextAddressAfter = "1 second"
 
 const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
@@ -94,10 +93,10 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   const book = new AddressBook(options.seeds)
   const dial = yield* makeDial(options.hello, book, nowMs)
 
-  /** Adds what the table has learned since. Who has been silent for long was perhaps only not asked. */
+  /** Copies addresses from the NodeTable. Includes silent nodes, which may simply not be connected. */
   const syncAddresses = Effect.map(SubscriptionRef.get(table.nodes), (nodes) => {
     const now = nowMs()
-    // Where one node was, another one may be now.
+    // Oldest report first: if two nodes have used one address, the newer report wins.
     const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
     for (const { info } of views) {
       if (info.node !== options.hello.node && (book.has(info.address) || Address.is(info.address)))
@@ -106,7 +105,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     book.forget(now)
   })
 
-  /** The first of them that answers, tried one after the other. One that keeps silent holds up none. */
+  /** Dials `entries` in order and returns the first wanted connection. A slow dial does not block the rest. */
   const dialFirst = Effect.fnUntraced(function* (
     entries: ReadonlyArray<Entry>,
     isWanted: (node: NodeId) => boolean
@@ -135,8 +134,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     const free = book.entries.filter(
       ({ connection, node }) => connection === undefined && (node === undefined || !isKnown(node))
     )
-    // In random order, or every client would crowd the first node of the list; those that failed
-    // come last.
+    // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
     const candidates = (yield* Random.shuffle(free)).toSorted((a, b) => a.failures - b.failures)
     return yield* dialFirst(candidates, () => true)
   })
@@ -168,9 +166,9 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   })
 })
 
-/** How long a new connection may keep silent about its node before it counts as useless. */
+/** How long a dial waits for the node's first report before it returns the connection anyway. */
 const firstReportTimeout = "5 seconds"
-/** A connection that breaks sooner does not shorten the pause before the next one. */
+/** The backoff of an address is reset only after a connection to it has lasted this long. */
 const stableAfter = "5 seconds"
 
 const mismatches: ReadonlySet<string> = new Set([
@@ -179,7 +177,7 @@ const mismatches: ReadonlySet<string> = new Set([
   "HelloRefused"
 ])
 
-/** There is another cloud, another key, another release or another kind of server. */
+/** Whether the server belongs to another cloud, has another key or release, or is not a Distri node. */
 const isMismatch = (why: OpenError): boolean =>
   why._tag === "DialFailed" ? why.isMismatch === true : mismatches.has(why._tag)
 
@@ -199,12 +197,12 @@ const makeDial = Effect.fnUntraced(function* (
     open(entry).pipe(
       Effect.tapError((why) =>
         Effect.suspend(() => {
-          const isFirstMismatch = entry.why === undefined || !isMismatch(entry.why)
+          const isFirstMismatch = entry.lastError === undefined || !isMismatch(entry.lastError)
           book.failed(entry, why, nowMs())
           if (isOwnName(why)) selfRefused.openUnsafe()
-          // A client hears it from its calls.
+          // Only nodes log the mismatch. A client gets it as the error of its calls.
           return isFirstMismatch && hello.node !== undefined && isMismatch(why)
-            ? Effect.logWarning(`this node gets nothing from ${entry.address}: ${why.message}`)
+            ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${why.message}`)
             : Effect.void
         })
       ),
@@ -224,12 +222,12 @@ const makeDial = Effect.fnUntraced(function* (
       if (why !== undefined) return Effect.fail(why)
       const dialing = Deferred.makeUnsafe<ClientConnection, OpenError>()
       entry.dialing = dialing
-      // Forked: a caller that gives up must not end the dial for the others.
+      // Forked, so that interrupting one caller does not cancel the dial for the others.
       return Effect.andThen(Effect.forkIn(start(entry, dialing), scope), Deferred.await(dialing))
     })
 })
 
-/** The ways in which a connection ends. */
+/** The three ways to end a connection: it is lost, its node shuts down, or the pool no longer needs it. */
 const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: () => number) {
   const table = yield* NodeTable
   const scope = yield* Effect.scope
@@ -245,8 +243,8 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
     })
 
   /**
-   * The node is leaving: it gets nothing more from here, and once it has answered what it had, the
-   * connection is closed from this side. So no request meets a closing connection.
+   * When a node shuts down, the pool stops using its connection, waits for the pending replies, and closes
+   * the connection from this side. That way no request is sent on a connection that the node is closing.
    */
   const leave = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
     Effect.suspend(() => {
@@ -272,7 +270,7 @@ const makeOpen = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const table = yield* NodeTable
-  /** Only of nodes. */
+  /** Undefined in a client. */
   const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
   const transport = yield* Transport
   const refusedNames = yield* CurrentRefusedNames
@@ -297,17 +295,17 @@ const makeOpen = Effect.fnUntraced(function* (
       }
       yield* Deferred.succeed(firstReport, undefined)
       if (why !== undefined) return
-      // A node knows itself better than the others do.
-      if (info.node === hello.node) return yield* names?.heardOfSelf(info, from) ?? Effect.void
+      // A report under this node's own name stays out of the table, but may reveal a name conflict.
+      if (info.node === hello.node) return yield* names?.checkOwnName(info, from) ?? Effect.void
       yield* table.report(info, ageMs)
-      // Nodes need each other to the end: a log goes on with who is leaving until it has left.
+      // Only clients disconnect from a draining node. Nodes replicate the log with it until it has left.
       if (hello.node !== undefined) return
-      // The node speaks of itself first of all.
+      // Disconnect only if the report is about the connected node itself.
       if (info.node !== from || info.state !== "draining") return
       yield* drop
     })
     connection = yield* openConnection(entry.address, hello, onNode, table.heard).pipe(
-      // Before its first report nothing can be placed on the node.
+      // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(child),
       Effect.provideService(Transport, transport),
@@ -315,7 +313,7 @@ const makeOpen = Effect.fnUntraced(function* (
       Effect.onError(() => Scope.close(child, Exit.void))
     )
     if (refused !== undefined) return yield* Effect.andThen(Scope.close(child, Exit.void), refused)
-    // First of all it hears which process this is.
+    // A node sends its own report first, so that the other node can detect a name conflict.
     if (names !== undefined) yield* Effect.ignore(connection.tell(names.self))
     book.connected(entry, connection)
     yield* Effect.forkIn(Effect.delay(resetBackoff(entry, connection), stableAfter), scope)

@@ -1,11 +1,11 @@
 /**
- * Sees to it that of two processes with one name only one takes part in the cloud.
+ * Ensures that if two processes use the same node name, only one of them takes part in the cloud.
  *
- * On each connection a node says first which process it is. A node that hears a second one of a name, while
- * the first is there, closes its connection and tells it of the first. The second asks there, and ends if
- * that answers: its name is taken.
+ * A node sends its own report first on each connection. If the receiver is already connected to another
+ * process with that name, it replies with the report of that process and closes the connection. The newcomer
+ * dials the address in the report, and stops with `NameTaken` if a process with its name answers there.
  *
- * **Gotchas**: a process that was lost with its machine counts as there until it was silent for 10 s.
+ * **Gotchas**: if a machine fails without closing its connections, its process keeps the name for 10 s.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -24,7 +24,7 @@ import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import type { InboundConnection } from "../rpc/ServerConnection.ts"
 
 /**
- * Another process has the name of this node: it answers at `address`.
+ * Another process, running at `address`, uses the name of this node.
  *
  * @category errors
  * @since 0.1.0
@@ -34,12 +34,13 @@ export class NameTaken extends Schema.TaggedError<NameTaken>()("NameTaken", {
   address: Schema.String
 }) {
   override get message() {
-    return `the node at ${this.address} has the name "${this.name}", too; stop one of the two, or give this one a name, and a folder (data), of its own`
+    return `the node at ${this.address} already uses the name "${this.name}"; stop one of the two nodes, or give this node its own name and its own folder (data)`
   }
 }
 
 /**
- * A node of the first release is there. It takes names for addresses, and ends when it dials one that is none.
+ * The cloud has a node of the first release. That release treats node names as addresses, and stops when it
+ * dials a name that is not an address.
  *
  * @category errors
  * @since 0.1.0
@@ -49,7 +50,7 @@ export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNot
   address: Schema.String
 }) {
   override get message() {
-    return `the node at ${this.address} is of a release that knows no names, and would not find "${this.name}"; start this one without a name, at the address that it had, until all nodes are upgraded`
+    return `the node at ${this.address} runs a release without node names and could not find "${this.name}"; start this node without a name, at its previous address, until all nodes are upgraded`
   }
 }
 
@@ -60,21 +61,25 @@ export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNot
 export class Names extends Context.Service<
   Names,
   {
-    /** What this node says first on each connection. */
+    /** The report that this node sends first on each connection. */
     readonly self: UpdateInfo
-    /** A node reports itself on `way`. Fails where its name is another process's. */
+    /**
+     * Records the name that a node reports on an incoming connection. Fails if another process holds the
+     * name.
+     */
     readonly use: (
-      way: InboundConnection,
+      inbound: InboundConnection,
       report: UpdateInfo
     ) => Effect.Effect<void, MalformedFrame | ConnectionLost>
-    readonly end: (way: InboundConnection) => void
-    /** Why this node has nothing to do with the process of `report`, if so. */
+    /** Forgets a closed connection. A name is released with the last connection of its process. */
+    readonly end: (inbound: InboundConnection) => void
+    /** If this node must not communicate with the process of `report`, returns the reason. */
     readonly refuses: (report: UpdateInfo) => string | undefined
-    /** The node `from` says that the name of this one is used by the process of `report`. */
-    readonly heardOfSelf: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
-    /** Fails once another process has shown that it has the name of this one. */
+    /** Checks for a conflict after node `from` has sent a report that carries this node's name. */
+    readonly checkOwnName: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
+    /** Fails once this node must give up its name to another process. */
     readonly taken: Effect.Effect<never, NameTaken>
-    /** Fails once a node was met that cannot find this one. */
+    /** Fails once this node has a name and meets a node whose release does not support names. */
     readonly notKnown: Effect.Effect<never, NamesNotKnown>
   }
 >()("@distri/core/nodes/Names") {
@@ -90,9 +95,9 @@ interface Options {
 const make = Effect.fnUntraced(function* (options: Options) {
   const { self } = options
   const { nodes } = yield* NodeTable
-  /** This node as it is now. */
+  /** The current report of this node. */
   const own = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
-  const { holderOf, ...uses } = yield* makeUses(self, own)
+  const { holderOf, ...holders } = yield* makeHolders(self, own)
   const notKnown = yield* Deferred.make<never, NamesNotKnown>()
 
   const refuses = (report: UpdateInfo) => {
@@ -102,101 +107,112 @@ const make = Effect.fnUntraced(function* (options: Options) {
       Deferred.doneUnsafe(notKnown, Effect.fail(error))
       return error.message
     }
-    // Its own name a node has in any case, or another one ends.
+    // A conflict over this node's own name is handled by `checkOwnName`.
     const holder = node === self.node ? undefined : holderOf(report)
-    return holder === undefined ? undefined : hasNameToo(holder)
+    return holder === undefined ? undefined : conflictMessage(holder)
   }
 
   return Names.of({
     self,
     refuses,
     notKnown: Deferred.await(notKnown),
-    ...uses,
-    ...(yield* makeSelf(options, own))
+    ...holders,
+    ...(yield* makeConflictCheck(options, own))
   })
 })
 
-/** Which process has which name, as far as this node is connected to them. */
-const makeUses = Effect.fnUntraced(function* (self: UpdateInfo, own: () => UpdateInfo) {
+/** Tracks which process holds each name, among the processes that are connected to this node. */
+const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, own: () => UpdateInfo) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const uses = new Map<
+  const holders = new Map<
     NodeId,
-    { readonly report: UpdateInfo; readonly ways: Set<InboundConnection> }
+    { readonly report: UpdateInfo; readonly connections: Set<InboundConnection> }
   >()
 
-  /** The process that has the name of `report`, if it is another one and there. */
+  /** If a different, live process holds the name in `report`, returns the report of that process. */
   const holderOf = (report: UpdateInfo): UpdateInfo | undefined => {
     if (report.node === self.node) return Rule.isSame(report, self) ? undefined : own()
-    const use = uses.get(report.node)
+    const use = holders.get(report.node)
     if (use === undefined || Rule.isSame(report, use.report)) return undefined
-    if (Rule.isNextLife(report, use.report)) return undefined
-    const heardMs = Math.max(...Array.from(use.ways, (way) => way.heardMs()))
+    if (Rule.isRestart(report, use.report)) return undefined
+    const heardMs = Math.max(...Array.from(use.connections, (inbound) => inbound.heardMs()))
     return nowMs() - heardMs < Rule.silentAfterMs ? use.report : undefined
   }
 
-  const use: Names["Service"]["use"] = (way, report) =>
+  const use: Names["Service"]["use"] = (inbound, report) =>
     Effect.suspend(() => {
       const holder = holderOf(report)
       if (holder !== undefined) {
         const { body, head } = encodeNode(holder, 0)
-        const refusal = new MalformedFrame({ issue: hasNameToo(holder) })
-        return Effect.andThen(way.connection.send(head, body), refusal)
+        const refusal = new MalformedFrame({ issue: conflictMessage(holder) })
+        return Effect.andThen(inbound.connection.send(head, body), refusal)
       }
-      const known = uses.get(report.node)
+      const known = holders.get(report.node)
       if (known !== undefined && Rule.isSame(report, known.report)) {
-        known.ways.add(way)
+        known.connections.add(inbound)
         return Effect.void
       }
-      uses.set(report.node, { report, ways: new Set([way]) })
-      // Should the silent one speak again, it has to begin anew. A polite end would wait for it, and hold up
-      // the one that is there.
-      const closing = Array.from(known?.ways ?? [], ({ connection: { close, cut = close } }) => cut)
+      holders.set(report.node, { report, connections: new Set([inbound]) })
+      // Drop the previous holder's connections, so that it has to reconnect if it resumes. A graceful close
+      // would wait for that silent process and delay the new holder.
+      const closing = Array.from(
+        known?.connections ?? [],
+        ({ connection: { close, cut = close } }) => cut
+      )
       return Effect.all(closing, { concurrency: "unbounded", discard: true })
     })
 
-  const end = (way: InboundConnection) => {
-    for (const [node, { ways }] of uses) if (ways.delete(way) && ways.size === 0) uses.delete(node)
+  const end = (inbound: InboundConnection) => {
+    for (const [node, { connections }] of holders)
+      if (connections.delete(inbound) && connections.size === 0) holders.delete(node)
   }
 
   return { use, end, holderOf }
 })
 
-const hasNameToo = ({ address }: UpdateInfo) => `the node at ${address} has its name, too`
+const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} already uses this name`
 
-/** Whether another process has the name of this one. What others say may be of an earlier life of this node. */
-const makeSelf = Effect.fnUntraced(function* ({ cluster, self }: Options, own: () => UpdateInfo) {
+/**
+ * Detects another process with this node's name. A forwarded report may describe an earlier incarnation of
+ * this node, so it is verified by dialling the reported address.
+ */
+const makeConflictCheck = Effect.fnUntraced(function* (
+  { cluster, self }: Options,
+  own: () => UpdateInfo
+) {
   const transport = yield* Transport
   const scope = yield* Effect.scope
   const taken = yield* Deferred.make<never, NameTaken>()
-  const asked = new Set<string>()
+  const verifying = new Set<string>()
 
   const answered = (report: UpdateInfo): Effect.Effect<void> => {
     const { address, node } = report
-    return !Rule.isSame(report, self) && Rule.mustEnd(own(), report)
+    return !Rule.isSame(report, self) && Rule.mustStop(own(), report)
       ? Effect.asVoid(Deferred.fail(taken, new NameTaken({ name: node, address })))
       : Effect.void
   }
 
-  const ask = (address: Address.Address) =>
+  const verify = (address: Address.Address) =>
     ClientConnection.open(address, { cluster, node: self.node }, (report, _, from) =>
       from === self.node && report.node === from ? answered(report) : Effect.void
     ).pipe(
       Effect.andThen(Effect.sleep("3 seconds")),
       Effect.scoped,
       Effect.ignore,
-      Effect.ensuring(Effect.sync(() => asked.delete(address))),
+      Effect.ensuring(Effect.sync(() => verifying.delete(address))),
       Effect.provideService(Transport, transport)
     )
 
-  const heardOfSelf: Names["Service"]["heardOfSelf"] = (report, from) =>
+  const checkOwnName: Names["Service"]["checkOwnName"] = (report, from) =>
     Effect.suspend(() => {
       if (from === report.node) return answered(report)
       const { address } = report
-      if (address === self.address || asked.has(address) || !Address.is(address)) return Effect.void
-      asked.add(address)
-      return Effect.asVoid(Effect.forkIn(ask(address), scope))
+      if (address === self.address || verifying.has(address) || !Address.is(address))
+        return Effect.void
+      verifying.add(address)
+      return Effect.asVoid(Effect.forkIn(verify(address), scope))
     })
 
-  return { heardOfSelf, taken: Deferred.await(taken) }
+  return { checkOwnName, taken: Deferred.await(taken) }
 })

@@ -1,8 +1,8 @@
 /**
  * Shares what this process knows about the nodes of the cloud.
  *
- * Reports arrive from connections, the tick loop ages them, and everyone who places requests
- * reads `nodes`. The rules are in `pure/NodeTable`.
+ * Connections deliver the nodes' reports, a timer marks silent nodes as suspect and then down, and Placement
+ * reads the result from `nodes`. The rules are in `pure/NodeTable.ts`.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -32,18 +32,21 @@ export class NodeTable extends Context.Service<
     readonly nodes: SubscriptionRef.SubscriptionRef<ReadonlyMap<NodeId, NodeView>>
 
     /**
-     * Takes a report in. An older one than the table has is ignored. `ageMs`: how long a forwarder
-     * held it; default 0. The caller has checked that the sender may speak for `info.node`.
+     * Records a report, unless the table has a newer one. `ageMs`: the age of a forwarded report when it was
+     * sent; default 0. The caller must have checked that the sender may report for `info.node`.
      */
     readonly report: (info: UpdateInfo, ageMs?: number) => Effect.Effect<void>
 
-    /** The last report of `node` still holds. Returns what is to do for that, if anything. */
+    /**
+     * Records a heartbeat: the last report of `node` is still current. If the node was suspect or down,
+     * returns an effect that the caller must run to update the status.
+     */
     readonly heard?: (node: NodeId) => Effect.Effect<void> | undefined
 
-    /** When `node` was last heard. Its view may say an earlier time: a sign of life publishes nothing. */
+    /** The time of the last report or heartbeat of `node`. `nodes` may lag, as heartbeats are not published. */
     readonly heardAtMs?: (node: NodeId) => number
 
-    /** The own connection to `node` broke: it is suspect until it is heard again. */
+    /** Records that the connection to `node` broke. The node is suspect until its next report or heartbeat. */
     readonly broke: (node: NodeId) => Effect.Effect<void>
   }
 >()("@distri/core/nodes/NodeTable") {
@@ -54,7 +57,7 @@ export class NodeTable extends Context.Service<
       const state = yield* SynchronizedRef.make(Table.initial)
       const nodes = yield* SubscriptionRef.make<ReadonlyMap<NodeId, NodeView>>(new Map())
 
-      // Reads the clock, steps and publishes under one lock; outside it, two events could swap.
+      // Reads the clock, steps and publishes under one lock; otherwise two events could be reordered.
       const dispatch = (toEvent: (nowMs: number) => Table.Event) =>
         SynchronizedRef.updateEffect(
           state,
@@ -68,7 +71,7 @@ export class NodeTable extends Context.Service<
 
       const clock = yield* Clock.Clock
       const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
-      /** Who was heard since the last event, and when. Most are up, and stay so: nobody has to know. */
+      /** Heartbeat times since the last tick. They are buffered because most change no status. */
       const heard = new Map<NodeId, number>()
       const tick = dispatch((nowMs) => {
         const event = { _tag: "Ticked", heard: new Map(heard), nowMs } as const

@@ -1,15 +1,15 @@
 /**
- * Picks the node that serves a request, and learns from how it went.
+ * The load balancer: picks the node for each request, and records the outcome for later choices.
  *
- * A shell around `pure/Placement`: it reads the clock and the node table, asks two nodes for their
- * load when the rule wants to know, and hands out a ticket for each request. It is a Layer:
- * another rule is one line.
+ * The algorithm is in `pure/Placement.ts`. This service supplies the clock and the node table, probes two
+ * nodes if their load reports are stale, and returns a ticket for each request. To use another algorithm,
+ * pass your own layer as `placement` to `Client.layer`.
  *
  * **Gotchas**
  *
  * - A ticket that is never done counts as in flight for ever. Take it in `Effect.acquireUseRelease`
  *   or inside an uninterruptible region, so that no interruption falls between `pick` and `done`.
- * - The clock and the random numbers are those of the place where the layer is built.
+ * - The clock and the random numbers come from the context in which the layer is built.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -31,7 +31,7 @@ import { NodeId } from "../rpc/UpdateInfo.ts"
 export type Outcome = Rule.Outcome
 
 /**
- * The load a node tells in each reply and in its answer to a probe.
+ * The load that a node reports in each reply and in its answer to a probe.
  *
  * @category models
  * @since 0.1.0
@@ -39,8 +39,8 @@ export type Outcome = Rule.Outcome
 export type LoadReport = Rule.LoadReport
 
 /**
- * One request that goes to `node`. It counts as in flight until `done`, a plain call; a second
- * `done` does nothing. `report`: the load that came with the reply, if one did.
+ * One request to `node`. It counts as in flight until `done` is called; further calls of `done` do nothing.
+ * `report`: the load that came with the reply, if any.
  *
  * @category models
  * @since 0.1.0
@@ -53,8 +53,8 @@ export interface Ticket {
 /**
  * No known node can take the request now. Nothing was sent.
  *
- * `tried`: each node and why not. `retryAfterMs`: when the first full node has room again; absent
- * when no node is just full.
+ * `tried`: why each node was skipped. `retryAfterMs`: the time until the first overloaded node has room;
+ * absent if no node was skipped only for being overloaded.
  *
  * @category errors
  * @since 0.1.0
@@ -88,10 +88,10 @@ export class Placement extends Context.Service<
      * Picks a node for one request of `service`.
      *
      * - `candidates`: the nodes with a live connection. `exclude`: those this request has tried.
-     * - `probe`: asks a node for its load, answered by the transport without admission. At most two
+     * - `probe`: asks a node for its load, bypassing the node's admission control. At most two
      *   run, in parallel, for at most 20 ms; a failure counts as no answer.
      *
-     * Fails with `NoNodeAvailable` when every node has a reason against it.
+     * Fails with `NoNodeAvailable` if no candidate can take the request.
      */
     readonly pick: (
       service: string,
@@ -102,8 +102,9 @@ export class Placement extends Context.Service<
       }
     ) => Effect.Effect<Ticket, NoNodeAvailable>
     /**
-     * The ticket of a choice that needs no question. `undefined`: `pick`. Absent: always `pick`. Its `done`
-     * is called as a method.
+     * An optional synchronous fast path for choices that need no probe. If it is absent or returns
+     * `undefined`, the client calls `pick`. Call `done` as a method of the returned ticket: it may use
+     * `this`.
      */
     readonly pickNow?: (
       service: string,
@@ -112,7 +113,7 @@ export class Placement extends Context.Service<
     ) => Ticket | undefined
   }
 >()("@distri/core/nodes/Placement") {
-  /** The better of two by load, latency and capacity. */
+  /** Draws two random nodes and picks the better one by load, latency and capacity. */
   static readonly layer = Layer.effect(
     Placement,
     Effect.gen(function* () {
@@ -124,12 +125,12 @@ export class Placement extends Context.Service<
       const state = Rule.make()
 
       const ticket = (service: string, node: NodeId): Ticket => {
-        const own = new OwnTicket(state, now, service, node, now())
+        const own = new DefaultTicket(state, now, service, node, now())
         return { node, done: (outcome, report) => own.done(outcome, report) }
       }
 
       const pick: Placement["Service"]["pick"] = Effect.fnUntraced(function* (service, options) {
-        const { candidates, exclude = nobody, probe } = options
+        const { candidates, exclude = noNodes, probe } = options
         const views = SubscriptionRef.getUnsafe(table.nodes)
         const choice = Rule.choose(state, {
           service,
@@ -164,10 +165,10 @@ export class Placement extends Context.Service<
           nowMs,
           random,
           candidates: known(SubscriptionRef.getUnsafe(table.nodes), candidates),
-          exclude: nobody
+          exclude: noNodes
         })
         return choice._tag === "Chosen"
-          ? new OwnTicket(state, now, service, choice.node, nowMs)
+          ? new DefaultTicket(state, now, service, choice.node, nowMs)
           : undefined
       }
 
@@ -176,14 +177,14 @@ export class Placement extends Context.Service<
   )
 }
 
-/** A class, since nearly each request has one: a closure would take twice the memory. */
-class OwnTicket implements Ticket {
+/** A class, since nearly every request has one: a closure would take twice the memory. */
+class DefaultTicket implements Ticket {
   readonly node: NodeId
   readonly #state: Rule.State
   readonly #now: () => number
   readonly #service: string
   readonly #startedAtMs: number
-  #begun: Rule.Begun | undefined
+  #records: Rule.RequestRecords | undefined
 
   constructor(
     state: Rule.State,
@@ -197,25 +198,25 @@ class OwnTicket implements Ticket {
     this.#now = now
     this.#service = service
     this.#startedAtMs = startedAtMs
-    this.#begun = Rule.begin(state, node, service, startedAtMs)
+    this.#records = Rule.begin(state, node, service, startedAtMs)
   }
 
   done(outcome: Rule.Outcome, report?: LoadReport): void {
-    const begun = this.#begun
-    if (begun === undefined) return
-    this.#begun = undefined
+    const records = this.#records
+    if (records === undefined) return
+    this.#records = undefined
     const { node } = this
     const nowMs = this.#now()
     const tookMs = nowMs - this.#startedAtMs
     if (outcome._tag === "Answered" && report !== undefined)
-      return Rule.answered(begun, node, report, nowMs, tookMs)
+      return Rule.answered(records, node, report, nowMs, tookMs)
     const service = this.#service
     Rule.finished(this.#state, { node, service, outcome, nowMs, tookMs })
     if (report !== undefined) Rule.observed(this.#state, { ...report, node, service, nowMs })
   }
 }
 
-const nobody: ReadonlySet<NodeId> = new Set()
+const noNodes: ReadonlySet<NodeId> = new Set()
 
 type Views = ReadonlyMap<NodeId, NodeView>
 
@@ -231,21 +232,21 @@ const known = (
   return found
 }
 
-/** Adds what the rule cannot see: nodes without a connection, and connections without a report. */
+/** Builds the error, adding the nodes that `Rule.choose` never saw: those without a connection or a report. */
 const noNode = (
   service: string,
   choice: Extract<Rule.Choice, { _tag: "None" }>,
   views: Views,
   candidates: ReadonlySet<NodeId>
 ): NoNodeAvailable => {
-  const silent = [...candidates].filter((node) => !views.has(node))
-  const distant = [...views.keys()].filter((node) => !candidates.has(node))
+  const unreported = [...candidates].filter((node) => !views.has(node))
+  const unconnected = [...views.keys()].filter((node) => !candidates.has(node))
   return new NoNodeAvailable({
     service,
     tried: [
       ...choice.tried,
-      ...silent.map((node) => ({ node, why: "has not reported yet" })),
-      ...distant.map((node) => ({ node, why: "is not connected" }))
+      ...unreported.map((node) => ({ node, why: "has not reported yet" })),
+      ...unconnected.map((node) => ({ node, why: "is not connected" }))
     ],
     ...(choice.retryAfterMs === undefined ? {} : { retryAfterMs: choice.retryAfterMs })
   })

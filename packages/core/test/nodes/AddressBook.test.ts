@@ -21,7 +21,7 @@ const makeBook = () => {
 
 const addresses = ({ entries }: AddressBook) => entries.map(({ address }) => address)
 
-it("[CL1] forgets an address that was only reported, a day after it was last heard of", () => {
+it("[CL1] forgets a discovered address a day after its last use", () => {
   const { book } = makeBook()
   book.forget(24 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
@@ -32,7 +32,7 @@ it("[CL1] forgets an address that was only reported, a day after it was last hea
   assert.deepStrictEqual(addresses(book), [given, other])
 })
 
-it("[SE12] a node is first where it says that it is, and never where another one answers", () => {
+it("[SE12] lists a node's advertised address first, and keeps a connected address for its node", () => {
   const { book, entry } = makeBook()
   const moved = NodeId.make("moved")
   const entriesOf = (node: string) => book.entriesOf(node, 0).map(({ address }) => address)
@@ -42,11 +42,11 @@ it("[SE12] a node is first where it says that it is, and never where another one
   assert.deepStrictEqual(entriesOf(moved), [reported, given])
   book.reported(entry.address, moved, 0)
   assert.strictEqual(book.nodeAt(entry.address), "other")
-  // Without a name of its own a node has its address as name.
+  // A node's default name is its address.
   assert.deepStrictEqual(entriesOf("127.0.0.1:7404"), [Address.make("127.0.0.1:7404")])
 })
 
-it("[CL1] keeps all addresses while it reaches nobody", () => {
+it("[CL1] keeps all addresses while no node is connected", () => {
   const { book, entry, connection } = makeBook()
   book.disconnected(entry, connection, hourMs)
   book.forget(100 * hourMs)

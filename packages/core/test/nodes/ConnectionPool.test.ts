@@ -15,7 +15,7 @@ import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { type Connection, DialFailed, Transport } from "../../src/transport/Transport.ts"
 import { reportOf } from "../cloud/support.ts"
 
-it.effect("[CL1] a node of which nothing was heard for long is still an address to try", () =>
+it.effect("[CL1] keeps the address of a node that has long been silent", () =>
   Effect.gen(function* () {
     const pool = yield* ConnectionPool
     const table = yield* NodeTable
@@ -53,7 +53,7 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
       yield* Effect.flip(pool.to(address))
       yield* TestClock.adjust("10 seconds")
     }
-    assert.deepStrictEqual(lines, [`this node gets nothing from ${address}: ${mismatch.message}`])
+    assert.deepStrictEqual(lines, [`this node cannot connect to ${address}: ${mismatch.message}`])
   }).pipe(
     Effect.provide(
       ConnectionPool.layer({ seeds: [address], hello: { node: NodeId.make("a") } }).pipe(
@@ -68,7 +68,7 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
   )
 })
 
-it.effect("[CL1] an address where nothing answers holds up none of the others", () => {
+it.effect("[CL1] an unresponsive address does not block dials to the others", () => {
   const [here, silent] = [Address.make("127.0.0.1:7401"), Address.make("127.0.0.1:7402")]
   const dialled: Array<Address> = []
   const HalfSilent = Layer.effect(

@@ -1,4 +1,4 @@
-/** Two processes of one name. */
+/** Tests conflicts between two processes that use the same node name. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -22,8 +22,8 @@ const reported = (port: number, startedAtMs: number, state: NodeState = "ready")
     state
   })
 
-describe("a name that two processes have", () => {
-  it("[SE10] is kept by one of them: the one that is ready, else the first", () => {
+describe("Names", () => {
+  it("[SE10] the ready process keeps a contested name, or else the older one", () => {
     const states = ["starting", "ready"] as const
     const all = states.flatMap((state) =>
       [7401, 7402].flatMap((port) =>
@@ -32,58 +32,56 @@ describe("a name that two processes have", () => {
     )
     for (const one of all)
       for (const other of all.filter((info) => !Rule.isSame(info, one)))
-        assert.notStrictEqual(Rule.mustEnd(one, other), Rule.mustEnd(other, one))
-    assert.isTrue(Rule.mustEnd(reported(7401, 1, "starting"), reported(7402, 2)))
-    assert.isTrue(Rule.mustEnd(reported(7401, 2), reported(7402, 1)))
-    // One that ends makes room.
-    assert.isFalse(Rule.mustEnd(reported(7401, 2, "starting"), reported(7402, 1, "draining")))
+        assert.notStrictEqual(Rule.mustStop(one, other), Rule.mustStop(other, one))
+    assert.isTrue(Rule.mustStop(reported(7401, 1, "starting"), reported(7402, 2)))
+    assert.isTrue(Rule.mustStop(reported(7401, 2), reported(7402, 1)))
+    // A process that is stopping gives up the name.
+    assert.isFalse(Rule.mustStop(reported(7401, 2, "starting"), reported(7402, 1, "draining")))
   })
 
-  it.effect("[SE10] is heard of one only, until that was silent for 10 s", () =>
+  it.effect("[SE10] rejects a second process until the first has been silent for 10 s", () =>
     Effect.gen(function* () {
       const { refuses, use } = yield* Names
-      const first = yield* makeWay
-      yield* use(first.way, reported(7401, 1))
-      // The same one may have another connection.
-      yield* use((yield* makeWay).way, reported(7401, 1))
-      assert.include(refuses(reported(7402, 2)), "127.0.0.1:7401 has its name")
+      const first = yield* makeInbound
+      yield* use(first.inbound, reported(7401, 1))
+      // The same process may open another connection.
+      yield* use((yield* makeInbound).inbound, reported(7401, 1))
+      assert.include(refuses(reported(7402, 2)), "127.0.0.1:7401 already uses this name")
       yield* TestClock.adjust("9 seconds")
-      const second = yield* makeWay
-      const why = yield* Effect.flip(use(second.way, reported(7402, 2)))
-      assert.include(why.message, "the node at 127.0.0.1:7401 has its name, too")
+      const second = yield* makeInbound
+      const why = yield* Effect.flip(use(second.inbound, reported(7402, 2)))
+      assert.include(why.message, "the node at 127.0.0.1:7401 already uses this name")
       assert.deepStrictEqual(second.told, ["127.0.0.1:7401"])
       yield* TestClock.adjust("1 second")
-      yield* use(second.way, reported(7402, 2))
+      yield* use(second.inbound, reported(7402, 2))
       assert.deepStrictEqual([first.isClosed(), second.isClosed()], [true, false])
-      assert.include(refuses(reported(7401, 1)), "127.0.0.1:7402 has its name")
+      assert.include(refuses(reported(7401, 1)), "127.0.0.1:7402 already uses this name")
     }).pipe(Effect.provide(Own))
   )
 
-  it.effect("[SE10] is free at once where the connections of its process have ended", () =>
+  it.effect("[SE10] releases a name as soon as all connections of its process have closed", () =>
     Effect.gen(function* () {
       const { end, use } = yield* Names
-      const { way } = yield* makeWay
-      yield* use(way, reported(7401, 1))
-      end(way)
-      yield* use((yield* makeWay).way, reported(7402, 2))
+      const { inbound } = yield* makeInbound
+      yield* use(inbound, reported(7401, 1))
+      end(inbound)
+      yield* use((yield* makeInbound).inbound, reported(7402, 2))
     }).pipe(Effect.provide(Own))
   )
 
-  it.effect(
-    "[SE10] is free at once for the next life of a node that vanished, at the same address",
-    () =>
-      Effect.gen(function* () {
-        const { refuses, use } = yield* Names
-        const first = yield* makeWay
-        yield* use(first.way, reported(7401, 1))
-        assert.isUndefined(refuses(reported(7401, 2)))
-        yield* use((yield* makeWay).way, reported(7401, 2))
-        assert.isTrue(first.isClosed())
-        assert.include(refuses(reported(7401, 1)), "127.0.0.1:7401 has its name")
-      }).pipe(Effect.provide(Own))
+  it.effect("[SE10] gives a name at once to a node that restarts at the same address", () =>
+    Effect.gen(function* () {
+      const { refuses, use } = yield* Names
+      const first = yield* makeInbound
+      yield* use(first.inbound, reported(7401, 1))
+      assert.isUndefined(refuses(reported(7401, 2)))
+      yield* use((yield* makeInbound).inbound, reported(7401, 2))
+      assert.isTrue(first.isClosed())
+      assert.include(refuses(reported(7401, 1)), "127.0.0.1:7401 already uses this name")
+    }).pipe(Effect.provide(Own))
   )
 
-  it.effect("is not for a cloud with a node of the first release, which would dial it", () =>
+  it.effect("a named node refuses a node of the first release, which would dial the name", () =>
     Effect.gen(function* () {
       const { notKnown, refuses } = yield* Names
       assert.isUndefined(refuses(reportOf("new", { protocol: { min: 1, max: 2 } })))
@@ -93,17 +91,17 @@ describe("a name that two processes have", () => {
   )
 
   simulated(
-    "[SE10] ends the second one, which says where the first is, and the cloud goes on",
+    "[SE10] the second process stops with the address of the first, and the cloud keeps running",
     () =>
       Effect.gen(function* () {
         const [first] = yield* Effect.all(
           [startNode(7401, [7402], { name: "a" }), startNode(7402, [7401], { name: "b" })],
           { concurrency: 2 }
         )
-        // It was told of the other node only.
+        // The second process has only the other node as its seed.
         const why = yield* Effect.flip(startNode(7403, [7402], { name: "a" }))
         assert.strictEqual(why._tag, "NameTaken")
-        assert.include(why.message, 'the node at 127.0.0.1:7401 has the name "a", too')
+        assert.include(why.message, 'the node at 127.0.0.1:7401 already uses the name "a"')
         assert.strictEqual(yield* first.state, "ready")
         const { documents } = yield* startClient([7402])
         yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
@@ -111,24 +109,24 @@ describe("a name that two processes have", () => {
   )
 })
 
-/** A connection that was heard now and then never again. */
-const makeWay = Effect.gen(function* () {
+/** A connection that is active now and silent afterwards. */
+const makeInbound = Effect.gen(function* () {
   const atMs = yield* Effect.clockWith((clock) => clock.monotonicTimeNanos)
   const told: Array<string> = []
   let isClosed = false
-  const way = {
+  const inbound = {
     heardMs: () => Number(atMs) / 1e6,
     connection: {
       remote: "a node",
       receive: Effect.never,
-      // The other side is gone, and a polite end would wait for it.
+      // The remote process is gone, so a graceful close would hang.
       close: Effect.never,
       cut: Effect.sync(() => void (isClosed = true)),
       send: (head: Uint8Array, body: Uint8Array = new Uint8Array()) =>
         Effect.sync(() => void told.push(addressIn(head, body)))
     }
   }
-  return { way, told, isClosed: () => isClosed }
+  return { inbound, told, isClosed: () => isClosed }
 })
 
 const addressIn = (head: Uint8Array, body: Uint8Array): string => {

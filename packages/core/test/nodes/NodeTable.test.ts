@@ -54,15 +54,15 @@ it.each([
   )
 })
 
-it("[CL23] a node that says that its report still holds is up", () => {
+it("[CL23] a heartbeat keeps a node up", () => {
   assert.strictEqual(statusAfter(reported(life(1), 0), heard(2_000), ticked(4_999)), "up")
   assert.strictEqual(statusAfter(reported(life(1), 0), heard(2_000), ticked(5_000)), "suspect")
-  // Nobody else is told: nothing that they could see has changed.
+  // Nothing is published, because neither report nor status has changed.
   assert.deepStrictEqual(run(reported(life(1), 0), heard(2_000))[1], [])
   assert.isUndefined(statusAfter(heard(0)))
 })
 
-it("[CL23] a node is suspect from the break of the own connection to its next report", () => {
+it("[CL23] after its connection breaks, a node is suspect until its next report", () => {
   const broke: Table.Event = { _tag: "ConnectionBroke", node: A, nowMs: 100 }
   assert.strictEqual(statusAfter(reported(life(1, 1), 0), broke), "suspect")
   assert.strictEqual(statusAfter(reported(life(1, 1), 0), broke, ticked(200)), "suspect")
@@ -75,29 +75,29 @@ it("[CL23] a node is suspect from the break of the own connection to its next re
 const believed = (nowMs: number, ageMs = 0) =>
   run(reported(life(2), 0), reported(life(1), nowMs, ageMs))[0].nodes.get(A)!.info.incarnation
 
-it("[CL3] two lives of a node do not replace each other in turn", () => {
-  // The clock was set back, and others still speak of the life before.
+it("[CL3] two incarnations of a node do not keep replacing each other", () => {
+  // The clock was set back, and other nodes still forward reports of the previous incarnation.
   const present = reported(life(1), 6_000)
   const former = reported(life(2), 6_000, 6_000)
   const [state] = run(reported(life(2), 0), present)
   assert.strictEqual(state.nodes.get(A)!.info.incarnation, 1)
   assert.deepStrictEqual(Table.step(state, former)[1], [])
-  // A new life is news, whatever was heard a moment ago.
+  // A new incarnation is accepted, however recent the last report is.
   const next = Table.step(state, reported(life(3), 6_000, 10))[0]
   assert.strictEqual(next.nodes.get(A)!.info.incarnation, 3)
 })
 
-it("[CL3] a lower incarnation is believed only when the newer report is stale", () => {
+it("[CL3] a lower incarnation is accepted only when the newer report is stale", () => {
   assert.strictEqual(believed(4_999), 2)
   assert.strictEqual(believed(5_000), 1)
   assert.strictEqual(believed(6_000, 7_000), 2, "it waited somewhere since before the newer one")
 })
 
-it("[CL3] a report from the future stops the node that believes it", () => {
+it("[CL3] time that runs backwards violates an invariant", () => {
   assert.throws(() => run(ticked(10), ticked(9)), /CL3/)
 })
 
-it("tells its readers only what changed", () => {
+it("publishes only the nodes that changed", () => {
   const first = reported(life(1, 1), 0)
   assert.deepStrictEqual(run(first)[1], [{ _tag: "Publish", changed: [A] }])
   assert.deepStrictEqual(run(first, first)[1], [])
@@ -107,12 +107,12 @@ it("tells its readers only what changed", () => {
   assert.deepStrictEqual(run({ _tag: "ConnectionBroke", node: A, nowMs: 0 })[1], [])
 })
 
-it("[CL25] the table takes 1,024 nodes, whatever names arrive", () => {
+it("[CL25] the table holds at most 1,024 nodes", () => {
   const events = Array.from({ length: 1_100 }, (_, i) => reported(reportOf(i), 0))
   assert.strictEqual(run(...events)[0].nodes.size, 1_024)
 })
 
-it("[CL25] an age that is no number counts as none", () => {
+it("[CL25] an invalid age counts as zero", () => {
   for (const ageMs of [Number.NaN, -5]) {
     assert.strictEqual(statusAfter(reported(life(1), 0, ageMs)), "up")
   }

@@ -19,7 +19,7 @@ const busy = (inFlight: number): Pick<UpdateInfo, "load"> => ({
 
 const never = new Set<NodeId>()
 
-/** Places requests of "Work" in a world of which the test tells the time. */
+/** Places requests for the service "Work", on a clock that the test controls. */
 const world = (seed = 1) => {
   const state = Placement.make()
   const random = seeded(seed)
@@ -49,7 +49,7 @@ const nodeOf = (choice: Placement.Choice) => {
   if (choice._tag !== "Chosen") throw new Error(`expected a node, got ${choice._tag}`)
   return choice.node
 }
-/** Who gets `n` requests that end at once, without a sample. */
+/** The nodes chosen for `n` requests that end at once, without a latency sample. */
 const countsOf = (w: World, views: ReadonlyArray<NodeView>, n: number) => {
   const counts = new Map(views.map(({ info }) => [info.node, 0]))
   for (let i = 0; i < n; i++) {
@@ -74,7 +74,7 @@ const pair = (options: Parameters<typeof viewOf>[1] = {}): Placement.Pair => [
 
 const [A, B] = [nodeId("a"), nodeId("b")]
 
-describe("who may be chosen", () => {
+describe("eligible nodes", () => {
   const unfit = [
     viewOf("draining", { state: "draining" }),
     viewOf("catching-up", { state: "catchingUp" }),
@@ -92,7 +92,7 @@ describe("who may be chosen", () => {
     }
   })
 
-  it("[CL1] without such a node, it is said why each one was not taken", () => {
+  it("[CL1] if no node is eligible, reports why each was skipped", () => {
     assert.deepStrictEqual(world().choose(unfit, tried), {
       _tag: "None",
       tried: [
@@ -156,7 +156,7 @@ describe("two candidates", () => {
     assert.isAbove(counts[2]!, 3_200)
   })
 
-  it("[CL2] own requests count at once, and no longer when they end", () => {
+  it("[CL2] the client's own requests count as load from their start to their end", () => {
     const w = world()
     const views = [viewOf("a"), viewOf("b")]
     for (let i = 0; i < 10; i++) {
@@ -180,14 +180,14 @@ describe("two candidates", () => {
     assert.strictEqual(choose(3), B)
   })
 
-  it("[CL2] equal nodes are taken by chance", () => {
+  it("[CL2] breaks ties at random", () => {
     const [a, b] = countsOf(world(), [viewOf("a"), viewOf("b")], 2_000)
     assert.approximately(a! / (a! + b!), 0.5, 0.05)
   })
 })
 
 describe("old reports", () => {
-  it("[CL3] a report older than 5 mean service times is replaced by a question to both", () => {
+  it("[CL3] probes both nodes if a report is older than 5 mean service times", () => {
     const w = world()
     w.at(150)
     assert.strictEqual(nodeOf(w.choose(pair())), B)
@@ -203,14 +203,14 @@ describe("old reports", () => {
     assert.strictEqual(nodeOf(w.choose(pair())), A, "the answers count as reports")
   })
 
-  it("[CL3] a question takes at most 20 ms", () => {
+  it("[CL3] a probe takes at most 20 ms", () => {
     const w = world()
     w.at(5_001)
     const choice = w.choose(pair({ meanMs: 60_000 }))
     assert.strictEqual(choice._tag === "Probe" ? choice.waitMs : undefined, 20)
   })
 
-  it("[CL3] without both answers, own requests decide", () => {
+  it("[CL3] if a probe gets no reply, only the client's own requests count", () => {
     const w = world()
     w.at(1_000)
     w.start(A)
@@ -220,7 +220,7 @@ describe("old reports", () => {
     assert.strictEqual(w.chooseAfterProbe([b, a]), B, "whichever of them is silent")
   })
 
-  it("[CL3] a service faster than 5 ms is never worth a question", () => {
+  it("[CL3] never probes for a service faster than 5 ms", () => {
     const w = world()
     w.at(100)
     const [a, b] = countsOf(w, pair({ meanMs: 4 }), 1_000)
@@ -275,7 +275,7 @@ describe("nodes that fail", () => {
     assert.strictEqual(nodeOf(w.choose(fresh)), nodeId(0))
   })
 
-  it("[CL6] a trial that says nothing is followed by another", () => {
+  it("[CL6] an inconclusive trial is followed by another", () => {
     const w = world()
     fail(w, nodeId(0), 5)
     w.at(1_000)
@@ -284,7 +284,7 @@ describe("nodes that fail", () => {
     assert.strictEqual(nodeOf(w.choose(fresh)), nodeId(0))
   })
 
-  it("[CL6] failures of older requests do not prolong the time out", () => {
+  it("[CL6] failures of older requests do not extend an ejection", () => {
     const w = world()
     fail(w, nodeId(0), 50)
     w.at(1_000)
@@ -333,7 +333,7 @@ describe("nodes that fail", () => {
 })
 
 it.prop(
-  "[CL1] whatever happened before, a fit node is found if there is one, and none else is taken",
+  "[CL1] after any history, chooses an eligible node if there is one, and never another",
   { seed: Schema.Int },
   ({ seed }) => {
     const random = seeded(seed)
@@ -389,6 +389,6 @@ it("forgets a node that got no request for ten minutes", () => {
   const random = seeded(1)
   const later = { service: "Work", nowMs: 700_000, random, candidates: [], exclude: never }
   Placement.choose(state, later)
-  assert.deepStrictEqual([...state.peers.keys()], [B], "what runs is remembered")
+  assert.deepStrictEqual([...state.loads.keys()], [B], "what runs is remembered")
   assert.deepStrictEqual([...state.services.get("Work")!.nodes.keys()], [B])
 })

@@ -25,16 +25,16 @@ it("[CL5] without samples, a node drifts to the others within some ten seconds",
   assert.approximately(expected("a", 60_000), 10, 0.5)
 })
 
-it("[CL5] a hundred answers a node are as long as ten seconds", () => {
+it("[CL5] 100 answers per node decay a sample as much as ten seconds do", () => {
   const others = Array.from({ length: 300 }, (_, i) => [i % 2 ? "b" : "c", 10, 0] as const)
   const expected = after(["b", 10, 0], ["c", 10, 0], ["a", 50, 0], ...others)
   assert.approximately(expected("a", 0), 10 + 40 / Math.E, 0.1)
 })
 
-it("[CL5] one answer, however slow, counts as ten times the others'", () => {
+it("[CL5] caps an estimate at ten times that of the other nodes", () => {
   assert.approximately(after(["b", 10, 0], ["c", 10, 0], ["a", 60_000, 0])("a", 0), 100, 0.1)
 })
 
-it("[CL2] an answer in no time still leaves the load its weight", () => {
+it("[CL2] an estimate is never zero, so that load still counts", () => {
   assert.isAbove(after(["a", 0, 0])("a", 0), 0)
 })

@@ -13,7 +13,7 @@ const live = Placement.layer.pipe(Layer.provideMerge(NodeTable.layer), Layer.pro
 
 const [A, B, C] = [nodeId("a"), nodeId("b"), nodeId("c")]
 const both = new Set([A, B])
-const noProbe = () => Effect.die("nobody asked for a probe")
+const noProbe = () => Effect.die("unexpected probe")
 const told = (inFlight: number): LoadReport => ({ load: { inFlight, queued: 0 }, meanMs: 30 })
 
 const slowly = (node: NodeId) => Effect.as(Effect.sleep("10 millis"), told(node === A ? 3 : 1))
@@ -25,7 +25,7 @@ const reported = Effect.gen(function* () {
 })
 
 describe("Placement", () => {
-  it.effect("[CL1] says for every node why it was not taken, and what to do", () =>
+  it.effect("[CL1] reports why each node was skipped, and what to do", () =>
     Effect.gen(function* () {
       const placement = yield* Placement
       const nothing = { candidates: new Set<NodeId>(), probe: noProbe }
@@ -78,7 +78,7 @@ describe("Placement", () => {
   )
 
   it.effect(
-    "[CL3] asks both nodes at once when their reports are old, and takes the idler one",
+    "[CL3] probes both nodes in parallel if their reports are stale, and picks the less loaded",
     () =>
       Effect.gen(function* () {
         const placement = yield* reported
@@ -93,25 +93,28 @@ describe("Placement", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("[CL3] waits for an answer at most half a service time, also as an acquisition", () =>
-    Effect.gen(function* () {
-      const placement = yield* reported
-      yield* TestClock.adjust("300 millis")
-      const probe = (node: NodeId) => (node === A ? Effect.never : Effect.die("a broken transport"))
-      const ticket = placement.pick("Work", { candidates: both, probe })
-      const using = yield* Effect.acquireUseRelease(
-        ticket,
-        ({ node }) => Effect.succeed(node),
-        ({ done }) => Effect.sync(() => done({ _tag: "Refused" }))
-      ).pipe(Effect.forkChild)
-      yield* TestClock.adjust("14 millis")
-      assert.isUndefined(using.pollUnsafe())
-      yield* TestClock.adjust("1 millis")
-      assert.include([A, B], yield* Fiber.join(using))
-    }).pipe(Effect.provide(live))
+  it.effect(
+    "[CL3] waits for a probe at most half a service time, even in an uninterruptible region",
+    () =>
+      Effect.gen(function* () {
+        const placement = yield* reported
+        yield* TestClock.adjust("300 millis")
+        const probe = (node: NodeId) =>
+          node === A ? Effect.never : Effect.die("a broken transport")
+        const ticket = placement.pick("Work", { candidates: both, probe })
+        const using = yield* Effect.acquireUseRelease(
+          ticket,
+          ({ node }) => Effect.succeed(node),
+          ({ done }) => Effect.sync(() => done({ _tag: "Refused" }))
+        ).pipe(Effect.forkChild)
+        yield* TestClock.adjust("14 millis")
+        assert.isUndefined(using.pollUnsafe())
+        yield* TestClock.adjust("1 millis")
+        assert.include([A, B], yield* Fiber.join(using))
+      }).pipe(Effect.provide(live))
   )
 
-  it.effect("[CL1] a full node is offered again when it said", () =>
+  it.effect("[CL1] picks a full node again after its retry delay", () =>
     Effect.gen(function* () {
       const placement = yield* reported
       const pick = placement.pick("Work", { candidates: new Set([A]), probe: noProbe })

@@ -1,6 +1,4 @@
-/**
- * The addresses a process knows, and what became of the attempts to connect to each.
- */
+/** The state of a ConnectionPool: the known addresses, each with its connection or its dial backoff. */
 import type * as Deferred from "effect/Deferred"
 import type * as Effect from "effect/Effect"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
@@ -9,7 +7,7 @@ import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
 
 export interface Entry {
   readonly address: Address
-  /** The node that answered there, or that reported the address. */
+  /** The node that answered at this address, or that advertises it. */
   node: NodeId | undefined
   connection: ClientConnection | undefined
   /** Closes `connection` once its requests are answered. The node does not count as lost. */
@@ -17,20 +15,20 @@ export interface Entry {
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
   failures: number
   nextDialMs: number
-  why: OpenError | undefined
-  /** When somebody last reported it, or was reached there. Given ones: always. */
+  lastError: OpenError | undefined
+  /** When the address was last reported or reached. `Infinity` for seeds and registered addresses. */
   usedMs: number
 }
 
 const backoffMinMs = 100
 const backoffMaxMs = 5000
-/** Long enough for a machine that is mended tomorrow. */
+/** Long enough to find a machine again that is repaired the next day. */
 const forgetAfterMs = 24 * 3600 * 1000
 
 export class AddressBook {
   readonly #entries = new Map<Address, Entry>()
   readonly #connections = new Map<NodeId, ClientConnection>()
-  /** What each node said last of itself. */
+  /** The address that each node advertised most recently. */
   readonly #advertised = new Map<string, Address>()
 
   constructor(seeds: ReadonlyArray<Address>) {
@@ -55,12 +53,15 @@ export class AddressBook {
     return this.#entries.get(address as Address)?.node
   }
 
-  /** An address that was given is never forgotten. */
+  /** Adds an address that is never forgotten. */
   keep(address: Address): void {
     this.entry(address, Infinity).usedMs = Infinity
   }
 
-  /** A report says that `node` is there. Which node answered there is known better. */
+  /**
+   * Records that `node` advertises `address`. If the address is connected, its entry keeps the connected
+   * node.
+   */
   reported(address: Address, node: NodeId, nowMs: number): void {
     const entry = this.entry(address, nowMs)
     if (entry.connection === undefined) entry.node = node
@@ -68,7 +69,10 @@ export class AddressBook {
     this.#touch(entry, nowMs)
   }
 
-  /** Where `node` may be: first the address that it reports. A name of which nothing was heard may be one. */
+  /**
+   * The addresses at which to look for `node`, the advertised one first. For an unknown node, tries its name
+   * as an address, because a node's default name is its address.
+   */
   entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
     const advertised = this.#advertised.get(node) ?? (is(node) ? node : undefined)
     if (advertised === undefined) return []
@@ -79,8 +83,8 @@ export class AddressBook {
   }
 
   /**
-   * Lets go of addresses that nobody has used for a day. Who reaches no node at all keeps them: one of them
-   * may come back.
+   * Removes addresses that were unused for a day. While no node is connected, keeps them all: any of them may
+   * be the only way back to the cloud.
    */
   forget(nowMs: number): void {
     if (this.#connections.size === 0) return
@@ -103,7 +107,7 @@ export class AddressBook {
       dialing: undefined,
       failures: 0,
       nextDialMs: 0,
-      why: undefined,
+      lastError: undefined,
       usedMs: nowMs
     }
     this.#entries.set(address, entry)
@@ -113,7 +117,7 @@ export class AddressBook {
   connected(entry: Entry, connection: ClientConnection): void {
     entry.node = connection.node
     entry.connection = connection
-    entry.why = undefined
+    entry.lastError = undefined
     this.#connections.set(connection.node, connection)
   }
 
@@ -124,16 +128,16 @@ export class AddressBook {
       this.#connections.delete(connection.node)
   }
 
-  /** Somebody is there: it may be dialled at once. */
+  /** Resets the backoff, because the node at this address is known to be alive. */
   heard(entry: Entry, nowMs: number): void {
     this.#touch(entry, nowMs)
     entry.failures = 0
     entry.nextDialMs = 0
   }
 
-  /** Starts a pause, longer each time. */
-  failed(entry: Entry, why: OpenError, nowMs: number): void {
-    entry.why = why
+  /** Records a failure and starts an exponential backoff. */
+  failed(entry: Entry, lastError: OpenError, nowMs: number): void {
+    entry.lastError = lastError
     entry.nextDialMs = nowMs + Math.min(backoffMinMs * 2 ** entry.failures, backoffMaxMs)
     entry.failures++
   }
@@ -143,6 +147,8 @@ export class AddressBook {
   }
 }
 
-/** Why `entry` is not dialled now, during its pause. */
-export const backoffError = ({ nextDialMs, why }: Entry, nowMs: number): OpenError | undefined =>
-  nextDialMs > nowMs ? why : undefined
+/** Returns the last error of `entry` while its backoff lasts. */
+export const backoffError = (
+  { nextDialMs, lastError }: Entry,
+  nowMs: number
+): OpenError | undefined => (nextDialMs > nowMs ? lastError : undefined)

@@ -1,24 +1,24 @@
 /**
- * Remembers how long each node takes for one service: a peak EWMA.
+ * Estimates each node's latency for one service, as a peak EWMA (exponentially weighted moving average).
  *
- * A slower sample counts at once, a faster one fades in. Without samples the memory fades towards
- * what the other nodes need: a node that was slow once is avoided, so it gets no samples that
- * could clear it, and only time can bring it back (CL5).
+ * A slower sample raises the estimate at once; a faster one lowers it gradually. Without samples, the
+ * estimate decays towards the median of the other nodes. Otherwise a node that was slow once would be avoided
+ * forever, because it would get no requests that could correct its estimate (CL5).
  *
  * **Gotchas**
  *
- * The median of the others is sorted at most ten times a second; within that it may be a little
- * old. Source of the shape: tower's PeakEwma, which lacks the fading towards the others.
+ * The median is recomputed about ten times a second, so it may be slightly stale. Modelled on tower's
+ * PeakEwma, which does not decay towards the other nodes.
  */
 const decayMs = 10_000
-/** At high rates the memory is shorter: so many answers a node. */
+/** At high request rates, samples decay over this many answers per node instead of over `decayMs`. */
 const decayAnswers = 100
-/** What a node counts as while nothing is known about any. */
+/** The estimate while no node has a sample. */
 const unknownMs = 100
 const sortEveryMs = 100
-/** Times zero, no load would count. */
-const leastMs = 0.01
-/** One answer, however slow, counts as at most so many times the others'. */
+/** The score multiplies load by latency, so a latency of zero would hide the load. */
+const sampleMinMs = 0.01
+/** An estimate is capped at this multiple of the other nodes' median. */
 const peakRatioMax = 10
 
 interface Entry {
@@ -49,9 +49,9 @@ export const make = (): Latencies => ({
   sortedAtMs: Number.NEGATIVE_INFINITY
 })
 
-/** What `node` is expected to take now, in ms. */
+/** The current latency estimate for `node`, in ms. */
 export const expected = (latencies: Latencies, node: string, nowMs: number): number =>
-  at(latencies, latencies.entries.get(node), nowMs)
+  estimate(latencies, latencies.entries.get(node), nowMs)
 
 /** Counts an answer that took `elapsedMs`. */
 export const sample = (
@@ -60,14 +60,14 @@ export const sample = (
   elapsedMs: number,
   nowMs: number
 ): void => {
-  const tookMs = Math.max(elapsedMs, leastMs)
+  const tookMs = Math.max(elapsedMs, sampleMinMs)
   const entry = latencies.entries.get(node)
   const atAnswer = ++latencies.answers
   if (entry === undefined) {
     latencies.entries.set(node, { valueMs: tookMs, atMs: nowMs, atAnswer, rank: -1 })
     return
   }
-  const current = at(latencies, entry, nowMs)
+  const current = estimate(latencies, entry, nowMs)
   const between = tookMs + (entry.valueMs - tookMs) * remaining(latencies, entry, nowMs)
   entry.valueMs = tookMs >= current ? tookMs : Math.min(current, between)
   entry.atMs = nowMs
@@ -80,7 +80,7 @@ export const forget = (latencies: Latencies, node: string): void => {
   latencies.sortedAtMs = Number.NEGATIVE_INFINITY
 }
 
-/** How much of a sample is left: 1 at first, then towards 0. */
+/** The remaining weight of a sample: 1 at first, decaying towards 0. */
 const remaining = ({ answers, entries }: Latencies, entry: Entry, nowMs: number) =>
   Math.exp(
     -Math.max(
@@ -89,13 +89,13 @@ const remaining = ({ answers, entries }: Latencies, entry: Entry, nowMs: number)
     )
   )
 
-const at = (latencies: Latencies, entry: Entry | undefined, nowMs: number): number => {
+const estimate = (latencies: Latencies, entry: Entry | undefined, nowMs: number): number => {
   sort(latencies, nowMs)
   const others = medianOfOthers(latencies, entry)
-  return entry === undefined ? (others ?? unknownMs) : faded(latencies, entry, others, nowMs)
+  return entry === undefined ? (others ?? unknownMs) : decayed(latencies, entry, others, nowMs)
 }
 
-const faded = (
+const decayed = (
   latencies: Latencies,
   entry: Entry,
   others: number | undefined,
@@ -113,13 +113,13 @@ const medianOfOthers = ({ sorted }: Latencies, entry: Entry | undefined): number
   return middle < 0 ? undefined : sorted[entry.rank <= middle ? middle + 1 : middle]
 }
 
-/** Sorts what the nodes are expected to take now: what one took long ago says nothing of today. */
+/** Sorts the decayed estimates, not the raw samples, so that old samples do not skew the median. */
 const sort = (latencies: Latencies, nowMs: number): void => {
   const { entries, sorted, sortedAtMs } = latencies
   if (sorted.length === entries.size && nowMs - sortedAtMs < sortEveryMs) return
   const byValue = Array.from(entries.values(), (entry) => {
     const others = entry.rank < 0 ? undefined : medianOfOthers(latencies, entry)
-    return { entry, valueMs: faded(latencies, entry, others, nowMs) }
+    return { entry, valueMs: decayed(latencies, entry, others, nowMs) }
   }).toSorted((a, b) => a.valueMs - b.valueMs)
   for (const [rank, { entry }] of byValue.entries()) entry.rank = rank
   latencies.sorted = byValue.map(({ valueMs }) => valueMs)

@@ -1,7 +1,7 @@
-/** Tells processes of one name apart, and says which of two has to end. */
+/** Distinguishes two processes that use the same node name, and decides which of them must stop. */
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-/** A process that was silent for so long loses its name. */
+/** A process that is silent for this long loses its name. */
 export const silentAfterMs = 10_000
 
 type Process = Pick<UpdateInfo, "address" | "incarnation" | "state">
@@ -9,18 +9,21 @@ type Process = Pick<UpdateInfo, "address" | "incarnation" | "state">
 export const isSame = (one: Process, other: Process): boolean =>
   one.incarnation === other.incarnation && one.address === other.address
 
-/** No two processes listen at one address: the later one is the same node, started again. */
-export const isNextLife = (one: Process, before: Process): boolean =>
+/** Two processes cannot listen at one address, so a higher incarnation at the same address is a restart. */
+export const isRestart = (one: Process, before: Process): boolean =>
   one.address === before.address && one.incarnation > before.incarnation
 
-const endsAnyway: ReadonlySet<string> = new Set(["draining", "stopped", "failed"])
+const stoppingStates: ReadonlySet<string> = new Set(["draining", "stopped", "failed"])
 
-/** Whether `own` ends because of `other`, which answers: not for one that ends, nor while it alone is ready. */
-export const mustEnd = (own: Process, other: Process): boolean => {
-  if (endsAnyway.has(other.state)) return false
+/**
+ * Whether `own` must stop in favour of the running process `other`. Never if `other` is already stopping. If
+ * only one of the two is ready, that one keeps the name; otherwise the older one does.
+ */
+export const mustStop = (own: Process, other: Process): boolean => {
+  if (stoppingStates.has(other.state)) return false
   const isReady = own.state === "ready"
   if (isReady !== (other.state === "ready")) return !isReady
-  // Both see the same two, so one of them stays.
+  // Both processes make the same comparison, so exactly one of them stops.
   return own.incarnation === other.incarnation
     ? own.address > other.address
     : own.incarnation > other.incarnation

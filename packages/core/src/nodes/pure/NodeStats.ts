@@ -1,24 +1,24 @@
 /**
- * Remembers what one process has seen of the nodes it sends requests to.
+ * The statistics that a client keeps about each node, for Placement.
  *
- * Counts the requests in flight, keeps the newest load each node told, and per service how fast
- * and how reliable each node was. Placement reads it; nobody else looks inside.
+ * Per node: this client's requests in flight, and the latest reported load. Per node and service: latency,
+ * failures and overload.
  *
  * **Gotchas**
  *
  * - This is the hot path: plain calls on mutable state.
- * - A node that fails or is full in one service may be fine in another, so that is kept apart.
+ * - A node that fails or is full in one service may be fine in another, so services are tracked separately.
  */
 import type { LoadInfo, NodeId, ServiceInfo } from "../../rpc/UpdateInfo.ts"
 import * as Latency from "./Latency.ts"
 import { type NodeView, staleAfterMs } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-/** A report of more than this many mean times of the service is old. */
+/** A load report is stale once it is older than this multiple of the service's mean handler time. */
 const staleAfterMeans = 5
 /** A failure counts as at least this slow, or the node that fails fast looks fastest. */
 const failureMs = 1_000
-const coolMaxMs = 30_000
+const overloadedMaxMs = 30_000
 const pruneEveryMs = 60_000
 const pruneAfterMs = 600_000
 
@@ -28,7 +28,7 @@ const pruneAfterMs = 600_000
  * - `Answered`: a result or a typed error of the service.
  * - `Failed`: a defect, a timeout or a broken connection.
  * - `Overloaded`: the node had no room; it is left out for `retryAfterMs`, at most 30 s.
- * - `Refused`: says nothing about speed: refused before the start, or given up by the caller.
+ * - `Refused`: rejected before it started, or cancelled by the caller. No latency is recorded.
  *
  * @category models
  */
@@ -39,8 +39,8 @@ export type Outcome =
   | { readonly _tag: "Refused" }
 
 /**
- * What a node says of itself in every reply, and in its answer to a probe. `meanMs`: mean handler
- * time of the service; 0: not known.
+ * The load that a node reports in every reply and probe response. `meanMs`: the mean handler time of the
+ * service, or 0 if unknown.
  *
  * @category models
  */
@@ -49,35 +49,36 @@ export interface LoadReport {
   readonly meanMs: number
 }
 
-export interface Peer {
+export interface NodeLoad {
+  /** This client's requests in flight at the node. */
   own: number
-  /** Requests running and waiting there, as it told `toldAtMs`. */
+  /** Requests running or queued at the node, as reported at `reportedAtMs`. */
   work: number
-  toldAtMs: number
+  reportedAtMs: number
   usedAtMs: number
 }
 
-/** One node, as the callers of one service see it. */
-export interface Track {
+/** The statistics of one service at one node. */
+export interface ServiceStats {
   readonly outlier: Outlier.Outlier
-  coolUntilMs: number
+  overloadedUntilMs: number
   meanMs: number
   meanAtMs: number
 }
 
-interface ServiceTrack {
+interface ServiceEntry {
   readonly latencies: Latency.Latencies
-  readonly nodes: Map<NodeId, Track>
+  readonly nodes: Map<NodeId, ServiceStats>
 }
 
 /** @category models */
 export interface State {
-  readonly peers: Map<NodeId, Peer>
-  readonly services: Map<string, ServiceTrack>
+  readonly loads: Map<NodeId, NodeLoad>
+  readonly services: Map<string, ServiceEntry>
   prunedAtMs: number
 }
 
-/** One request, or what is known about one. */
+/** The node, service and time of a request or load report. */
 interface Subject {
   readonly node: NodeId
   readonly service: string
@@ -85,53 +86,58 @@ interface Subject {
 }
 
 /** @category constructors */
-export const make = (): State => ({ peers: new Map(), services: new Map(), prunedAtMs: 0 })
+export const make = (): State => ({ loads: new Map(), services: new Map(), prunedAtMs: 0 })
 
-/** What a request that is under way has to do with: found once, at its start. */
-export interface Begun {
-  readonly peer: Peer
-  readonly track: Track
+/** The records that a request updates when it ends, looked up once at its start. */
+export interface RequestRecords {
+  readonly nodeLoad: NodeLoad
+  readonly stats: ServiceStats
   readonly latencies: Latency.Latencies
 }
 
-/** As `started`. Ends with `answered`, or with `finished`. */
-export const begin = (state: State, node: NodeId, service: string, nowMs: number): Begun => {
-  const peer = peerOf(state, node)
-  peer.own++
-  peer.usedAtMs = nowMs
+/** Like `started`, but returns the records that `answered` needs. End with `answered` or `finished`. */
+export const begin = (
+  state: State,
+  node: NodeId,
+  service: string,
+  nowMs: number
+): RequestRecords => {
+  const nodeLoad = loadOf(state, node)
+  nodeLoad.own++
+  nodeLoad.usedAtMs = nowMs
   const { latencies, nodes } = serviceOf(state, service)
-  const track = trackIn({ latencies, nodes }, node)
-  Outlier.started(track.outlier, nowMs)
-  return { peer, track, latencies }
+  const stats = ensureStats({ latencies, nodes }, node)
+  Outlier.started(stats.outlier, nowMs)
+  return { nodeLoad, stats, latencies }
 }
 
-/** The usual end: an answer, and with it the load of the node. */
+/** The fast path for a reply with a load report: does the work of `finished` and `observed`. */
 export const answered = (
-  { latencies, peer, track }: Begun,
+  { latencies, nodeLoad, stats }: RequestRecords,
   node: NodeId,
   { load, meanMs }: LoadReport,
   nowMs: number,
   tookMs: number
 ): void => {
-  peer.own--
-  peer.work = load.inFlight + load.queued
-  peer.toldAtMs = nowMs
-  Outlier.answered(track.outlier)
+  nodeLoad.own--
+  nodeLoad.work = load.inFlight + load.queued
+  nodeLoad.reportedAtMs = nowMs
+  Outlier.answered(stats.outlier)
   Latency.sample(latencies, node, tookMs, nowMs)
   if (meanMs === 0) return
-  track.meanMs = meanMs
-  track.meanAtMs = nowMs
+  stats.meanMs = meanMs
+  stats.meanAtMs = nowMs
 }
 
-/** A request leaves for `node`. Each one ends with `finished`. */
+/** Counts a request to `node` as in flight, until `finished` is called. */
 export const started = (state: State, { node, nowMs, service }: Subject): void => {
-  const peer = peerOf(state, node)
-  peer.own++
-  peer.usedAtMs = nowMs
-  Outlier.started(trackIn(serviceOf(state, service), node).outlier, nowMs)
+  const nodeLoad = loadOf(state, node)
+  nodeLoad.own++
+  nodeLoad.usedAtMs = nowMs
+  Outlier.started(ensureStats(serviceOf(state, service), node).outlier, nowMs)
 }
 
-/** The request of a `started` has ended after `tookMs`. */
+/** Records that a request ended after `tookMs`. */
 export const finished = (
   state: State,
   {
@@ -145,42 +151,42 @@ export const finished = (
     readonly tookMs: number
   }
 ): void => {
-  peerOf(state, node).own--
+  loadOf(state, node).own--
   const { latencies, nodes } = serviceOf(state, service)
-  const track = trackIn({ latencies, nodes }, node)
+  const stats = ensureStats({ latencies, nodes }, node)
   switch (outcome._tag) {
     case "Answered":
-      Outlier.answered(track.outlier)
+      Outlier.answered(stats.outlier)
       return Latency.sample(latencies, node, tookMs, nowMs)
     case "Failed":
-      Outlier.failed(track.outlier, nowMs)
+      Outlier.failed(stats.outlier, nowMs)
       return Latency.sample(latencies, node, Math.max(tookMs, failureMs), nowMs)
     case "Overloaded":
-      track.coolUntilMs = nowMs + Math.min(outcome.retryAfterMs, coolMaxMs)
-      return Outlier.undecided(track.outlier, nowMs)
+      stats.overloadedUntilMs = nowMs + Math.min(outcome.retryAfterMs, overloadedMaxMs)
+      return Outlier.undecided(stats.outlier, nowMs)
     case "Refused":
-      return Outlier.undecided(track.outlier, nowMs)
+      return Outlier.undecided(stats.outlier, nowMs)
   }
 }
 
-/** A reply or a probe told the load of `node`: as good as a report. */
+/** Records the load that `node` reported in a reply or a probe response. */
 export const observed = (
   state: State,
   { load, meanMs, node, nowMs, service }: Subject & LoadReport
 ): void => {
-  const peer = peerOf(state, node)
-  peer.work = load.inFlight + load.queued
-  peer.toldAtMs = nowMs
+  const nodeLoad = loadOf(state, node)
+  nodeLoad.work = load.inFlight + load.queued
+  nodeLoad.reportedAtMs = nowMs
   if (meanMs === 0) return
-  const track = trackIn(serviceOf(state, service), node)
-  track.meanMs = meanMs
-  track.meanAtMs = nowMs
+  const stats = ensureStats(serviceOf(state, service), node)
+  stats.meanMs = meanMs
+  stats.meanAtMs = nowMs
 }
 
-/** Own requests in flight at `node`. */
-export const own = (state: State, node: NodeId): number => state.peers.get(node)?.own ?? 0
+/** This client's requests in flight at `node`. */
+export const own = (state: State, node: NodeId): number => state.loads.get(node)?.own ?? 0
 
-/** Requests running and waiting at the node, by its newest word; undefined when that is old. */
+/** Requests running or queued at the node, from its latest report. Undefined if that report is stale. */
 export const work = (
   state: State,
   view: NodeView,
@@ -188,29 +194,29 @@ export const work = (
   nowMs: number
 ): number | undefined => {
   const { heardAtMs, info } = view
-  const peer = state.peers.get(info.node)
-  const told = peer !== undefined && peer.toldAtMs >= heardAtMs
-  const ageMs = nowMs - (told ? peer.toldAtMs : heardAtMs)
+  const nodeLoad = state.loads.get(info.node)
+  const isReplyNewer = nodeLoad !== undefined && nodeLoad.reportedAtMs >= heardAtMs
+  const ageMs = nowMs - (isReplyNewer ? nodeLoad.reportedAtMs : heardAtMs)
   const mean = meanMs(state, view, service)
   if (ageMs > staleAfterMs || (mean > 0 && ageMs > staleAfterMeans * mean)) return undefined
-  return told ? peer.work : info.load.inFlight + info.load.queued
+  return isReplyNewer ? nodeLoad.work : info.load.inFlight + info.load.queued
 }
 
-/** Mean handler time of the service at the node, by its newest word; 0: not known. */
+/** Mean handler time of the service at the node, from its latest report; 0 if unknown. */
 export const meanMs = (state: State, { heardAtMs, info }: NodeView, service: string): number => {
-  const track = state.services.get(service)?.nodes.get(info.node)
-  return track !== undefined && track.meanAtMs >= heardAtMs
-    ? track.meanMs
+  const stats = state.services.get(service)?.nodes.get(info.node)
+  return stats !== undefined && stats.meanAtMs >= heardAtMs
+    ? stats.meanMs
     : (offered(info.services, service)?.meanMs ?? 0)
 }
 
-/** What the node is expected to take for the service, in ms. Comparable between nodes only. */
+/** The expected latency of the service at the node, in ms. Meaningful only for comparing nodes. */
 export const latencyMs = (state: State, node: NodeId, service: string, nowMs: number): number => {
   const latencies = state.services.get(service)?.latencies
   return latencies === undefined ? 1 : Latency.expected(latencies, node, nowMs)
 }
 
-export const trackOf = (state: State, node: NodeId, service: string): Track | undefined =>
+export const statsOf = (state: State, node: NodeId, service: string): ServiceStats | undefined =>
   state.services.get(service)?.nodes.get(node)
 
 /** The service of this name, if it is among `services`. Indexed once for each report. */
@@ -228,13 +234,13 @@ export const offered = (
 
 const index = new WeakMap<ReadonlyArray<ServiceInfo>, ReadonlyMap<string, ServiceInfo>>()
 
-/** Forgets nodes that got no request for ten minutes: names come and go. */
+/** Forgets nodes that got no request for ten minutes, so that departed nodes do not accumulate. */
 export const prune = (state: State, nowMs: number): void => {
   if (nowMs - state.prunedAtMs < pruneEveryMs) return
   state.prunedAtMs = nowMs
-  for (const [node, peer] of state.peers) {
-    if (peer.own > 0 || nowMs - peer.usedAtMs < pruneAfterMs) continue
-    state.peers.delete(node)
+  for (const [node, nodeLoad] of state.loads) {
+    if (nodeLoad.own > 0 || nowMs - nodeLoad.usedAtMs < pruneAfterMs) continue
+    state.loads.delete(node)
     for (const [service, { latencies, nodes }] of state.services) {
       nodes.delete(node)
       Latency.forget(latencies, node)
@@ -243,34 +249,39 @@ export const prune = (state: State, nowMs: number): void => {
   }
 }
 
-const peerOf = (state: State, node: NodeId): Peer => {
-  let peer = state.peers.get(node)
-  if (peer === undefined) {
-    peer = { own: 0, work: 0, toldAtMs: Number.NEGATIVE_INFINITY, usedAtMs: state.prunedAtMs }
-    state.peers.set(node, peer)
+const loadOf = (state: State, node: NodeId): NodeLoad => {
+  let nodeLoad = state.loads.get(node)
+  if (nodeLoad === undefined) {
+    nodeLoad = {
+      own: 0,
+      work: 0,
+      reportedAtMs: Number.NEGATIVE_INFINITY,
+      usedAtMs: state.prunedAtMs
+    }
+    state.loads.set(node, nodeLoad)
   }
-  return peer
+  return nodeLoad
 }
 
-const serviceOf = (state: State, service: string): ServiceTrack => {
-  let track = state.services.get(service)
-  if (track === undefined) {
-    track = { latencies: Latency.make(), nodes: new Map() }
-    state.services.set(service, track)
+const serviceOf = (state: State, service: string): ServiceEntry => {
+  let stats = state.services.get(service)
+  if (stats === undefined) {
+    stats = { latencies: Latency.make(), nodes: new Map() }
+    state.services.set(service, stats)
   }
-  return track
+  return stats
 }
 
-const trackIn = ({ nodes }: ServiceTrack, node: NodeId): Track => {
-  let track = nodes.get(node)
-  if (track === undefined) {
-    track = {
+const ensureStats = ({ nodes }: ServiceEntry, node: NodeId): ServiceStats => {
+  let stats = nodes.get(node)
+  if (stats === undefined) {
+    stats = {
       outlier: Outlier.make(),
-      coolUntilMs: Number.NEGATIVE_INFINITY,
+      overloadedUntilMs: Number.NEGATIVE_INFINITY,
       meanMs: 0,
       meanAtMs: Number.NEGATIVE_INFINITY
     }
-    nodes.set(node, track)
+    nodes.set(node, stats)
   }
-  return track
+  return stats
 }

@@ -1,8 +1,8 @@
 /**
- * Keeps the newest report of each node and judges how alive each one is.
+ * Keeps the newest report of each node, and derives the node's status from the age of that report.
  *
- * A report wins by (incarnation, seq). Its age counts from its arrival, plus what a forwarder
- * says it waited; both by the receiver's monotonic clock.
+ * Reports are ordered by (incarnation, seq); each restart of a node is a new incarnation. The age of a report
+ * is the time since its arrival, by the receiver's monotonic clock, plus its age when it was forwarded.
  *
  * ```
  *   up ──3 s silent, or own connection broke──> suspect ──10 s silent──> down ──10 min──> forgotten
@@ -12,15 +12,15 @@
  *
  * **Gotchas**
  *
- * - A machine whose clock was set back starts with a lower incarnation. It is believed once the
- *   old report is stale; until then it would be a late message from the past.
- * - Collections travel apart from the rest: a late report may still bring the newest ones.
+ * - If a machine's clock was set back, its node restarts with a lower incarnation. The table accepts that
+ *   incarnation only once the old report is stale; before that, it looks like a delayed message.
+ * - Not every report includes the collections, so a delayed report may still bring the newest ones.
  */
 import { invariant } from "../../invariant.ts"
 import type { CollectionInfo, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /**
- * A report older than this says nothing about load, and yields to a lower incarnation.
+ * The load in a report older than this is ignored, and a lower incarnation may replace the report.
  *
  * @category configuration
  */
@@ -28,11 +28,11 @@ export const staleAfterMs = 5_000
 const suspectAfterMs = 3_000
 const downAfterMs = 10_000
 const forgetAfterMs = 600_000
-/** Bounds the table: a stranger may invent names. */
+/** Bounds the table, because an untrusted sender could invent node names. */
 const nodesMax = 1_024
 
 /**
- * Steers placement only; it never decides who is a member.
+ * Affects placement only, never membership of the log.
  *
  * @category models
  */
@@ -60,14 +60,14 @@ export type Event =
       readonly nowMs: number
     }
   | { readonly _tag: "ConnectionBroke"; readonly node: NodeId; readonly nowMs: number }
-  /** `heard`: the nodes whose last report was said to hold since the tick before, and when. */
+  /** `heard`: the time of each node's latest heartbeat since the previous tick. */
   | {
       readonly _tag: "Ticked"
       readonly heard?: ReadonlyMap<NodeId, number>
       readonly nowMs: number
     }
 
-/** Tell the readers: these nodes have a new report or status, or are gone. @category models */
+/** Notify subscribers that these nodes have a new report or status, or were removed. @category models */
 export interface Command {
   readonly _tag: "Publish"
   readonly changed: ReadonlyArray<NodeId>
@@ -90,8 +90,8 @@ export interface State {
 export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map() }
 
 /**
- * When a status changes or a node is forgotten, if nothing is heard until then. `heard`: who was heard
- * since, and when.
+ * The next time at which a status changes or a node is removed, unless a message arrives first. `heard`: the
+ * heartbeat times since the last tick.
  */
 export const dueAtMs = ({ nodes }: State, heard: ReadonlyMap<NodeId, number>): number => {
   let dueMs = Infinity
@@ -108,7 +108,7 @@ export const dueAtMs = ({ nodes }: State, heard: ReadonlyMap<NodeId, number>): n
   return dueMs
 }
 
-/** Applies one event. Returns the next state, and what the readers must be told. */
+/** Applies one event. Returns the next state, and the changes to publish. */
 export const step = (state: State, event: Event): readonly [State, ReadonlyArray<Command>] => {
   invariant(event.nowMs >= state.nowMs, "CL3: time never runs backwards")
   const next = apply(state, event)
@@ -133,7 +133,7 @@ const apply = (state: State, event: Event): State => {
 
 const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): State => {
   const { info, nowMs } = event
-  // An age from the network may be any number, also not one.
+  // The age comes from the network, so it may be negative or NaN.
   const heardAtMs = nowMs - (event.ageMs > 0 ? event.ageMs : 0)
   const former = state.nodes.get(info.node)
   if (former === undefined) {
@@ -144,12 +144,12 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
     const entry = info.seq > former.info.seq ? { ...former, info, heardAtMs } : former
     return withEntry(state, nowMs, withCollections(entry, info))
   }
-  // A clock that was set back gives the present life of a node the lower number. Which of two lives counts
-  // must not depend on the order of their reports: both go round, and would replace each other for ever.
+  // If a clock was set back, the running process has the lower incarnation. Other nodes forward reports of
+  // both incarnations, so the winner must not depend on arrival order, or the two would alternate forever.
   const isLater = info.incarnation > former.info.incarnation
   const [higher, lower] = isLater ? [heardAtMs, former.heardAtMs] : [former.heardAtMs, heardAtMs]
-  const isHigherOver = nowMs - higher >= staleAfterMs && lower > higher
-  if (isLater === isHigherOver) return { ...state, nowMs }
+  const isHigherStale = nowMs - higher >= staleAfterMs && lower > higher
+  if (isLater === isHigherStale) return { ...state, nowMs }
   return withEntry(state, nowMs, fresh(info, heardAtMs, former.brokeAtMs))
 }
 
@@ -169,7 +169,7 @@ const onTicked = (state: State, { heard, nowMs }: Extract<Event, { _tag: "Ticked
   for (const [node, before] of state.nodes) {
     const heardAtMs = heard?.get(node) ?? -Infinity
     const entry = heardAtMs > before.heardAtMs ? { ...before, heardAtMs } : before
-    if (nowMs - entry.heardAtMs < forgetAfterMs) nodes.set(node, judged(entry, nowMs))
+    if (nowMs - entry.heardAtMs < forgetAfterMs) nodes.set(node, withStatus(entry, nowMs))
   }
   return { nowMs, nodes }
 }
@@ -177,10 +177,10 @@ const onTicked = (state: State, { heard, nowMs }: Extract<Event, { _tag: "Ticked
 const withEntry = (state: State, nowMs: number, entry: Entry): State =>
   state.nodes.get(entry.info.node) === entry
     ? { ...state, nowMs }
-    : { nowMs, nodes: new Map(state.nodes).set(entry.info.node, judged(entry, nowMs)) }
+    : { nowMs, nodes: new Map(state.nodes).set(entry.info.node, withStatus(entry, nowMs)) }
 
-/** The same entry when its status is right, so that readers can tell by identity. */
-const judged = (entry: Entry, nowMs: number): Entry => {
+/** Returns the same object if the status is unchanged, so that subscribers can compare by identity. */
+const withStatus = (entry: Entry, nowMs: number): Entry => {
   const status = statusOf(entry, nowMs)
   return status === entry.status ? entry : { ...entry, status }
 }

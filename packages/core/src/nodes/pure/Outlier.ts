@@ -1,5 +1,5 @@
 /**
- * Leaves out a node that fails again and again, and tries it again with one request.
+ * Outlier detection: ejects a node that keeps failing from placement, and later tests it with one request.
  *
  * ```
  *   in ──5 failures in a row──> out (1 s, doubling to 30 s) ──time──> due ──request──> on trial
@@ -8,15 +8,15 @@
  * ```
  */
 const failuresMax = 5
-const outMs = 1_000
-const outMaxMs = 30_000
+const ejectionMs = 1_000
+const ejectionMaxMs = 30_000
 
 /** @category models */
 export interface Outlier {
   failuresInARow: number
-  /** How often it was left out since its last answer. 0: it is in. */
-  times: number
-  /** Out, or on trial, until then. A trial that is never decided ends too. */
+  /** The number of ejections since the node's last answer. 0: the node is not ejected. */
+  ejections: number
+  /** When the ejection ends, or when a trial without a result times out. */
   untilMs: number
   onTrial: boolean
 }
@@ -24,41 +24,42 @@ export interface Outlier {
 /** @category constructors */
 export const make = (): Outlier => ({
   failuresInARow: 0,
-  times: 0,
+  ejections: 0,
   untilMs: 0,
   onTrial: false
 })
 
-export const isOut = (outlier: Outlier, nowMs: number): boolean =>
-  outlier.times > 0 && nowMs < outlier.untilMs
+export const isEjected = (outlier: Outlier, nowMs: number): boolean =>
+  outlier.ejections > 0 && nowMs < outlier.untilMs
 
-/** The next request is its trial. */
+/** Whether the ejection has ended, so that the next request is a trial. */
 export const isDue = (outlier: Outlier, nowMs: number): boolean =>
-  outlier.times > 0 && nowMs >= outlier.untilMs
+  outlier.ejections > 0 && nowMs >= outlier.untilMs
 
 export const started = (outlier: Outlier, nowMs: number): void => {
   if (!isDue(outlier, nowMs)) return
   outlier.onTrial = true
-  outlier.untilMs = nowMs + outMaxMs
+  outlier.untilMs = nowMs + ejectionMaxMs
 }
 
 export const answered = (outlier: Outlier): void => {
   outlier.failuresInARow = 0
-  outlier.times = 0
+  outlier.ejections = 0
   outlier.onTrial = false
 }
 
-/** Failures of older requests, while it is out, change nothing: they are the same incident. */
+/** Failures of requests sent before an ejection do not extend it: they belong to the same incident. */
 export const failed = (outlier: Outlier, nowMs: number): void => {
   outlier.failuresInARow++
   if (outlier.failuresInARow < failuresMax) return
-  if (outlier.times > 0 && !outlier.onTrial && isOut(outlier, nowMs)) return
-  outlier.untilMs = nowMs + Math.min(outMaxMs, outMs * 2 ** Math.min(outlier.times, 10))
-  outlier.times++
+  if (outlier.ejections > 0 && !outlier.onTrial && isEjected(outlier, nowMs)) return
+  outlier.untilMs =
+    nowMs + Math.min(ejectionMaxMs, ejectionMs * 2 ** Math.min(outlier.ejections, 10))
+  outlier.ejections++
   outlier.onTrial = false
 }
 
-/** The trial said nothing: the next request is one. */
+/** The request was rejected or cancelled. If the node was on trial, the next request is a new trial. */
 export const undecided = (outlier: Outlier, nowMs: number): void => {
   if (!outlier.onTrial) return
   outlier.onTrial = false

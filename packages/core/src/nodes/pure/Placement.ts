@@ -1,9 +1,10 @@
 /**
- * Chooses the node for a request: the better of two, drawn by capacity.
+ * Chooses the node for a request: draws two at random, weighted by capacity, and takes the lower score.
  *
- * Everyone who picks the least loaded node of an old report picks the same one. Two random
- * candidates keep the choice spread, and a request of one's own counts before any report can show
- * it. A report that is old for the service is worse than none: then both candidates are asked.
+ * If every client picked the least loaded node from the same reports, all would overload that node. Two
+ * random candidates spread the requests. A client also counts its own requests in flight, which no report
+ * shows yet. A report that is stale relative to the service's mean time misleads, so both candidates are then
+ * probed.
  *
  * `score = expected latency x (reported in flight + queued + own in flight + 1) / capacity`
  *
@@ -20,24 +21,25 @@ import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
 export { answered, begin, finished, make, observed, started } from "./NodeStats.ts"
-export type { Begun, LoadReport, Outcome, State } from "./NodeStats.ts"
+export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
 
-/** A service that is faster than this is not worth a question. */
+/** For a service faster than this, a probe costs more time than it saves. */
 const probeFromMeanMs = 5
 const probeMaxMs = 20
 
 /** Two distinct candidates. @category models */
 export type Pair = readonly [NodeView, NodeView]
 
-/** Why a node was not taken. @category models */
+/** Why a node was skipped. @category models */
 export interface Tried {
   readonly node: NodeId
   readonly why: string
 }
 
 /**
- * - `Probe`: ask both, wait at most `waitMs`, `observed` what they say, then `chooseAfterProbe`.
- * - `None`: `retryAfterMs` is when the first full node is free; undefined: no node is just full.
+ * - `Probe`: probe both nodes for at most `waitMs`, pass the replies to `observed`, then call
+ *   `chooseAfterProbe`.
+ * - `None`: `retryAfterMs` is the time until the first overloaded node has room, if there is such a node.
  *
  * @category models
  */
@@ -53,29 +55,29 @@ export type Choice =
 interface Request {
   readonly service: string
   readonly nowMs: number
-  /** Gives numbers in [0, 1). */
+  /** Returns numbers in [0, 1). */
   readonly random: () => number
 }
 
-interface Choosing extends Request {
+interface ChoiceRequest extends Request {
   /** Nodes with a live connection. */
   readonly candidates: ReadonlyArray<NodeView>
   readonly exclude: ReadonlySet<NodeId>
 }
 
-/** Chooses, and counts nothing: the request counts from `started` on. */
-export const choose = (state: NodeStats.State, request: Choosing): Choice => {
+/** Chooses a node. The request counts as in flight only after `begin` or `started`. */
+export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { nowMs, random, service } = request
   NodeStats.prune(state, nowMs)
   const usable = usableOf(state, request)
   if (usable.length === 0) return none(state, request)
   if (usable.length === 1) return { _tag: "Chosen", node: usable[0]!.info.node }
 
-  const { due, open } = withoutOutliers(state, request, usable)
+  const { due, eligible } = withoutOutliers(state, request, usable)
   if (due !== undefined) return { _tag: "Chosen", node: due.info.node }
-  if (open.length === 1) return { _tag: "Chosen", node: open[0]!.info.node }
-  const a = draw(open, random)
-  const nodes: Pair = [a, draw(open, random, a)]
+  if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
+  const a = draw(eligible, random)
+  const nodes: Pair = [a, draw(eligible, random, a)]
   const meanMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))
   const known = nodes.every((view) => NodeStats.work(state, view, service, nowMs) !== undefined)
   if (!known && meanMs >= probeFromMeanMs) {
@@ -85,8 +87,8 @@ export const choose = (state: NodeStats.State, request: Choosing): Choice => {
 }
 
 /**
- * Takes the better of two. If one of them did not tell its load, only the own requests count: it
- * must not look idle beside one that tells.
+ * Returns the node with the lower score. If either node has no recent load report, only this client's
+ * requests count for both: otherwise the node without a report would look idle.
  */
 export const chooseAfterProbe = (
   state: NodeStats.State,
@@ -94,61 +96,61 @@ export const chooseAfterProbe = (
 ): NodeId => {
   const workA = NodeStats.work(state, a, service, nowMs)
   const workB = NodeStats.work(state, b, service, nowMs)
-  const told = workA !== undefined && workB !== undefined
+  const bothReported = workA !== undefined && workB !== undefined
   const score = ({ info: { capacity, node } }: NodeView, work: number) =>
     (NodeStats.latencyMs(state, node, service, nowMs) * (work + NodeStats.own(state, node) + 1)) /
     capacity
-  const difference = score(a, told ? workA : 0) - score(b, told ? workB : 0)
+  const difference = score(a, bothReported ? workA : 0) - score(b, bothReported ? workB : 0)
   return difference < 0 || (difference === 0 && random() < 0.5) ? a.info.node : b.info.node
 }
 
-/** Mostly all of them, and then nothing is copied. */
-const usableOf = (state: NodeStats.State, request: Choosing): ReadonlyArray<NodeView> => {
+/** The candidates that can take the request; suspect ones only if none is up. Usually copies nothing. */
+const usableOf = (state: NodeStats.State, request: ChoiceRequest): ReadonlyArray<NodeView> => {
   const { candidates } = request
   let usable = 0
   for (const view of candidates)
-    if (view.status === "up" && obstacle(state, request, view) === undefined) usable++
+    if (view.status === "up" && skipReason(state, request, view) === undefined) usable++
   if (usable === candidates.length) return candidates
-  const fit = candidates.filter((view) => obstacle(state, request, view) === undefined)
+  const fit = candidates.filter((view) => skipReason(state, request, view) === undefined)
   const up = fit.filter((view) => view.status === "up")
   return up.length > 0 ? up : fit
 }
 
-type Obstacle = "excluded" | "state" | "down" | "service" | "full"
+type SkipReason = "excluded" | "state" | "down" | "service" | "full"
 
-const obstacle = (
+const skipReason = (
   state: NodeStats.State,
-  { exclude, nowMs, service }: Choosing,
+  { exclude, nowMs, service }: ChoiceRequest,
   { info, status }: NodeView
-): Obstacle | undefined => {
+): SkipReason | undefined => {
   if (exclude.has(info.node)) return "excluded"
   if (info.state !== "ready") return "state"
   if (status === "down") return "down"
   if (NodeStats.offered(info.services, service) === undefined) return "service"
-  const track = NodeStats.trackOf(state, info.node, service)
-  return track !== undefined && nowMs < track.coolUntilMs ? "full" : undefined
+  const stats = NodeStats.statsOf(state, info.node, service)
+  return stats !== undefined && nowMs < stats.overloadedUntilMs ? "full" : undefined
 }
 
-/** Leaves out what keeps failing, but never more than half. `due`: gets this request as a trial. */
+/** Ejects nodes that keep failing, but never more than half. `due`: a node that gets this request as a trial. */
 const withoutOutliers = (
   state: NodeStats.State,
   { nowMs, service }: Request,
   usable: ReadonlyArray<NodeView>
-): { readonly open: ReadonlyArray<NodeView>; readonly due: NodeView | undefined } => {
-  const outlierOf = (view: NodeView) => NodeStats.trackOf(state, view.info.node, service)?.outlier
-  const isFailing = (view: NodeView) => (outlierOf(view)?.times ?? 0) > 0
-  if (!usable.some(isFailing)) return { due: undefined, open: usable }
+): { readonly eligible: ReadonlyArray<NodeView>; readonly due: NodeView | undefined } => {
+  const outlierOf = (view: NodeView) => NodeStats.statsOf(state, view.info.node, service)?.outlier
+  const isFailing = (view: NodeView) => (outlierOf(view)?.ejections ?? 0) > 0
+  if (!usable.some(isFailing)) return { due: undefined, eligible: usable }
   const failing = usable.filter(isFailing)
   const untilMs = (view: NodeView) => outlierOf(view)!.untilMs
-  const left = new Set(
+  const ejected = new Set(
     failing
-      .filter((view) => Outlier.isOut(outlierOf(view)!, nowMs))
+      .filter((view) => Outlier.isEjected(outlierOf(view)!, nowMs))
       .toSorted((a, b) => untilMs(b) - untilMs(a))
       .slice(0, Math.floor(usable.length / 2))
   )
   return {
     due: failing.find((view) => Outlier.isDue(outlierOf(view)!, nowMs)),
-    open: usable.filter((view) => !left.has(view))
+    eligible: usable.filter((view) => !ejected.has(view))
   }
 }
 
@@ -159,18 +161,18 @@ const draw = (
 ): NodeView => {
   const weight = (view: NodeView) => (view === except ? 0 : view.info.capacity)
   let x = random() * views.reduce((total, view) => total + weight(view), 0)
-  // Rounding may leave a crumb of `x` after the last one.
+  // Rounding errors may keep `x` from going negative, hence the fallback.
   return views.find((view) => (x -= weight(view)) < 0) ?? views.findLast((view) => view !== except)!
 }
 
 const mean = (values: ReadonlyArray<number>) => values.reduce((a, b) => a + b, 0) / values.length
 
-const none = (state: NodeStats.State, request: Choosing): Choice => {
+const none = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { candidates, nowMs, service } = request
   const freeInMs = ({ info }: NodeView) =>
-    (NodeStats.trackOf(state, info.node, service)?.coolUntilMs ?? nowMs) - nowMs
-  const words = (view: NodeView): string => {
-    switch (obstacle(state, request, view)!) {
+    (NodeStats.statsOf(state, info.node, service)?.overloadedUntilMs ?? nowMs) - nowMs
+  const explain = (view: NodeView): string => {
+    switch (skipReason(state, request, view)!) {
       case "excluded":
         return "was tried already"
       case "state":
@@ -183,10 +185,10 @@ const none = (state: NodeStats.State, request: Choosing): Choice => {
         return `is full for another ${Math.ceil(freeInMs(view))} ms`
     }
   }
-  const full = candidates.filter((view) => obstacle(state, request, view) === "full")
+  const full = candidates.filter((view) => skipReason(state, request, view) === "full")
   return {
     _tag: "None",
-    tried: candidates.map((view) => ({ node: view.info.node, why: words(view) })),
+    tried: candidates.map((view) => ({ node: view.info.node, why: explain(view) })),
     retryAfterMs: full.length === 0 ? undefined : Math.min(...full.map(freeInMs))
   }
 }
