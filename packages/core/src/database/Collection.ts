@@ -29,7 +29,7 @@ import { make as makeClient } from "./internal/collectionClient.ts"
 import type { PathTo } from "./TypedPath.ts"
 
 /**
- * What a field may be encoded as. The types of Effect that are none of these have a schema that is:
+ * The types that a field may be encoded as. Other Effect types need a schema that encodes to one of these:
  * `DateTimeUtcFromDate` for a `DateTime.Utc`, `OptionFromOptionalKey` for an `Option`.
  *
  * @category models
@@ -46,8 +46,8 @@ export type Storable =
   | { readonly [field: string]: Storable | undefined }
 
 /**
- * The schema of documents. It needs no services, and its `_id` is stored as it is: it may have a
- * brand and checks, but no transformation.
+ * The schema of a collection's documents. It must not require services. `_id` may have a brand and checks,
+ * but no transformation.
  *
  * @category models
  * @since 0.1.0
@@ -58,8 +58,8 @@ export type DocumentSchema = Schema.Codec<
 >
 
 /**
- * One to four paths of documents as they are stored. `unique`: no two documents have the same
- * values there; those that have none of them do not count.
+ * An index on one to four paths of the encoded document. With `unique`, no two documents may have the same
+ * values at these paths; documents that lack all of the paths are exempt.
  *
  * @category models
  * @since 0.1.0
@@ -78,15 +78,15 @@ export interface Options<S extends DocumentSchema> {
   readonly document: S & NeverUndefined<S["Encoded"]>
   /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
-  /** A field that holds a date. A document is gone once that time of the log has come. */
+  /** A date field. A document expires when the replicated log's time reaches that date. */
   readonly expires?: PathTo<S["Encoded"], Date | null>
   /** Default: no limit but the database's own. */
   readonly documentsMax?: number
-  /** Canonical sizes of documents and index entries. Default: no limit but the database's own. */
+  /** Counts documents and index entries in their canonical encoding. Default: only the database's limit. */
   readonly bytesMax?: number
 }
 
-/** What a collection is, apart from its documents. @category models @since 0.1.0 */
+/** The name, schema, indexes and limits of a collection. @category models @since 0.1.0 */
 export interface Definition<S extends DocumentSchema> {
   readonly collection: string
   readonly document: S
@@ -96,7 +96,7 @@ export interface Definition<S extends DocumentSchema> {
   readonly bytesMax?: number
 }
 
-/** The class that `make` gives: nobody makes an instance of it. @category models @since 0.1.0 */
+/** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
 export interface Collection<Name extends string, S extends DocumentSchema> extends Definition<S> {
   new (_: never): {}
   readonly collection: Name
@@ -108,7 +108,12 @@ export type Any = Collection<string, DocumentSchema>
 /** A document of a collection. @category models @since 0.1.0 */
 export type Type<C extends Any> = C["document"]["Type"]
 
-/** A document as it is stored: what filters, sorts and updates speak of. @category models @since 0.1.0 */
+/**
+ * A document as it is stored. Filters, sorts and updates refer to this form.
+ *
+ * @category models
+ * @since 0.1.0
+ */
 export type Encoded<C extends Any> = C["document"]["Encoded"]
 
 /** @category models @since 0.1.0 */
@@ -126,14 +131,14 @@ export const make = <const Name extends string, S extends DocumentSchema>(
   name: Name,
   options: Options<S>
 ): Collection<Name, S> => {
-  // Without types nothing may come. Its first use tells what is missing.
+  // JavaScript callers may omit `options`. `over` then reports the missing schema.
   const { indexes = [], ...rest } = options ?? {}
   return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
 }
 
 /**
- * The collection in `documents`: those of a node (`Database.documents`) or of a client
- * (`Client.documents`). Asks for nothing by itself. `defaults` hold for each of its reads and watches.
+ * Returns a typed client for the collection, on top of `Database.documents` (on a node) or
+ * `Client.documents`. Sends no request. `defaults` apply to every read and watch of that client.
  *
  * @category constructors
  * @since 0.1.0
@@ -169,7 +174,7 @@ export const arbitrary = <S extends DocumentSchema>(
   return Arbitrary.filterMap(generated, ({ _id, document }) => {
     const encoded = Option.filter(encode(document), isStorable)
     if (Option.isSome(encoded)) return Result.succeed(document)
-    // Small documents begin with an empty _id, which is no reason to try another.
+    // Small generated documents have an empty _id. Give them a valid one instead of discarding them.
     const named = Option.map(encode(document), (fields) => ({ ...fields, _id }))
     return Result.fromOption(Option.flatMap(Option.filter(named, isStorable), decode), constVoid)
   })
@@ -178,7 +183,7 @@ export const arbitrary = <S extends DocumentSchema>(
 const isStorable = ({ _id, ...fields }: { readonly _id: string }) =>
   Canonical.isId(_id) && Canonical.of(fields)._tag === "Canonical"
 
-// An `undefined` is not stored, so a field that must be there would be missing when it is read.
+// `undefined` is not stored, so a required field with that value would be missing when read back.
 type NeverUndefined<E> = [Undefinable<E>] extends [never]
   ? unknown
   : { readonly "use Schema.optional, since undefined cannot be stored": Undefinable<E> }

@@ -1,4 +1,4 @@
-/** What can be done with a typed collection. */
+/** The interface of a typed collection: reads, writes, watches and their options. */
 import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import type * as Stream from "effect/Stream"
@@ -28,8 +28,8 @@ import type {
 import type { IncOf, OptionalPath, SetOf } from "./TypedPath.ts"
 
 /**
- * A document as its schema makes it: fields with a default may be left out. So may `_id`, which is
- * then a new ULID.
+ * The input of the schema's constructor: fields with a default may be omitted. If `_id` is omitted, the
+ * document gets a new ULID.
  *
  * @category models
  * @since 0.1.0
@@ -38,16 +38,16 @@ export type NewDocument<S extends DocumentSchema> = WithoutId<S["~type.make.in"]
   readonly _id?: S["Type"]["_id"]
 }
 
-/** A document as its schema makes it, with its `_id`. @category models @since 0.1.0 */
+/** The input of the schema's constructor, with a required `_id`. @category models @since 0.1.0 */
 export type MadeDocument<S extends DocumentSchema> = S["~type.make.in"] & {
   readonly _id: S["Type"]["_id"]
 }
 
 /**
- * Asks for documents by the fields that are stored, which are those of the schema's encoded side.
+ * A query on the stored fields, that is, on the encoded side of the schema.
  *
  * - `filter`: default all.
- * - `sort`: paths, each `1` (ascending) or `-1`; `_id` decides between equals. Default by `_id`.
+ * - `sort`: paths, each `1` (ascending) or `-1`; `_id` breaks ties. Default by `_id`.
  *
  * @category models
  * @since 0.1.0
@@ -58,12 +58,12 @@ export interface QueryOf<Encoded> {
 }
 
 /**
- * Changes fields under dotted paths and leaves all others as they are, also those that the schema
- * does not know. Values are those that are stored, of the schema's encoded side.
+ * Changes the fields at the given dotted paths. All other fields are kept, including those that the schema
+ * does not declare. Values are in their encoded form.
  *
- * - `set`: objects on the way are created. A list is addressed by position: `lines.0.amount`.
- * - `unset`: removes a field. Only what the schema lets a document lack.
- * - `inc`: adds to a number; one that is missing starts at 0.
+ * - `set`: creates missing parent objects. Array elements are addressed by position: `lines.0.amount`.
+ * - `unset`: removes an optional field.
+ * - `inc`: adds to a number; a missing number starts at 0.
  *
  * @category models
  * @since 0.1.0
@@ -76,7 +76,7 @@ export interface Changes<Encoded> {
 
 /** @category models @since 0.1.0 */
 export interface IfRevision {
-  /** Only if this is still the document's revision, else `RevisionMismatch`. Default: any. */
+  /** Fails with `RevisionMismatch` unless the document still has this revision. Default: no check. */
   readonly ifRev?: LogIndex | undefined
 }
 
@@ -88,7 +88,7 @@ export interface UpdateOptions extends IfRevision {
 
 /** @category models @since 0.1.0 */
 export interface DeleteAllOptions {
-  /** Deletes those of the lowest `_id`s. Default: all matches, at most 10,000. */
+  /** Deletes at most this many matches, lowest `_id` first. Default: all matches, at most 10,000. */
   readonly limit?: number | undefined
 }
 
@@ -130,8 +130,8 @@ export interface WatchOptions<Encoded> extends Decoding {
 }
 
 /**
- * The writes of a collection as values, for a batch over several collections: all or nothing, at
- * most 100, each sees the earlier ones.
+ * Builds writes without executing them, for a batch that may span collections. A batch is atomic, has at
+ * most 100 operations, and each operation sees the effects of the earlier ones.
  *
  * ```ts
  * yield* documents.execute({
@@ -143,7 +143,7 @@ export interface WatchOptions<Encoded> extends Decoding {
  * })
  * ```
  *
- * Each fails with `InvalidDocument` if what is to be written does not fit the schema.
+ * An operation fails with `InvalidDocument` if its values do not fit the schema.
  *
  * @category models
  * @since 0.1.0
@@ -158,10 +158,10 @@ export interface Operations<S extends DocumentSchema> {
     options?: UpdateOptions
   ) => Effect.Effect<typeof UpdateDocument.Type, InvalidDocument>
   /**
-   * As `CollectionClient.replace`, but it is one update that knows nothing of what is stored: an
-   * object that becomes empty loses fields that the schema does not name. Where something else than
-   * an object is stored, it is refused with `InvalidDocument`: delete that field by an earlier
-   * operation of the batch (`UpdateDocument` with `unset`).
+   * Like `CollectionClient.replace`, but as a single update that does not read the stored document. So a
+   * nested object that becomes empty also loses the fields that the schema does not declare. If the schema
+   * has an object where another type is stored, the update fails with `InvalidDocument`: delete that field
+   * earlier in the batch (`UpdateDocument` with `unset`).
    */
   readonly replace: (
     document: MadeDocument<S>,
@@ -178,28 +178,27 @@ export interface Operations<S extends DocumentSchema> {
 }
 
 /**
- * A typed collection, over documents that fail with `E` in addition to their own errors.
+ * A typed collection. `E` is the additional error type of the underlying `Documents`.
  *
- * What is written is made and encoded by the schema first, so a value that does not fit fails with
- * `InvalidDocument` and its path before anything is proposed. What is read is decoded; `get` of a document
- * that does not fit fails with `DocumentDecodeError`, and other reads name it and give the rest.
+ * Writes are validated and encoded with the schema first: an invalid value fails with `InvalidDocument` and
+ * its path before it reaches the log. Reads are decoded. If a stored document does not fit the schema,
+ * `get` fails with `DocumentDecodeError`; other reads report that document and return the rest.
  *
  * **Gotchas**
  *
- * A `Date` or `Uint8Array` in a document may be the one that this node keeps. Do not change it in
- * place.
+ * A `Date` or `Uint8Array` in a document may be shared with this node's replica. Do not mutate it.
  *
  * @category models
  * @since 0.1.0
  */
 export interface CollectionClient<S extends DocumentSchema, E = never> {
   /**
-   * Creates the collection, and those of its indexes that it has not. May be repeated, by several
-   * nodes at once too. Nothing is ever dropped or changed. If the collection exists with another `expires`
-   * or other limits, it fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either
-   * message lists every difference.
+   * Creates the collection and any missing indexes. Safe to repeat, even from several nodes at once. Never
+   * drops or changes anything. If the collection exists with a different `expires` or different limits,
+   * fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either message lists every
+   * difference.
    *
-   * Not atomic: what was created before a failure stays, and the next call goes on.
+   * Not atomic: after a failure, the next call creates what is still missing.
    */
   readonly create: Effect.Effect<void, WriteError | E>
 
@@ -207,11 +206,11 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
   readonly drop: Effect.Effect<Written, WriteError | E>
 
   /**
-   * `DuplicateKey` if there is a document with its `_id`, or with a key of a unique index.
+   * Fails with `DuplicateKey` if the `_id`, or a key of a unique index, is already taken.
    *
-   * With an `idempotencyKey`, a repeat must make the same document, or it is refused with
-   * `IdempotencyKeyReused`: pass a value for each default that varies, as the time or a random id
-   * does. Only `_id` may be left out.
+   * A retry with the same `idempotencyKey` must produce the same document, or it fails with
+   * `IdempotencyKeyReused`. So pass a value for each field whose default varies, such as a timestamp or a
+   * random id. Only `_id` may be omitted.
    */
   readonly add: (
     document: NewDocument<S>,
@@ -219,13 +218,13 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
   ) => Effect.Effect<Added<S>, WriteError | E>
 
   /**
-   * Adds documents in order, and gives their number: in batches of up to 100 and 512 KiB, each all
-   * or nothing. All are checked against the schema before the first is written.
+   * Adds documents in order and returns their count. All are validated first, then written in atomic
+   * batches of up to 100 documents and 512 KiB.
    *
-   * It is not atomic as a whole: `AddAllFailed` says how many were added. With an
-   * `idempotencyKey`, the same call again goes on where it failed, and adds none twice; as with
-   * `add`, defaults that vary need values. To the key is added `/` and the number of the batch: all
-   * of it has at most 128 bytes.
+   * The call as a whole is not atomic: `AddAllFailed` reports how many were added. A retry with the same
+   * `idempotencyKey` resumes after the failure and adds no document twice; as with `add`, defaults that
+   * vary need values. Each batch uses the key `<idempotencyKey>/<batch number>`, which must fit into 128
+   * bytes.
    */
   readonly addAll: (
     documents: Iterable<NewDocument<S>>,
@@ -238,39 +237,38 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
     options?: ReadOptions
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, ReadError | DocumentDecodeError | E>
 
-  /** One page. `next`, if there is more, is the `cursor` of the next one. `undecodable` names what was left out. */
+  /** Reads one page. Pass `next` as `cursor` for the next page. `undecodable` lists skipped documents. */
   readonly read: (
     query?: QueryOf<S["Encoded"]>,
     options?: PageOptions & Decoding
   ) => Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
 
   /**
-   * All pages, one read at a time as they are consumed; `limit` is the size of a page. With
-   * `mode: "snapshot"` all are of one version, and a consumer that rests for 60 s gets
-   * `CursorExpired`.
+   * Streams all matches, reading pages on demand; `limit` is the page size. With `mode: "snapshot"` all
+   * pages show one version, and a consumer that is idle for 60 s gets `CursorExpired`.
    */
   readonly stream: (
     query?: QueryOf<S["Encoded"]>,
     options?: PageOptions & Decoding
   ) => Stream.Stream<Found<S["Type"]>, ReadError | DocumentDecodeError | E>
 
-  /** How many documents match. Default: how many there are. */
+  /** Counts the matching documents, or all documents if there is no filter. */
   readonly count: (
     filter?: FilterOf<S["Encoded"]>,
     options?: ReadOptions
   ) => Effect.Effect<number, ReadError | E>
 
-  /** Whether an index is used for a query, and how many documents are looked at. */
+  /** Reports whether a query uses an index, and how many documents it examines. */
   readonly explain: (
     query?: QueryOf<S["Encoded"]>,
     options?: ReadOptions
   ) => Effect.Effect<Explained, ReadError | E>
 
   /**
-   * Changes some fields, in one step: two updates of the same document never lose each other's.
+   * Changes some fields atomically: concurrent updates of a document do not lose each other's changes.
    *
-   * Values are checked against the schema of their field. What depends on several fields at once
-   * is not; with `upsert`, the document that may be added is checked as a whole.
+   * Each value is validated against the schema of its field. Checks that span several fields are not run,
+   * except on the document that an `upsert` would add.
    */
   readonly update: (
     id: S["Type"]["_id"],
@@ -279,15 +277,16 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
   ) => Effect.Effect<Written, WriteError | E>
 
   /**
-   * Makes all that the schema names as in `document`: what that lacks is removed. Fields that the
-   * schema does not name stay, so an older release does not undo what a newer one has added; only
-   * lists, and what may be of several kinds, are replaced as a whole.
+   * Sets every field that the schema declares to its value in `document`, or removes the field if
+   * `document` lacks it. Undeclared fields are kept, so an older release does not erase what a newer one
+   * added. Arrays and unions are replaced as a whole.
    *
-   * An object that becomes empty is read first, for what has to stay in it. Where something else
-   * than an object is stored, the update is refused, and a second one replaces that as a whole,
-   * under the key `<idempotencyKey>/whole` if there is one.
+   * If a nested object becomes empty, the stored document is read first to preserve that object's
+   * undeclared fields. If the schema has an object where another type is stored, the first update is
+   * rejected and a second one replaces the whole value, under the key `<idempotencyKey>/whole` if a key was
+   * given.
    *
-   * Use `ifRev` for a document that was read and changed, or another's change may be lost.
+   * For read-modify-write, use `ifRev`, or a concurrent change may be lost.
    */
   readonly replace: (
     document: MadeDocument<S>,
@@ -300,19 +299,19 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
     options?: IfRevision & WriteOptions
   ) => Effect.Effect<Written, WriteError | E>
 
-  /** Deletes what matches, all or nothing. `TooManyMatches` if that is more than 10,000. */
+  /** Deletes the matches atomically. Fails with `TooManyMatches` if there are more than 10,000. */
   readonly deleteAll: (
     filter: FilterOf<S["Encoded"]>,
     options?: DeleteAllOptions & WriteOptions
   ) => Effect.Effect<Written, WriteError | E>
 
   /**
-   * What happens to the collection, in the order of the log. Ends only by failing.
+   * Streams the collection's changes in log order. Ends only by failing.
    *
-   * An event whose document does not fit the schema is left out (`onUndecodable`), so what was built
-   * from earlier ones keeps the document as it was; a `left` comes without `after`. The `resume` of
-   * its `DocumentDecodeError` is after it; that of an `initial` event has none, since the start has no
-   * tokens. A `before` that does not fit is left out.
+   * An event whose document does not fit the schema is skipped (see `onUndecodable`), so the consumer keeps
+   * its previous version of that document. A `left` event is still delivered, without `after`.
+   * `DocumentDecodeError.resume` resumes after the bad event; it is absent for `initial` events, which have
+   * no tokens. A `before` that does not fit is omitted.
    */
   readonly watch: (
     options?: WatchOptions<S["Encoded"]>
@@ -326,5 +325,5 @@ export interface Added<S extends DocumentSchema> extends Written {
   readonly id: S["Type"]["_id"]
 }
 
-// Of each member: a union of documents stays one.
+// Distributes over a union, which a plain `Omit` would collapse.
 type WithoutId<D> = D extends unknown ? Omit<D, "_id"> : never

@@ -1,4 +1,4 @@
-/** What can go wrong with a typed collection, besides what goes wrong with any. */
+/** The errors that typed collections add to those of `DatabaseError.ts`. */
 import * as Data from "effect/Data"
 import * as Schema from "effect/Schema"
 import { LogIndex } from "@distri/store/value/LogIndex"
@@ -6,11 +6,11 @@ import type { WriteError } from "./DatabaseError.ts"
 import { ResumeToken } from "./Documents.ts"
 
 /**
- * A stored document does not fit the schema of its collection: it was written without it, or under
- * another one. `documents.get`, `documents.read` and `documents.watch` still give it as it is.
+ * A stored document does not fit its collection's schema, because it was written untyped or with another
+ * schema. `documents.get`, `documents.read` and `documents.watch` still return it.
  *
- * `version`: the entry of its last change. `resume`: only of a change that is watched; a watch that
- * is started from there goes on after it.
+ * `version`: the log index of its last change. `resume`: set only by a watch; a token to resume after the
+ * change.
  *
  * @category errors
  * @since 0.1.0
@@ -32,10 +32,10 @@ export class DocumentDecodeError extends Schema.TaggedError<DocumentDecodeError>
 }
 
 /**
- * `addAll` stopped. The first `added` documents are stored, and none of those that come after,
- * unless `reason` is `Ambiguous`: then the next up to 100 may be.
+ * `addAll` failed part-way. Exactly the first `added` documents are stored. If `reason` is `Ambiguous`, the
+ * next batch of up to 100 may be stored too.
  *
- * `position`: of the document that was refused, counted from 0, if it was one.
+ * `position`: the zero-based index of the rejected document, if a document caused the failure.
  *
  * @category errors
  * @since 0.1.0

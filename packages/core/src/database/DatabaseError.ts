@@ -25,8 +25,8 @@ export class DatabaseFull extends Schema.TaggedError<DatabaseFull>()("DatabaseFu
 }
 
 /**
- * A snapshot cursor is gone: its node stopped, or it was not used for 60 s, or it rested
- * when another needed its room. Read from the start.
+ * The snapshot of a cursor is gone: its node stopped, or the cursor was idle for 60 s, or it was evicted to
+ * make room. Restart the read.
  *
  * @category errors
  * @since 0.1.0
@@ -52,8 +52,8 @@ export class CursorElsewhere extends Schema.TaggedError<CursorElsewhere>()("Curs
 }
 
 /**
- * No node remembers the changes since the token; the oldest that this one has come after `oldest`.
- * Watch from the start.
+ * The changes after the token are no longer buffered: this node's buffer starts at version `oldest`. Watch
+ * from the start.
  *
  * @category errors
  * @since 0.1.0
@@ -62,11 +62,11 @@ export class ResumeExpired extends Schema.TaggedError<ResumeExpired>()("ResumeEx
   oldest: Schema.Natural
 }) {
   override get message() {
-    return `changes are remembered from version ${this.oldest} on, which is after the token; watch from "start"`
+    return `changes are buffered from version ${this.oldest} on, which is after the token; watch from "start"`
   }
 }
 
-/** The token is no token, or of another cloud or collection. @category errors @since 0.1.0 */
+/** The token is malformed, or belongs to another cloud or collection. @category errors @since 0.1.0 */
 export class ResumeInvalid extends Schema.TaggedError<ResumeInvalid>()("ResumeInvalid", {}) {
   override get message() {
     return "the token does not belong to this collection of this cloud; watch from the start"
@@ -74,8 +74,8 @@ export class ResumeInvalid extends Schema.TaggedError<ResumeInvalid>()("ResumeIn
 }
 
 /**
- * The watcher was slower than the changes, and some that it had not read are forgotten. `resume`
- * is where it stood: another node may remember more.
+ * The watcher fell behind, and changes that it had not read were evicted from the buffer. `resume` is its
+ * last position; another node may still have those changes.
  *
  * @category errors
  * @since 0.1.0
@@ -84,11 +84,16 @@ export class SlowConsumer extends Schema.TaggedError<SlowConsumer>()("SlowConsum
   resume: Schema.String
 }) {
   override get message() {
-    return "the watcher fell behind the changes that are remembered"
+    return "the watcher fell behind, and changes that it had not read are no longer buffered"
   }
 }
 
-/** The collection is gone; one of the same name is another. @category errors @since 0.1.0 */
+/**
+ * The watched collection was deleted. Recreating it does not revive the watch.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class CollectionDropped extends Schema.TaggedError<CollectionDropped>()(
   "CollectionDropped",
   { collection: Schema.String }

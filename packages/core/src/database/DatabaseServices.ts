@@ -1,13 +1,12 @@
 /**
- * The services of the document database, typed and at byte level.
+ * Defines the RPC services of the document database and their handlers.
  *
- * At byte level the data is JSON and the first parameter is the collection:
- * `sendDataWithParams(json, "AddDocument", ["catalog"])`. CreateCollection and DeleteCollection
+ * "Byte level" below describes an untyped call by name. Its data is JSON and its first parameter is the
+ * collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. CreateCollection and DeleteCollection
  * take the name as their data. Replies are JSON; a date is `{"$date": ms}` and bytes are
  * `{"$bytes": base64}`.
  *
- * Typed callers use `Client.collection` and `Client.documents`, which stand on `Execute`,
- * `ReadCollection`, `GetDocument`, `CountDocuments`, `ExplainQuery` and `Watch`.
+ * Typed callers use `Client.collection` and `Client.documents`, which call these services.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -29,7 +28,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
 import { DescribeError, ReadError, WriteError } from "./DatabaseError.ts"
 import { Consistency, Description } from "./Documents.ts"
-import { forCallers } from "./internal/systemCollections.ts"
+import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
@@ -38,7 +37,7 @@ import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 import { Watch } from "./WatchService.ts"
 
-/** A command has at most 900 KiB; larger data would only keep the processor busy. */
+/** A command has at most 900 KiB, so decoding a larger body would waste CPU time. */
 const bodyBytesMax = 1024 * 1024
 
 /** Commands of one `ExecuteAll`. */
@@ -52,8 +51,8 @@ const read = {
   error: ReadError,
   access: "database",
   repeat: "read",
-  // While the log has no leader, most that run only wait for one, and those that need not wait
-  // would queue behind them. How much work all are together shows in the delay of the event loop.
+  // Without a leader, most running reads only wait for one, and under a low limit the other reads would
+  // queue behind them. Real overload still shows as event loop delay.
   concurrency: 1000,
   bodyBytesMax
 } as const
@@ -65,7 +64,7 @@ const Matching = Schema.Struct({
   filter: FilterSchema,
   limit: Schema.optionalKey(Schema.Natural)
 })
-const freshness = {
+const consistencyFields = {
   consistency: Schema.optionalKey(Consistency),
   /** Milliseconds. */
   maxLag: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
@@ -75,7 +74,7 @@ const Paged = Schema.Struct({
   limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax }))),
   cursor: Schema.optionalKey(Schema.String),
   mode: Schema.optionalKey(Schema.Literals(["live", "snapshot"])),
-  ...freshness
+  ...consistencyFields
 })
 const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
 
@@ -94,20 +93,15 @@ export class CreateCollection extends Service.make("CreateCollection", {
   ...write,
   payload: Schema.Struct(creation),
   success: Changed,
-  bytes: { decode: JsonApi.creation }
+  bytes: { decode: JsonApi.decodeCreate }
 }) {}
 
-/**
- * Byte level: data is the name, as JSON text or bare.
- *
- * @category protocols
- * @since 0.1.0
- */
+/** Byte level: data is the name, bare or as JSON. @category protocols @since 0.1.0 */
 export class DeleteCollection extends Service.make("DeleteCollection", {
   ...write,
   payload: Schema.Struct({ collection: Schema.String }),
   success: Changed,
-  bytes: { decode: JsonApi.name }
+  bytes: { decode: JsonApi.decodeName }
 }) {}
 
 /**
@@ -149,19 +143,14 @@ export class DeleteDocument extends Service.make("DeleteDocument", {
   bytes: { decode: JsonApi.inCollection("filter") }
 }) {}
 
-/**
- * Opens a session of numbered writes.
- *
- * @category protocols
- * @since 0.1.0
- */
+/** Opens a session of numbered writes. @category protocols @since 0.1.0 */
 export class OpenSession extends Service.make("OpenSession", {
   ...write,
   success: Schema.String
 }) {}
 
 /**
- * Any write, also many as one (`Batch`). Byte level: data is the operation.
+ * Executes any write, including a `Batch`. Byte level: data is the operation.
  *
  * @category protocols
  * @since 0.1.0
@@ -170,13 +159,13 @@ export class Execute extends Service.make("Execute", {
   ...write,
   payload: packed(Schema.Struct({ operation: UserOperation })),
   success: Written,
-  bytes: { decode: JsonApi.operation }
+  bytes: { decode: JsonApi.decodeExecute }
 }) {}
 
 /**
- * Writes that have nothing to do with each other, sent together because they began together. Each is
- * a command as the log holds it (`@distri/store/command/CommandCodec`), numbered in an open session,
- * so that it takes effect once. The answers are in the order of the commands.
+ * Executes independent writes that the client batched into one request. Each is an encoded log command
+ * (`@distri/store/command/CommandCodec`) with a sequence number in an open session, so it takes effect
+ * once. The results are in the order of the commands.
  *
  * @category protocols
  * @since 0.1.0
@@ -190,9 +179,9 @@ export class ExecuteAll extends Service.make("ExecuteAll", {
 }) {}
 
 /**
- * One page of a query. Byte level: data is a filter or empty; parameters are the collection, a
- * limit, a cursor and a consistency, of which `""` is the default. The reply has `documents`,
- * `version`, and `next` when there is more.
+ * Reads one page of a query. Byte level: data is a filter or empty; parameters are the collection, a limit,
+ * a cursor and a consistency (`""` selects the default). The reply has `documents`, `version`, and `next`
+ * when there is more.
  *
  * @category protocols
  * @since 0.1.0
@@ -208,11 +197,11 @@ export class ReadCollection extends Service.make("ReadCollection", {
       log: Schema.optionalKey(Schema.String)
     })
   ),
-  bytes: { decode: JsonApi.paged, encode: JsonApi.page }
+  bytes: { decode: JsonApi.decodeRead, encode: JsonApi.encodePage }
 }) {}
 
 /**
- * Whether a caller hears which collections there are: whoever may read them, and all nodes, which have them.
+ * Whether a caller may see the list of collections: true for nodes and for callers with read access.
  *
  * @category predicates
  */
@@ -222,71 +211,59 @@ export const knowsCollections = (
 ): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
 
 /**
- * The document of an id, if there is one. Byte level: parameters are the collection, the id and a
- * consistency, of which `""` is the default; the id may be the data instead. The reply has
- * `document` and `rev`, or nothing.
+ * Reads a document by id. Byte level: parameters are the collection, the id and a consistency (`""` selects
+ * the default); the id may be the data instead. The reply has `document` and `rev`, or is `{}`.
  *
  * @category protocols
  * @since 0.1.0
  */
 export class GetDocument extends Service.make("GetDocument", {
   ...read,
-  payload: Schema.Struct({ collection: Schema.String, id: Schema.String, ...freshness }),
+  payload: Schema.Struct({ collection: Schema.String, id: Schema.String, ...consistencyFields }),
   success: packed(Schema.Struct({ found: Schema.optionalKey(Found) })),
-  bytes: { decode: JsonApi.one, encode: JsonApi.found }
+  bytes: { decode: JsonApi.decodeGet, encode: JsonApi.encodeFound }
 }) {}
 
 /**
- * The documents of some ids, all as of one moment: reads that have nothing to do with each other, sent
- * together because they began together. `null` where there is none. What is more than one answer holds
- * is left out at the end, and can be asked for again.
+ * Serves reads by id that the client batched into one request, all from one version. `null` marks a missing
+ * document. A reply that would be too large is truncated; the client requests the rest again.
  *
  * @category protocols
  * @since 0.1.0
  */
 export class GetDocuments extends Service.make("distri/GetDocuments", {
-  // Services of users share the names of these: one that comes later takes none that a program may have.
+  // The prefix keeps a newly added built-in service from colliding with a user's service of the same name.
   ...read,
   payload: Schema.Struct({
     collection: Schema.String,
     ids: Schema.Array(Schema.String).check(Schema.isMaxLength(idsMax)),
-    ...freshness
+    ...consistencyFields
   }),
   success: packed(Schema.Array(Schema.NullOr(Found)))
 }) {}
 
-/**
- * How many documents match.
- *
- * @category protocols
- * @since 0.1.0
- */
+/** How many documents match. @category protocols @since 0.1.0 */
 export class CountDocuments extends Service.make("CountDocuments", {
   ...read,
   payload: packed(
     Schema.Struct({
       collection: Schema.String,
       filter: Schema.optionalKey(FilterSchema),
-      ...freshness
+      ...consistencyFields
     })
   ),
   success: Schema.Natural
 }) {}
 
-/**
- * How a query is answered, and what it costs.
- *
- * @category protocols
- * @since 0.1.0
- */
+/** How a query is answered, and what it costs. @category protocols @since 0.1.0 */
 export class ExplainQuery extends Service.make("ExplainQuery", {
   ...read,
-  payload: packed(Schema.Struct({ query: Query, ...freshness })),
+  payload: packed(Schema.Struct({ query: Query, ...consistencyFields })),
   success: Explained
 }) {}
 
 /**
- * The indexes, expiry and limits of a collection. Byte level: data is the name, as JSON text or bare.
+ * The indexes, expiry and limits of a collection. Byte level: data is the name, bare or as JSON.
  *
  * @category protocols
  */
@@ -295,7 +272,7 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   payload: Schema.Struct({ collection: Schema.String }),
   success: Schema.UndefinedOr(Description),
   error: DescribeError,
-  bytes: { decode: JsonApi.name }
+  bytes: { decode: JsonApi.decodeName }
 }) {}
 
 /**
@@ -323,7 +300,7 @@ export class DatabaseServices extends RpcGroup.make(
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
       const { documents, executeAll, executeFromAfar, getAll, getNow, openSession, poll } =
-        forCallers(yield* Database)
+        hideSystemCollections(yield* Database)
 
       const execute = Effect.fnUntraced(function* (operation: Operation) {
         const idempotencyKey = yield* keyAsSent
@@ -332,7 +309,7 @@ export class DatabaseServices extends RpcGroup.make(
           timeout: yield* timeLeft
         }).pipe(
           Effect.tapErrorTag("Unavailable", redirectUnavailable),
-          // Without a key no other node could tell it from another write.
+          // Without a key, another node could not deduplicate the retry.
           Effect.tapErrorTag("Ambiguous", () =>
             idempotencyKey === undefined ? Effect.void : redirectAmbiguous
           )
@@ -348,7 +325,7 @@ export class DatabaseServices extends RpcGroup.make(
           changedOne(JsonApi.replacement(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: () =>
-          Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (asked) => openSession(...asked)).pipe(
+          Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (args) => openSession(...args)).pipe(
             Effect.tapErrorTag("Unavailable", redirectUnavailable),
             Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
           ),
@@ -357,10 +334,10 @@ export class DatabaseServices extends RpcGroup.make(
           function* ({ commands }) {
             const results = yield* executeAll(commands, yield* timeLeft)
             const answers = results.map(Result.merge)
-            const elsewhere = answers.find((answer) => answer._tag === "Unavailable")
-            // What took effect here takes effect once, and is told again there.
+            const unavailable = answers.find((answer) => answer._tag === "Unavailable")
+            // Redirecting is safe: the next node deduplicates the writes that took effect here.
             const started = answers.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
-            if (elsewhere !== undefined) yield* redirectUnavailable(elsewhere, started)
+            if (unavailable !== undefined) yield* redirectUnavailable(unavailable, started)
             if (answers.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
             return answers
           },
@@ -391,7 +368,7 @@ export class DatabaseServices extends RpcGroup.make(
   )
 }
 
-/** Its caller asks again under this one, and its session is called so. */
+/** The idempotency key as the caller sent it. Retries reuse it, and `OpenSession` uses it as the id. */
 const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
 )

@@ -1,8 +1,8 @@
 /**
- * Everything that can be asked about documents, without types.
+ * The untyped interface of the database: reads, writes and watches.
  *
- * A node answers from its own copy (`Database.documents`), a client by asking a node
- * (`Client.documents`). Typed collections stand on either (`Collection.over`).
+ * `Database.documents` implements it on a node's own replica, `Client.documents` by calling a node.
+ * `Collection.over` builds a typed collection on either.
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
@@ -17,14 +17,14 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DescribeError, ReadError, WatchError, WriteError } from "./DatabaseError.ts"
 
 /**
- * How new a read is.
+ * How up to date a read must be.
  *
- * - `linearizable`: it sees every write that was acknowledged to anyone before it began. Asks the
- *   leader, so it fails without one.
- * - `session`: it sees what this caller wrote and read before.
- * - `bounded`: it sees every write that was acknowledged more than `maxLag` before it began. Asks the
- *   leader once in that time, for all who read.
- * - `local`: whatever the node has.
+ * - `linearizable`: sees every write that was acknowledged before the read began. Contacts the leader, so
+ *   it fails without one.
+ * - `session`: sees what this caller wrote and read before.
+ * - `bounded`: sees every write that was acknowledged more than `maxLag` before the read began. The node
+ *   contacts the leader once per `maxLag`, for all readers together.
+ * - `local`: sees whatever the node has applied.
  *
  * @category models
  * @since 0.1.0
@@ -39,11 +39,11 @@ export type Consistency = typeof Consistency.Type
  */
 export interface WriteOptions {
   /**
-   * Repeats under one key take effect once, and get the first answer. They must be the same: a
-   * default of a schema that varies, such as the time, needs the same value. Default: a new one.
+   * Writes with the same key take effect once, and all return the first result. They must be identical,
+   * including schema defaults that vary, such as a timestamp. Default: a new key.
    */
   readonly idempotencyKey?: string | undefined
-  /** Default 10 s. What is not known by then is `Ambiguous`. */
+  /** Default 10 s. If the outcome is still unknown by then, the write fails with `Ambiguous`. */
   readonly timeout?: Duration.Input | undefined
 }
 
@@ -55,8 +55,8 @@ export interface ReadOptions {
   /** Default `linearizable`. */
   readonly consistency?: Consistency | undefined
   /**
-   * With `bounded`: how old the answer may be. Default 5 s. A node that has asked the log within this
-   * time answers at once. Less means more questions to the leader, and none is older than a question.
+   * With `bounded`: how stale the result may be. Default 5 s. A node that has synchronized with the leader
+   * within this time replies at once. A smaller value means more requests to the leader.
    */
   readonly maxLag?: Duration.Input | undefined
   /** Default 10 s. */
@@ -79,7 +79,7 @@ export interface PageOptions extends ReadOptions {
   readonly mode?: "live" | "snapshot" | undefined
 }
 
-/** A document with the entry of its last change. @category models @since 0.1.0 */
+/** A document with its revision: the log index of its last change. @category models @since 0.1.0 */
 export interface Found<D = Fields> {
   readonly document: D
   readonly rev: LogIndex
@@ -95,7 +95,7 @@ export interface Page<D = Fields> {
 }
 
 /**
- * A place in the changes of a cloud; the same on every node. As text it is opaque.
+ * An opaque position in the stream of changes. It is valid on every node of the cloud.
  *
  * @category models
  * @since 0.1.0
@@ -105,15 +105,15 @@ export const ResumeToken = Schema.String.pipe(Schema.brand("ResumeToken"))
 export type ResumeToken = typeof ResumeToken.Type
 
 /**
- * One thing that happened to what a watch looks at.
+ * An event of a watch.
  *
- * - `initial`: the document was there at the start (`from: "start"`).
- * - `entered`: it matches now and did not before; `changed`: it matches as it did; `left`: it
- *   matches no longer. `cause` says what happened to the document itself.
- * - `ready`: all of the start was delivered; what follows are changes. Its token resumes from here.
+ * - `initial`: the document existed when the watch began (`from: "start"`).
+ * - `entered`: the document now matches the filter and did not before; `changed`: it still matches; `left`:
+ *   it no longer matches. `cause` is what happened to the document itself.
+ * - `ready`: all `initial` events were delivered, and changes follow.
  *
- * `token`: resume after this event. Deliveries repeat at most what came after the last token that
- * the consumer kept.
+ * `token` resumes after this event. A resumed watch repeats at most the events after the last token that
+ * the consumer saved.
  *
  * @category models
  * @since 0.1.0
@@ -125,7 +125,7 @@ export type ChangeEvent<D = Fields> =
       readonly kind: "entered" | "changed" | "left"
       readonly cause: "added" | "updated" | "deleted" | "expired"
       readonly id: string
-      /** The entry of the change. */
+      /** The log index of the change. */
       readonly version: LogIndex
       readonly before?: D
       /** Absent when the document is gone. */
@@ -182,15 +182,15 @@ export interface Documents<E = never> {
     options?: ReadOptions
   ) => Effect.Effect<number, ReadError | E>
 
-  /** How a query is answered, and what that costs on this copy. */
+  /** Reports the plan of a query and its cost. */
   readonly explain: (query: Query, options?: ReadOptions) => Effect.Effect<Explained, ReadError | E>
 
-  /** How a collection is defined. Absent or `undefined`: the nodes are of a release that cannot say. */
+  /** Returns a collection's definition. Absent or `undefined` if the nodes' release lacks this call. */
   readonly describe?: (
     collection: string,
     options?: Pick<ReadOptions, "timeout">
   ) => Effect.Effect<Description | undefined, DescribeError | E>
 
-  /** What happens to a collection, in the order of the log. Never ends by itself. */
+  /** Streams a collection's changes in log order. Ends only by failing. */
   readonly watch: (spec: WatchSpec) => Stream.Stream<ChangeEvent, WatchError | E>
 }

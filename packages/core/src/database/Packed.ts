@@ -1,6 +1,6 @@
 /**
- * Carries values of the database over the wire: as one `Uint8Array`, in which dates and bytes stay
- * what they are. See `@distri/store/value/Packed` for the form.
+ * Encodes database values for the wire as one `Uint8Array`, preserving dates and bytes.
+ * `@distri/store/value/Packed` defines the format.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -11,7 +11,7 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 
 /**
- * What `schema` describes, packed. Its encoded form is a value of the database.
+ * Wraps `schema` so that it encodes to packed bytes. The encoded type of `schema` must be storable.
  *
  * @category schemas
  * @since 0.1.0
@@ -32,7 +32,7 @@ export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8A
             )
       }),
       encode: SchemaGetter.transformEffect((value: unknown, options) => {
-        const issue = lossOf(value, 0)
+        const issue = encodingIssue(value, 0)
         return issue === undefined
           ? Effect.succeed(Packed.encode(value as Value))
           : Effect.fail(new SchemaIssue.InvalidValue({ message: issue }, value, options))
@@ -41,14 +41,14 @@ export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8A
     Schema.decodeTo(schema as unknown as Schema.Codec<T, unknown>)
   )
 
-/** Levels of a document in an operation of a batch, and some to spare. */
+/** Enough for the deepest document inside an operation inside a batch, with a margin. */
 const depthMax = 128
 
 /**
- * What would arrive as something else, or not at all. A member that is `undefined` is left out on
- * purpose, as in every object.
+ * Describes the first part of `value` that would not survive encoding, if any. Properties that are
+ * `undefined` are dropped on purpose.
  */
-const lossOf = (value: unknown, depth: number): string | undefined => {
+const encodingIssue = (value: unknown, depth: number): string | undefined => {
   switch (typeof value) {
     case "string":
     case "boolean":
@@ -58,11 +58,11 @@ const lossOf = (value: unknown, depth: number): string | undefined => {
     case "object":
       if (value === null || value instanceof Uint8Array) return undefined
       if (depth > depthMax) return `more than ${depthMax} levels`
-      if (Array.isArray(value)) return lossIn(Array.from(value), depth)
+      if (Array.isArray(value)) return firstIssue(Array.from(value), depth)
       if (isDate(value))
         return Number.isFinite(value.getTime()) ? undefined : "a date that is not valid"
       if (!isPlain(value)) return "an object that is not plain"
-      return lossIn(
+      return firstIssue(
         Object.values(value).filter((member) => member !== undefined),
         depth
       )
@@ -71,9 +71,9 @@ const lossOf = (value: unknown, depth: number): string | undefined => {
   }
 }
 
-const lossIn = (members: ReadonlyArray<unknown>, depth: number): string | undefined => {
+const firstIssue = (members: ReadonlyArray<unknown>, depth: number): string | undefined => {
   for (const member of members) {
-    const issue = lossOf(member, depth + 1)
+    const issue = encodingIssue(member, depth + 1)
     if (issue !== undefined) return issue
   }
   return undefined

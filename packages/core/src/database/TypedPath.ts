@@ -1,16 +1,15 @@
 /**
- * The paths of a document by which an update addresses a field, and what stands there.
+ * Types for the dotted paths that an update uses to address a field, and for the values at those paths.
  *
- * They differ from the paths of filters and indexes, which pass through lists: an update names the
- * one place that it changes, so a list is addressed by position, as in `lines.0.amount`. Four
- * levels are typed; what lies deeper is changed by setting the object above it. Below a record of
- * objects any path goes, since its names may be anything: what is set there is only checked when
- * the update is made.
+ * A filter or index path reaches all elements of an array. An update changes one element, so its path
+ * includes the position, as in `lines.0.amount`. Four levels are typed; to change a deeper field, set its
+ * parent object. Inside a record of objects any path compiles, because the keys are arbitrary; such values
+ * are only validated at run time.
  */
 
 type Leaf = null | undefined | boolean | number | string | Date | Uint8Array
 
-type Below = [never, 0, 1, 2, 3]
+type Decrement = [never, 0, 1, 2, 3]
 
 /**
  * @category models
@@ -21,15 +20,15 @@ export type FieldPath<E, Depth extends number = 4> = Depth extends 0
   : E extends Leaf
     ? never
     : E extends ReadonlyArray<infer Item>
-      ? `${number}` | `${number}.${FieldPath<Item, Below[Depth]>}`
+      ? `${number}` | `${number}.${FieldPath<Item, Decrement[Depth]>}`
       : string extends keyof E
         ? string
         : {
-            [K in keyof E & string]-?: K | `${K}.${FieldPath<E[K], Below[Depth]>}`
+            [K in keyof E & string]-?: K | `${K}.${FieldPath<E[K], Decrement[Depth]>}`
           }[keyof E & string]
 
 /**
- * What stands at a path; with `undefined` where it may be missing.
+ * The type of the value at path `P`. Includes `undefined` if the field is optional.
  *
  * @category models
  * @since 0.1.0
@@ -41,7 +40,7 @@ export type FieldValue<E, P extends string> = E extends Leaf
     : Child<E, P>
 
 /**
- * The paths where something of `T` stands, or where it may be missing.
+ * The paths of fields of type `T`, whether required or optional.
  *
  * @category models
  * @since 0.1.0
@@ -51,7 +50,7 @@ export type PathTo<E, T> = {
 }[FieldPath<E>]
 
 /**
- * The paths of what a document may lack.
+ * The paths of optional fields.
  *
  * @category models
  * @since 0.1.0
@@ -81,11 +80,11 @@ export type IncOf<E> = ByPath<{ [P in PathTo<E, number>]: number }>
 type ByPath<Values> = {
   readonly [P in keyof Values & string as IsPattern<P> extends true ? never : P]?: Values[P]
 } & {
-  // An index signature is optional by itself; with a question mark it would take undefined.
+  // An index signature is already optional; adding `?` would make it accept `undefined`.
   readonly [P in keyof Values & string as IsPattern<P> extends true ? P : never]: Values[P]
 }
 
-/** Whether it stands for many paths, as `lines.${number}` does. */
+/** Whether `Path` is a template that matches many paths, such as `lines.${number}`. */
 type IsPattern<Path extends string> = {} extends Record<Path, 1> ? true : false
 
 type Child<E, Name extends string> =
@@ -99,5 +98,5 @@ type Child<E, Name extends string> =
         ? E[Name]
         : never
 
-/** Of a record. A path into it may end there, or in anything below. */
+/** The value type of a record. For objects it is `any`, because a path may end at any depth inside them. */
 type Entry<Item> = [Item] extends [Leaf] ? Item | undefined : any

@@ -1,8 +1,9 @@
 /**
- * One round of a watch from afar: what happened after a place, or nothing after a while.
+ * The request and reply of the long poll that remote watches use. The reply has the changes after a
+ * position, or no changes if the wait timed out.
  *
- * A round leaves nothing behind on the node that answers it, so the next one may go to any other,
- * and a watcher that does not ask costs nobody anything.
+ * The node keeps no state between polls. So the next poll may go to any node, and a watcher that stops
+ * polling uses no resources.
  */
 import * as Schema from "effect/Schema"
 import { FieldsSchema, FilterSchema } from "@distri/store/command/Command"
@@ -11,8 +12,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import { ResumeToken } from "./Documents.ts"
 
 /**
- * How long a round waits at most, in ms. Less than the time after which a connection or a proxy
- * between the two would look idle.
+ * The longest wait of a poll, in ms. Shorter than the idle timeouts of connections and proxies.
  *
  * @category configuration
  * @since 0.1.0
@@ -20,10 +20,12 @@ import { ResumeToken } from "./Documents.ts"
 export const waitMaxMs = 20_000
 
 /**
- * - `after`: a token, or the version of a read of this collection. Absent: from now on. A version
- *   counts in `log`; without one, in the log that the caller has seen last.
- * - `limit`: events of one answer, default and at most 1,000. They also end at about 768 KiB.
- * - `waitMs`: how long to wait for something to happen, at most 20 s. Default: not at all.
+ * A poll request.
+ *
+ * - `after`: a token, or the version returned by a read of this collection. Default: from now on. `log`
+ *   identifies the log that the version refers to; default: the log that the caller saw last.
+ * - `limit`: events per reply, default and at most 1,000. A reply also ends at about 768 KiB.
+ * - `waitMs`: how long to wait for a change, at most 20 s. Default 0.
  *
  * @category schemas
  * @since 0.1.0
@@ -57,9 +59,11 @@ export const WatchedChange = Schema.Struct({
 export type WatchedChange = typeof WatchedChange.Type
 
 /**
- * - `node`: who answered. The next round may wait there.
- * - `start`: the place that was asked for. `token`: the place after everything that was looked at;
- *   it goes on also when nothing was seen.
+ * The reply to a poll.
+ *
+ * - `node`: the node that replied. The next poll may wait there.
+ * - `start`: the position at which the poll began.
+ * - `token`: the position after the last change examined. It advances even if no change matched.
  *
  * @category schemas
  * @since 0.1.0

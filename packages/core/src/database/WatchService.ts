@@ -1,4 +1,4 @@
-/** Serves watches from afar, in rounds that wait for something to happen. */
+/** Defines the long-polling RPC service for remote watches. Its handler is in `DatabaseServices.ts`. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Json from "@distri/store/value/Json"
@@ -28,11 +28,11 @@ const toBytes = ({ events, token }: WatchReply) =>
   )
 
 /**
- * What happened to a collection after a place. Ask again with the `token` of the reply.
+ * Returns a collection's changes after a position. Poll again with the `token` of the reply.
  *
- * Byte level: data is a filter or empty; parameters are the collection, a token or the version of a
- * read (default: from now on), a limit, and how many ms to wait for something to happen, of which
- * `""` is the default. The reply has `events` and `token`.
+ * When called by name with bytes: data is a filter or empty; parameters are the collection, a token or the
+ * version of a read (default: from now on), a limit, and the wait in ms. `""` selects a parameter's
+ * default. The reply has `events` and `token`.
  *
  * @category protocols
  * @since 0.1.0

@@ -1,3 +1,4 @@
+/** Tests reads with `bounded` consistency. */
 import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -10,29 +11,31 @@ import { follower, writer } from "./nodes.ts"
 
 const second = { consistency: "bounded", maxLag: "1 second", timeout: "2 seconds" } as const
 
-it.effect("[DB23] a bounded read asks once in its lag, and then sees what is new", () =>
-  Effect.gen(function* () {
-    const { call, database } = yield* writer()
-    yield* database.documents.execute({ _tag: "CreateCollection", collection: "a" })
-    let asked = 0
-    const counted: Caller = (service, payload) => {
-      if (service._tag === LogBarrier._tag) asked += 1
-      return call(service, payload)
-    }
-    const replica = yield* follower(counted)
-    yield* passing
-    assert.strictEqual(yield* replica.documents.count("a", undefined, second), 0)
-    const askedFirst = asked
-    yield* database.documents.execute({ _tag: "AddDocument", collection: "a", document: {} })
-    yield* replica.documents.count("a", undefined, second)
-    assert.strictEqual(asked, askedFirst)
-    yield* TestClock.adjust("2 seconds")
-    assert.strictEqual(yield* replica.documents.count("a", undefined, second), 1)
-    assert.strictEqual(asked, askedFirst + 1)
-  }).pipe(Effect.scoped)
+it.effect(
+  "[DB23] a bounded read contacts the leader once per maxLag, and then sees new writes",
+  () =>
+    Effect.gen(function* () {
+      const { call, database } = yield* writer()
+      yield* database.documents.execute({ _tag: "CreateCollection", collection: "a" })
+      let asked = 0
+      const counted: Caller = (service, payload) => {
+        if (service._tag === LogBarrier._tag) asked += 1
+        return call(service, payload)
+      }
+      const replica = yield* follower(counted)
+      yield* passing
+      assert.strictEqual(yield* replica.documents.count("a", undefined, second), 0)
+      const askedFirst = asked
+      yield* database.documents.execute({ _tag: "AddDocument", collection: "a", document: {} })
+      yield* replica.documents.count("a", undefined, second)
+      assert.strictEqual(asked, askedFirst)
+      yield* TestClock.adjust("2 seconds")
+      assert.strictEqual(yield* replica.documents.count("a", undefined, second), 1)
+      assert.strictEqual(asked, askedFirst + 1)
+    }).pipe(Effect.scoped)
 )
 
-it.effect("[DB23] a node that is cut off answers within the lag, and not beyond it", () =>
+it.effect("[DB23] a partitioned node serves bounded reads only within maxLag", () =>
   Effect.gen(function* () {
     const replica = yield* cutOff
     assert.strictEqual(yield* replica.documents.count("a", undefined, second), 0)
@@ -42,7 +45,7 @@ it.effect("[DB23] a node that is cut off answers within the lag, and not beyond 
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB23] a bounded read that is run again is judged again", () =>
+it.effect("[DB23] rerunning a bounded read checks its lag again", () =>
   Effect.gen(function* () {
     const replica = yield* cutOff
     const get = replica.documents.get("a", "1", second)
@@ -71,14 +74,14 @@ it.effect("[DB23] the time in which the machine was suspended is part of the lag
   }).pipe(Effect.scoped)
 )
 
-/** Time passes by itself, so that a replica finds its cloud; slowly, so that little of it does. */
+/** Advances the clock slowly in the background, so that a replica can find its cloud. */
 const passing = TestClock.adjust("1 millis").pipe(
   Effect.andThen(Effect.yieldNow),
   Effect.forever,
   Effect.forkScoped
 )
 
-/** A replica that was fresh a moment ago, and reaches nobody any more. */
+/** A replica that was up to date a moment ago, and is now partitioned. */
 const cutOff = Effect.gen(function* () {
   const { call, database } = yield* writer()
   yield* database.documents.execute({ _tag: "CreateCollection", collection: "a" })

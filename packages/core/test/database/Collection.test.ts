@@ -1,3 +1,4 @@
+/** Tests the reads, writes and watches of a typed collection. */
 import { assert, it } from "@effect/vitest"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -18,7 +19,7 @@ import {
 } from "../../src/database/Documents.ts"
 import { ada, at, raw, started, stored, Users } from "./users.ts"
 
-it.effect("a document that was added is read as it was", () =>
+it.effect("an added document is read back unchanged", () =>
   Effect.gen(function* () {
     const { users } = yield* started
     const document = {
@@ -53,7 +54,7 @@ it.effect("dates are stored as dates, bytes as bytes, and defaults are stored to
   })
 )
 
-it.effect("a document without an _id gets one, and the answer says which", () =>
+it.effect("add generates a missing _id and returns it", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     const { id } = yield* users.add({ name: "Bob", age: 1 })
@@ -63,64 +64,64 @@ it.effect("a document without an _id gets one, and the answer says which", () =>
   })
 )
 
-it.effect("a repeat under a key needs values for defaults that vary, and the error says so", () =>
-  Effect.gen(function* () {
-    const { documents } = yield* started
-    let made = 0
-    class Notes extends Collection.make("notes", {
-      document: Schema.Struct({
-        _id: Schema.String,
-        made: Schema.Int.pipe(Schema.withConstructorDefault(Effect.sync(() => (made += 1))))
-      })
-    }) {}
-    const notes = Collection.over(documents, Notes)
-    yield* notes.create
-    const first = yield* notes.add({ made: 7 }, { idempotencyKey: "same" })
-    assert.deepStrictEqual(yield* notes.add({ made: 7 }, { idempotencyKey: "same" }), first)
-    yield* notes.add({}, { idempotencyKey: "varies" })
-    const reused = yield* Effect.flip(notes.add({}, { idempotencyKey: "varies" }))
-    assert.strictEqual(reused._tag, "IdempotencyKeyReused")
-    assert.include(reused.message, "the same values for defaults")
-  })
-)
-
 it.effect(
-  "[DB22] what does not fit the schema is refused with its path, and nothing is proposed",
+  "a retry with a key needs values for defaults that vary, and the error explains that",
   () =>
     Effect.gen(function* () {
-      const { documents, users } = yield* started
-      const before = documents.executed.length
-      const refused = [
-        yield* Effect.flip(users.add({ ...ada, age: -1 })),
-        yield* Effect.flip(users.add({ ...ada, address: { city: 3 as never } })),
-        yield* Effect.flip(users.replace({ ...ada, tags: ["a", 3 as never] })),
-        yield* Effect.flip(users.update("ada", { set: { age: -1 } })),
-        yield* Effect.flip(users.update("ada", { set: { "address.city": 3 as never } })),
-        yield* Effect.flip(users.update("ada", { set: { tags: ["a", 3 as never] } })),
-        yield* Effect.flip(users.update("new", { set: { age: 3 } }, { upsert: true })),
-        yield* Effect.flip(users.operations.add({ ...ada, age: 0.5 })),
-        // Without types it may be no document at all.
-        yield* Effect.flip(users.add("ada" as never)),
-        yield* Effect.flip(users.add(undefined as never))
-      ]
-      const paths = [
-        "age",
-        "address.city",
-        "tags[1]",
-        "age",
-        "address.city",
-        "tags[1]",
-        "name",
-        "age",
-        "name",
-        "name"
-      ]
-      assert.deepStrictEqual(
-        refused.map((error) => error._tag === "InvalidDocument" && error.path),
-        paths
-      )
-      assert.strictEqual(documents.executed.length, before)
+      const { documents } = yield* started
+      let made = 0
+      class Notes extends Collection.make("notes", {
+        document: Schema.Struct({
+          _id: Schema.String,
+          made: Schema.Int.pipe(Schema.withConstructorDefault(Effect.sync(() => (made += 1))))
+        })
+      }) {}
+      const notes = Collection.over(documents, Notes)
+      yield* notes.create
+      const first = yield* notes.add({ made: 7 }, { idempotencyKey: "same" })
+      assert.deepStrictEqual(yield* notes.add({ made: 7 }, { idempotencyKey: "same" }), first)
+      yield* notes.add({}, { idempotencyKey: "varies" })
+      const reused = yield* Effect.flip(notes.add({}, { idempotencyKey: "varies" }))
+      assert.strictEqual(reused._tag, "IdempotencyKeyReused")
+      assert.include(reused.message, "the same values for defaults")
     })
+)
+
+it.effect("[DB22] an invalid document is rejected with its path, and nothing is proposed", () =>
+  Effect.gen(function* () {
+    const { documents, users } = yield* started
+    const before = documents.executed.length
+    const refused = [
+      yield* Effect.flip(users.add({ ...ada, age: -1 })),
+      yield* Effect.flip(users.add({ ...ada, address: { city: 3 as never } })),
+      yield* Effect.flip(users.replace({ ...ada, tags: ["a", 3 as never] })),
+      yield* Effect.flip(users.update("ada", { set: { age: -1 } })),
+      yield* Effect.flip(users.update("ada", { set: { "address.city": 3 as never } })),
+      yield* Effect.flip(users.update("ada", { set: { tags: ["a", 3 as never] } })),
+      yield* Effect.flip(users.update("new", { set: { age: 3 } }, { upsert: true })),
+      yield* Effect.flip(users.operations.add({ ...ada, age: 0.5 })),
+      // A JavaScript caller may pass a value that is not a document.
+      yield* Effect.flip(users.add("ada" as never)),
+      yield* Effect.flip(users.add(undefined as never))
+    ]
+    const paths = [
+      "age",
+      "address.city",
+      "tags[1]",
+      "age",
+      "address.city",
+      "tags[1]",
+      "name",
+      "age",
+      "name",
+      "name"
+    ]
+    assert.deepStrictEqual(
+      refused.map((error) => error._tag === "InvalidDocument" && error.path),
+      paths
+    )
+    assert.strictEqual(documents.executed.length, before)
+  })
 )
 
 it.effect("creating twice does nothing, and adds the indexes that are missing", () =>
@@ -147,7 +148,7 @@ it.effect("creating twice does nothing, and adds the indexes that are missing", 
   })
 )
 
-it.effect("a failure to create is told", () =>
+it.effect("create reports a failure", () =>
   Effect.gen(function* () {
     const { documents } = yield* started
     const failing: Documents = {
@@ -162,7 +163,7 @@ it.effect("a failure to create is told", () =>
   })
 )
 
-it.effect("an update changes what it names, and leaves what the schema does not know", () =>
+it.effect("an update changes the given fields and keeps undeclared ones", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     yield* raw(documents, { ...ada, role: "x", later: 1, address: { city: "Rome", later: 2 } })
@@ -187,7 +188,7 @@ it.effect("an update changes what it names, and leaves what the schema does not 
   })
 )
 
-it.effect("an update may add the document, if what it sets is one", () =>
+it.effect("an upsert adds the document only if it fits the schema", () =>
   Effect.gen(function* () {
     const { users } = yield* started
     yield* users.update(
@@ -208,7 +209,7 @@ it.effect("an update may add the document, if what it sets is one", () =>
   })
 )
 
-it.effect("a document that is read, changed and replaced keeps what the schema does not know", () =>
+it.effect("read, modify and replace keeps undeclared fields", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     const address = { city: "Rome", zip: "1", later: { deep: [1] } }
@@ -233,7 +234,7 @@ it.effect("a document that is read, changed and replaced keeps what the schema d
   })
 )
 
-it.effect("a replacement adds the document only if asked to", () =>
+it.effect("replace adds a missing document only with upsert", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     const missing = yield* Effect.flip(users.replace(ada))
@@ -328,7 +329,7 @@ it.effect("operations of several collections are one batch, all or nothing", () 
   })
 )
 
-/** A watch that tells what is given here. */
+/** A fake watch that emits the given events. */
 const telling = Effect.fnUntraced(function* (events: ReadonlyArray<ChangeEvent>) {
   const { documents } = yield* started
   const asked: Array<WatchSpec> = []
@@ -344,7 +345,7 @@ const version = LogIndex.make(7)
 const typed = { ...ada, role: "x", seen: at }
 const whole = { ...ada, role: "x", seen: DateTime.toDateUtc(at) }
 
-it.effect("a watch gives typed documents: those at the start, then what happens", () =>
+it.effect("a watch emits typed documents: first the initial ones, then changes", () =>
   Effect.gen(function* () {
     const change = { cause: "updated", id: "ada", version, token } as const
     const { asked, users } = yield* telling([
@@ -368,7 +369,7 @@ it.effect("a watch gives typed documents: those at the start, then what happens"
 )
 
 it.effect(
-  "a watch can fail at what does not fit, and says where to go on; before is left out",
+  "a watch can fail on an undecodable document with a resume token; a bad before is omitted",
   () =>
     Effect.gen(function* () {
       const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const
@@ -387,7 +388,7 @@ it.effect(
     })
 )
 
-it.effect("[LI24] a watch logs what does not fit, and goes on", () =>
+it.effect("[LI24] a watch logs an undecodable document and continues", () =>
   Effect.gen(function* () {
     const bad = { ...whole, name: 3 }
     const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const

@@ -1,3 +1,4 @@
+/** Tests batching, retries and failures of `addAll`. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
@@ -5,7 +6,7 @@ import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import { AddAllFailed } from "../../src/database/CollectionError.ts"
 import { started } from "./users.ts"
 
-it.effect("adds many in batches, and a repeat under the same key adds none twice", () =>
+it.effect("addAll writes in batches, and a retry with the same key adds no duplicates", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     const many = Array.from({ length: 250 }, (_, n) => ({ name: `u${n}`, age: n }))
@@ -29,7 +30,7 @@ it.effect("large documents make smaller batches", () =>
 const sizes = (executed: ReadonlyArray<UserOperation>) =>
   executed.flatMap((each) => (each._tag === "Batch" ? [each.operations.length] : []))
 
-it.effect("adding many says how far it got, and which document was refused", () =>
+it.effect("addAll reports how many documents it added and which one was rejected", () =>
   Effect.gen(function* () {
     const { users } = yield* started
     const many = Array.from({ length: 130 }, (_, n) => ({ name: `u${n}`, age: n }))

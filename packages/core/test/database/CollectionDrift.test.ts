@@ -1,4 +1,4 @@
-/** What is stored differs from what a typed collection says: a document, or the definition. */
+/** Tests stored documents and definitions that differ from the typed collection. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
@@ -8,7 +8,7 @@ import { Base, startClient, startNode } from "../cloud/cloud.ts"
 import { passing } from "../passing.ts"
 import { started, Users } from "./users.ts"
 
-it.effect("[LI24] a page names the documents that do not fit, and gives the rest", () =>
+it.effect("[LI24] a page lists undecodable documents and returns the rest", () =>
   Effect.gen(function* () {
     const { users } = yield* withTwoBelowZero
     const [{ found, undecodable }, log] = yield* logged(users.read())
@@ -20,12 +20,12 @@ it.effect("[LI24] a page names the documents that do not fit, and gives the rest
       undecodable?.map(({ id }) => id),
       ["a", "b"]
     )
-    assert.match(log, /"a" of "users".*age.*1 more of this page: "b"/s)
+    assert.match(log, /"a" of "users".*age.*1 more on this page: "b"/s)
     assert.notProperty(yield* users.read({ filter: { _id: "c" } }), "undecodable")
   })
 )
 
-it.effect("[LI24] a stream and a watch go on, also after a page of which nothing fits", () =>
+it.effect("[LI24] streams and watches continue after a page of only undecodable documents", () =>
   Effect.gen(function* () {
     const { users } = yield* withTwoBelowZero
     const named: Array<string> = []
@@ -72,15 +72,17 @@ it.effect("[LI26] create names every difference, and still adds the missing inde
   }).pipe(Effect.scoped, passing, Effect.provide(Base))
 )
 
-it.effect("[LI26] a changed index is IndexExists, and one that is not named is a warning", () =>
-  Effect.gen(function* () {
-    const { documents } = yield* started
-    const Later = redefined({ indexes: [{ name: "age", keys: ["age", "role"] }] })
-    const [error, log] = yield* logged(Effect.flip(Collection.over(documents, Later).create))
-    assert.deepInclude(error, { _tag: "IndexExists", index: "age" })
-    assert.include(error.message, "(age) in the database and (age, role) in the definition")
-    assert.include(log, `keeps the index "name" (name) unique`)
-  })
+it.effect(
+  "[LI26] a changed index fails with IndexExists, and an undeclared index logs a warning",
+  () =>
+    Effect.gen(function* () {
+      const { documents } = yield* started
+      const Later = redefined({ indexes: [{ name: "age", keys: ["age", "role"] }] })
+      const [error, log] = yield* logged(Effect.flip(Collection.over(documents, Later).create))
+      assert.deepInclude(error, { _tag: "IndexExists", index: "age" })
+      assert.include(error.message, "(age) in the database and (age, role) in the definition")
+      assert.include(log, `keeps the index "name" (name) unique`)
+    })
 )
 
 it.effect("[LI26] create warns where the nodes cannot describe a collection", () =>

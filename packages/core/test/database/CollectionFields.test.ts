@@ -1,3 +1,4 @@
+/** Tests how a schema's fields are found and turned into an update. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -43,7 +44,7 @@ it.effect.each([
   ["pair.1", 1, "x"],
   ["counts.any", 1, "x"],
   ["l", "x", 1]
-] as const)("the schema at %s takes what may stand there, and nothing else", ([path, fits, not]) =>
+] as const)("the schema at %s accepts only valid values", ([path, fits, not]) =>
   Effect.gen(function* () {
     const field = schemaAt(document.ast, path)!
     yield* Schema.decodeUnknownEffect(field)(fits)
@@ -51,7 +52,7 @@ it.effect.each([
   })
 )
 
-it("nothing is told of a path that leads nowhere", () => {
+it("schemaAt returns undefined for an unknown path", () => {
   for (const path of ["no", "age.no", "pair.2", "long", "tree.nodes.0.no", "either.c"])
     assert.isUndefined(schemaAt(document.ast, path), path)
 })
@@ -65,25 +66,25 @@ const Nested = Schema.Struct({
 })
 
 it.each<[Fields, Fields, ReadonlyArray<string>]>([
-  // Inside an object, only what the schema names.
+  // Inside an object, only declared fields change.
   [
     { inner: { a: 1 }, loose: { c: 2 }, maybe: null },
     { "inner.a": 1, "loose.c": 2, maybe: null },
     ["inner.b", "constructor"]
   ],
-  // An object in which nothing is set would not come to be.
+  // An object with no field to set would not be created otherwise.
   [{ loose: {}, maybe: { d: 1 } }, { loose: {}, maybe: { d: 1 } }, ["inner", "constructor"]],
   [
     { inner: { a: 1, b: 2 }, loose: {}, maybe: null, constructor: "x" } as Fields,
     { "inner.a": 1, "inner.b": 2, loose: {}, maybe: null, constructor: "x" } as Fields,
     []
   ]
-])("a replacement by %j names its fields", (fields, set, unset) => {
+])("replacing with %j lists the paths to set and unset", (fields, set, unset) => {
   const names = namesOf(Nested.ast)!
   assert.deepInclude(difference(names, { _id: "a", ...fields }), { set, unset })
 })
 
-it("an object that becomes empty is set, unless what is stored there has other fields", () => {
+it("an emptied object is set as a whole, unless it has undeclared stored fields", () => {
   const names = namesOf(Nested.ast)!
   const fields = { loose: {}, maybe: null }
   const gone = ["inner", "constructor"]
@@ -99,7 +100,7 @@ it("an object that becomes empty is set, unless what is stored there has other f
   })
 })
 
-it("an object that is replaced as a whole is set by itself", () => {
+it("an object that is replaced as a whole is set at its own path", () => {
   const fields = { inner: { a: 1 }, loose: { c: 2 }, maybe: null }
   assert.deepStrictEqual(difference(namesOf(Nested.ast)!, fields, { whole: ["inner"] }), {
     set: { inner: { a: 1 }, "loose.c": 2, maybe: null },
@@ -109,16 +110,16 @@ it("an object that is replaced as a whole is set by itself", () => {
   })
 })
 
-it("a schema that names everything leaves nothing to keep", () => {
+it("a schema that allows any field has no undeclared fields to keep", () => {
   const rest = [Schema.Record(Schema.String, Schema.Number)] as const
   assert.isUndefined(namesOf(Schema.StructWithRest(Schema.Struct({ a: Schema.Number }), rest).ast))
 })
 
-it("names with a dot are no paths", () => {
+it("field names with a dot are not treated as paths", () => {
   assert.isUndefined(namesOf(Schema.Struct({ _id: Schema.String, "a.b": Schema.String }).ast))
 })
 
-it("a union names what any of its members does", () => {
+it("a union declares the fields of all its members", () => {
   const union = Schema.Union([
     Schema.Struct({
       a: Schema.Number,

@@ -1,3 +1,4 @@
+/** Tests the cases in which `replace` depends on the stored document. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -14,7 +15,7 @@ class Places extends Collection.make("users", {
   document: Schema.Struct({ _id: Schema.String, home: Place, work: Schema.optionalKey(Place) })
 }) {}
 
-it.effect("an object that a replacement empties keeps what the schema does not know", () =>
+it.effect("an object that replace empties keeps its undeclared fields", () =>
   Effect.gen(function* () {
     const { documents } = yield* started
     const places = Collection.over(documents, Places)
@@ -29,7 +30,7 @@ it.effect("an object that a replacement empties keeps what the schema does not k
   })
 )
 
-it.effect("a replacement repairs what is no object where the schema has one", () =>
+it.effect("replace repairs a non-object value where the schema has an object", () =>
   Effect.gen(function* () {
     const { documents } = yield* started
     const places = Collection.over(documents, Places)
@@ -61,7 +62,7 @@ it.effect("a replacement repairs what is no object where the schema has one", ()
       ...to,
       later: 1
     })
-    // There is no room in the key for a second update, so it stays with the first.
+    // The key is too long for the suffix of a second update, so the first error is returned.
     yield* raw(documents, { _id: "key", home: "text" })
     const long = { idempotencyKey: "k".repeat(128) }
     const refused = yield* Effect.flip(places.replace({ _id: "key", ...to }, long))

@@ -1,4 +1,4 @@
-/** Schemas of every kind, and whatever documents they have. */
+/** Tests collections with different kinds of schema, and with generated documents. */
 import { assert, it } from "@effect/vitest"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
@@ -19,7 +19,7 @@ class Place extends Schema.Class<Place>("Place")({
   }
 }
 
-it.effect("documents may be of a class", () =>
+it.effect("the document schema may be a class", () =>
   Effect.gen(function* () {
     class Places extends Collection.make("places", {
       document: Place,
@@ -41,7 +41,7 @@ it.effect("documents may be of a class", () =>
   })
 )
 
-it.effect("documents may be of a union, and a replacement may change which", () =>
+it.effect("the document schema may be a union, and replace may switch the member", () =>
   Effect.gen(function* () {
     class Shapes extends Collection.make("shapes", {
       document: Schema.Union([
@@ -66,7 +66,7 @@ it.effect("documents may be of a union, and a replacement may change which", () 
   })
 )
 
-it.effect("an _id is stored as it is", () =>
+it.effect("the schema must not transform _id", () =>
   Effect.gen(function* () {
     class Odd extends Collection.make("odd", {
       document: Schema.Struct({ _id: Schema.Trim })
@@ -92,7 +92,7 @@ const lower = {
 }
 
 it.effect.prop(
-  "any document of the schema comes back as it was",
+  "any valid document survives a round trip",
   { document: Collection.arbitrary(Users) },
   ({ document }) =>
     Effect.gen(function* () {
@@ -108,7 +108,7 @@ it.effect.prop(
   { arbitrary: { runs: Number(process.env["RUNS"] ?? 40) } }
 )
 
-/** Without what is not stored: a zero's sign, and fields that are undefined. */
+/** Removes what is not stored: the sign of zero, and undefined fields. */
 const normal = (document: Collection.Type<typeof Users>) => {
   const { tags, ...rest } = document
   return { ...rest, age: document.age + 0, ...(tags === undefined ? {} : { tags }) }

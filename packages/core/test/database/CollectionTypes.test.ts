@@ -1,4 +1,4 @@
-/** What the types of a collection let through, and what they stop. Most of it is never run. */
+/** Compile-time tests of a collection's types. Most of this code never runs. */
 import { assert, it } from "@effect/vitest"
 import type * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"

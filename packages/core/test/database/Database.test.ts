@@ -1,3 +1,4 @@
+/** Tests writes, reads and recovery on a writer and its replicas. */
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -44,7 +45,7 @@ const readWith = ({ documents }: Database["Service"], consistency: Consistency) 
   Effect.map(documents.read({ collection: "a" }, { limit: 1000, consistency }), ({ found }) =>
     found.map(({ document }) => document)
   )
-/** As a request whose caller has seen the version `seen`. */
+/** Runs as a request whose caller has seen the version `seen`. */
 const readAll = (database: Database["Service"], seen = 0) =>
   readWith(database, "session").pipe(
     Effect.provideService(CurrentRequest, {
@@ -80,11 +81,11 @@ it.effect("[DB10] a write is answered once this node has applied it", () =>
   })
 )
 
-it.effect("[ST7] a write that is repeated under its id gets the first answer", () =>
+it.effect("[ST7] a write retried with the same id returns the first result", () =>
   Effect.gen(function* () {
     const { database, log } = yield* writer()
     yield* database.documents.execute(create)
-    // Without an _id, each attempt makes another one up; the first one counts.
+    // Without an _id, each attempt generates a new one; the first attempt wins.
     const first = yield* database.documents.execute(add({ color: "red" }), {
       idempotencyKey: "key"
     })
@@ -145,7 +146,7 @@ it.effect("[DB10] a read waits until the version that its caller has seen is app
       )) as Caller)
     yield* readWith(other, "session").pipe(Effect.flip)
     held = true
-    // Ends the read of the log that waits at the writer.
+    // Ends the replica's pending log read at the writer.
     yield* TestClock.adjust("6 seconds")
     yield* database.documents.execute(create)
     const { version } = yield* database.documents.execute(add({ _id: "1" }))
@@ -161,7 +162,7 @@ it.effect("[DB10] a read waits until the version that its caller has seen is app
   })
 )
 
-it.effect("[ST7] an answer that was lost is found again under the same id", () =>
+it.effect("[ST7] a retry with the same id recovers a lost reply", () =>
   Effect.gen(function* () {
     let lost = true
     const { call, database } = yield* writer()
@@ -184,7 +185,7 @@ it.effect("[ST7] an answer that was lost is found again under the same id", () =
   })
 )
 
-it.effect("[ST7] a write in doubt says so before its time is over", () =>
+it.effect("[ST7] a write of unknown outcome fails with Ambiguous before its timeout", () =>
   Effect.gen(function* () {
     const { call, database } = yield* writer()
     yield* database.documents.execute(create)
@@ -199,7 +200,7 @@ it.effect("[ST7] a write in doubt says so before its time is over", () =>
   })
 )
 
-it.effect("[ST14] pages together are the collection, whatever is written in between", () =>
+it.effect("[ST14] paging covers the collection despite concurrent writes", () =>
   Effect.gen(function* () {
     const { database } = yield* writer()
     yield* database.documents.execute(create)
@@ -215,7 +216,7 @@ it.effect("[ST14] pages together are the collection, whatever is written in betw
       assert.isAtMost(page.found.length, 10)
       found.push(...page.found.map(({ document }) => String(document["_id"])))
       cursor = page.next
-      // Behind the reader, before it, and what does not match.
+      // Writes behind the cursor, ahead of it, and outside the filter.
       yield* database.documents.execute(add({ _id: name(found.length * 2 - 1) + "x", keep: false }))
       yield* database.documents.execute(add({ _id: `0000-${found.length}`, keep: true }))
     } while (cursor !== undefined)
@@ -255,7 +256,7 @@ it.effect("[ST22] a page fits into a message, and a cursor belongs to its query"
   })
 )
 
-it.effect("[DB13] a node whose log began anew serves reads and refuses writes", () =>
+it.effect("[DB13] after the log is replaced, a node serves reads and rejects writes", () =>
   Effect.gen(function* () {
     const first = yield* writer()
     const second = yield* writer()
@@ -269,7 +270,7 @@ it.effect("[DB13] a node whose log began anew serves reads and refuses writes", 
     const refused = yield* Effect.flip(other.documents.execute(add({ _id: "2" })))
     assert.deepStrictEqual(refused, new Unavailable({ reason: "LogRegressed" }))
     assert.deepStrictEqual(yield* readWith(other, "local"), [{ _id: "1" }])
-    // What its callers have seen elsewhere will never be here.
+    // Versions that callers saw elsewhere will never reach this node.
     for (const seen of [0, 99])
       assert.deepInclude(yield* Effect.flip(readAll(other, seen)), { reason: "LogRegressed" })
     assert.deepInclude(yield* Effect.flip(other.poll({ collection: "a" })), {
@@ -279,7 +280,7 @@ it.effect("[DB13] a node whose log began anew serves reads and refuses writes", 
   })
 )
 
-it.effect("[DB14] a node applies all before an entry that its release does not know", () =>
+it.effect("[DB14] a node applies all entries before the first unsupported one", () =>
   Effect.gen(function* () {
     const { database, log } = yield* writer()
     yield* database.documents.execute(create)
@@ -296,31 +297,33 @@ it.effect("[DB14] a node applies all before an entry that its release does not k
   })
 )
 
-it.effect("[DB15] the writer takes snapshots and trims, and a node that is behind loads one", () =>
-  Effect.gen(function* () {
-    const { call, database, log } = yield* writer({ compactAfterBytes: 20_000 })
-    yield* database.documents.execute(create)
-    const versions: Array<number> = []
-    for (let at = 0; at < 100; at += 1) {
-      const addition = add({ _id: `${at}`, text: "x".repeat(1000) })
-      const options = { idempotencyKey: `add ${at}` }
-      versions.push((yield* database.documents.execute(addition, options)).version)
-    }
-    yield* Effect.repeat(Effect.yieldNow, { times: 20 })
-    const latest = Option.getOrThrow(yield* log.snapshots.latest)
-    assert.isAbove(latest.index, 60)
-    const trimmed = yield* Effect.flip(Stream.runHead(log.entries(LogIndex.make(1))))
-    assert.strictEqual(trimmed._tag, "Compacted")
+it.effect(
+  "[DB15] the writer takes snapshots and compacts, and a lagging node loads a snapshot",
+  () =>
+    Effect.gen(function* () {
+      const { call, database, log } = yield* writer({ compactAfterBytes: 20_000 })
+      yield* database.documents.execute(create)
+      const versions: Array<number> = []
+      for (let at = 0; at < 100; at += 1) {
+        const addition = add({ _id: `${at}`, text: "x".repeat(1000) })
+        const options = { idempotencyKey: `add ${at}` }
+        versions.push((yield* database.documents.execute(addition, options)).version)
+      }
+      yield* Effect.repeat(Effect.yieldNow, { times: 20 })
+      const latest = Option.getOrThrow(yield* log.snapshots.latest)
+      assert.isAbove(latest.index, 60)
+      const trimmed = yield* Effect.flip(Stream.runHead(log.entries(LogIndex.make(1))))
+      assert.strictEqual(trimmed._tag, "Compacted")
 
-    const other = yield* follower(call)
-    yield* passing(other.barrier)
-    assert.deepStrictEqual(yield* other.digest, yield* database.digest)
-    // What a write came to is in the snapshot, too.
-    const again = yield* other.documents.execute(add({ _id: "3", text: "x".repeat(1000) }), {
-      idempotencyKey: "add 3"
+      const other = yield* follower(call)
+      yield* passing(other.barrier)
+      assert.deepStrictEqual(yield* other.digest, yield* database.digest)
+      // The snapshot also contains the results of writes.
+      const again = yield* other.documents.execute(add({ _id: "3", text: "x".repeat(1000) }), {
+        idempotencyKey: "add 3"
+      })
+      assert.strictEqual(again.version, versions[3])
     })
-    assert.strictEqual(again.version, versions[3])
-  })
 )
 
 it.effect("[DB15] a snapshot that is older than what is applied here is not loaded", () =>
@@ -362,7 +365,7 @@ it.effect("[ST4] a gap in the log stops the node", () =>
   })
 )
 
-it.effect("[DB13] when the database closes, who waits ends with a typed error", () =>
+it.effect("[DB13] when the database closes, pending calls fail with a typed error", () =>
   Effect.gen(function* () {
     const scope = yield* Scope.make()
     const { database } = yield* Scope.provide(writer(), scope)

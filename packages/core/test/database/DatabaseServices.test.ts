@@ -1,3 +1,4 @@
+/** Tests the RPC handlers of the database. */
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import { CollectionNotFound } from "@distri/store/command/Refusal"
@@ -72,7 +73,7 @@ it.effect("[DB17] at byte level, data and replies are JSON and the collection is
   })
 )
 
-it.effect("[DB17] bytes that are no payload are refused with what is wrong", () =>
+it.effect("[DB17] a malformed payload is rejected with the reason", () =>
   Effect.gen(function* () {
     for (const data of ["", "{", "[]", "1", "null"]) {
       assert.isNotEmpty(yield* issue(AddDocument, data, "a"))
@@ -88,7 +89,7 @@ it.effect("[DB17] bytes that are no payload are refused with what is wrong", () 
   })
 )
 
-it.effect("[ST7] a repeated request gets the first result, also a made-up _id", () =>
+it.effect("[ST7] a retried request gets the first result, including a generated _id", () =>
   Effect.gen(function* () {
     const { client } = yield* services
     yield* client.CreateCollection({ collection: "a" })
@@ -147,7 +148,7 @@ it.effect(
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("many documents come in the order of their ids, as far as one answer holds them", () =>
+it.effect("GetDocuments returns documents in request order until the reply is full", () =>
   Effect.gen(function* () {
     const { client } = yield* services
     yield* client.CreateCollection({ collection: "a" })
@@ -178,21 +179,19 @@ it.effect("[DB17] errors and pages cross the wire", () =>
   })
 )
 
-it.effect(
-  "[CL9] [CL15] writes that go elsewhere together are in doubt, if some of them may have run",
-  () =>
-    Effect.gen(function* () {
-      const noLeader = new Unavailable({ reason: "NoLeader" })
-      for (const other of [written, new Ambiguous({ id: "?" })])
-        assert.deepInclude(yield* refusalOf([other, noLeader]), { _tag: "NotReady", started: true })
-      const full = new Overloaded({ retryAfterMs: 50, reason: "log" })
-      for (const other of [noLeader, full])
-        assert.notProperty(yield* refusalOf([other, noLeader]), "started")
-      assert.isUndefined(yield* refusalOf([written, full]))
-    }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
+it.effect("[CL9] [CL15] a redirected batch is marked as started if any write may have run", () =>
+  Effect.gen(function* () {
+    const noLeader = new Unavailable({ reason: "NoLeader" })
+    for (const other of [written, new Ambiguous({ id: "?" })])
+      assert.deepInclude(yield* refusalOf([other, noLeader]), { _tag: "NotReady", started: true })
+    const full = new Overloaded({ retryAfterMs: 50, reason: "log" })
+    for (const other of [noLeader, full])
+      assert.notProperty(yield* refusalOf([other, noLeader]), "started")
+    assert.isUndefined(yield* refusalOf([written, full]))
+  }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[DB25] a read of what the node has waits for none that wait for the leader", () =>
+it.effect("[DB25] a local read does not queue behind reads that wait for the leader", () =>
   Effect.gen(function* () {
     const router = yield* leaderless
     const failed: Array<string> = []
@@ -244,7 +243,7 @@ const encode = (service: Service.Any, payload: object) =>
     payload
   ) as Uint8Array
 
-/** Serves a database that has nothing, and whose log has no leader. */
+/** Serves an empty database whose log has no leader. */
 const leaderless = Effect.gen(function* () {
   const none = Effect.fail(new CollectionNotFound({ collection: "a" }))
   const read = ({ consistency }: { readonly consistency?: string }) =>
@@ -267,7 +266,7 @@ const leaderless = Effect.gen(function* () {
   return router
 })
 
-it.effect("[DB28] a write in doubt goes to another node, if there is time and it has a name", () =>
+it.effect("[DB28] a write of unknown outcome is redirected if it has a key and time is left", () =>
   Effect.gen(function* () {
     const doubt = new Ambiguous({ id: "?" })
     const named = { idempotencyKey: "k" }
@@ -284,7 +283,7 @@ it.effect("[DB28] a write in doubt goes to another node, if there is time and it
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[DB18] a session is opened in the time that its caller leaves", () =>
+it.effect("[DB18] opening a session uses the request's remaining time", () =>
   Effect.gen(function* () {
     const asked: Array<unknown> = []
     const openSession = (id: string, timeout: Duration.Input) =>
@@ -302,7 +301,7 @@ const written: Written = {
   modified: 1
 }
 
-/** How a node refuses writes that came together, of which its database makes `outcomes`. */
+/** The node's rejection of a batch for which its database returns `outcomes`. */
 const refusalOf = (outcomes: ReadonlyArray<Written | WriteError>, request: Asked = {}) => {
   const results = outcomes.map((outcome) =>
     outcome._tag === "Written" ? Result.succeed(outcome) : Result.fail(outcome)
@@ -311,7 +310,7 @@ const refusalOf = (outcomes: ReadonlyArray<Written | WriteError>, request: Asked
   return refusalBy(database, ExecuteAll, { commands: [] }, request)
 }
 
-/** The same of a service that makes one write, of which its database makes `error`. */
+/** The node's rejection of a single write for which its database fails with `error`. */
 const refusalOfOne = (
   service: Service.Any,
   payload: unknown,
@@ -369,7 +368,7 @@ const bytesClient = Effect.map(
       })
 )
 
-/** What is wrong with `data`. */
+/** The error message for `data`. */
 const issue = (service: Service.Any, data: string, ...params: ReadonlyArray<string>) =>
   Effect.flip(Service.optionsOf(service).bytes.decode(new TextEncoder().encode(data), params))
 

@@ -1,3 +1,4 @@
+/** Tests the expiry of documents, sessions and keys, and a full database. */
 import { assert, it } from "@effect/vitest"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { apply } from "@distri/store/apply/apply"
@@ -16,7 +17,7 @@ const create = { _tag: "CreateCollection", collection: "a" } as const
 const add = (document: { readonly _id: string }) =>
   ({ _tag: "AddDocument", collection: "a", document }) as const
 
-it.effect("[DB20] [ST17] documents end by logged commands of the node that leads", () =>
+it.effect("[DB20] [ST17] documents expire through commands that the leader logs", () =>
   Effect.gen(function* () {
     const { call, database, log } = yield* writer()
     const other = yield* follower(call)
@@ -54,7 +55,7 @@ it.effect("[DB20] [ST17] documents end by logged commands of the node that leads
   })
 )
 
-it.effect("[DB20] more documents than one command ends are gone after one look", () =>
+it.effect("[DB20] one check expires more documents than a single command can", () =>
   Effect.gen(function* () {
     const { database, log } = yield* writer()
     yield* database.documents.execute({ ...create, expires: "until" })
@@ -87,7 +88,7 @@ it.effect("[DB20] nothing is logged when nothing is due", () =>
   })
 )
 
-it("[DB20] sessions end after an hour of silence, and keys after a day", () => {
+it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
   const hour = 3_600_000
   let state = State.empty
   const add = (time: number, command: Parameters<typeof CommandCodec.encode>[0]) =>
@@ -120,7 +121,7 @@ it("[DB20] sessions end after an hour of silence, and keys after a day", () => {
   assert.strictEqual(state.keys.size, 0)
 })
 
-it.effect("[DB27] a clock that is ahead ends no session and no key before its time", () =>
+it.effect("[DB27] a clock that is ahead does not expire sessions or keys early", () =>
   Effect.gen(function* () {
     let aheadMs = 0
     const jumping = yield* clockAhead(() => aheadMs)
@@ -136,7 +137,7 @@ it.effect("[DB27] a clock that is ahead ends no session and no key before its ti
     yield* write()
     yield* write("k")
     aheadMs = 48 * 3_600_000
-    // The log's time is what that clock says.
+    // The log takes its time from that clock.
     yield* write("l")
     yield* TestClock.adjust("59 minutes")
     assert.strictEqual(yield* ended, 0)
@@ -145,7 +146,7 @@ it.effect("[DB27] a clock that is ahead ends no session and no key before its ti
     yield* TestClock.adjust("22 hours")
     assert.strictEqual(yield* ended, 1)
     yield* TestClock.adjust("2 hours")
-    // The last key is as old as the log itself, as far as that says.
+    // By log time, the last key is as recent as the last entry.
     assert.strictEqual(yield* ended, 2)
     yield* write("m")
     yield* TestClock.adjust("25 hours")
@@ -153,7 +154,7 @@ it.effect("[DB27] a clock that is ahead ends no session and no key before its ti
   })
 )
 
-it.effect("[DB27] a log whose time stands still ends no session that is in use", () =>
+it.effect("[DB27] a frozen log time does not expire an active session", () =>
   Effect.gen(function* () {
     let aheadMs = 5 * 3_600_000
     const jumping = yield* clockAhead(() => aheadMs)
@@ -165,7 +166,7 @@ it.effect("[DB27] a log whose time stands still ends no session that is in use",
         jumping
       )
     yield* write("a")
-    // From here on the log waits for the clock.
+    // From here on, log time is frozen until the clock catches up.
     aheadMs = 0
     for (let minute = 0; minute < 150; minute += 1) {
       yield* write(`a${minute}`)
@@ -175,7 +176,7 @@ it.effect("[DB27] a log whose time stands still ends no session that is in use",
   })
 )
 
-it.effect("[DB16] a full database refuses what adds, and lets delete", () =>
+it.effect("[DB16] a full database rejects additions and allows deletes", () =>
   Effect.gen(function* () {
     const { database } = yield* writer({ maxDocuments: 2 })
     yield* database.documents.execute(create)
@@ -189,7 +190,7 @@ it.effect("[DB16] a full database refuses what adds, and lets delete", () =>
   })
 )
 
-it.effect("[LI16] with as many documents as it may have, a database takes what adds none", () =>
+it.effect("[LI16] at maxDocuments, the database accepts writes that add no document", () =>
   Effect.gen(function* () {
     const { execute } = (yield* writer({ maxDocuments: 1 })).database.documents
     yield* execute(create)
@@ -205,7 +206,7 @@ it.effect("[LI16] with as many documents as it may have, a database takes what a
   })
 )
 
-it.effect("[SE4] a full database takes a refusal, and only from the cloud itself", () =>
+it.effect("[SE4] a full database accepts a ban on a name, but not from a remote caller", () =>
   Effect.gen(function* () {
     const { database } = yield* writer({ maxDocuments: 1 })
     yield* database.documents.execute(create)
@@ -241,8 +242,8 @@ const operationsIn = Effect.fnUntraced(function* (log: ReplicatedLog["Service"])
 })
 
 /**
- * A wall clock that is ahead, over time that passes as it does. No wait is shorter than 20 s: two days have
- * too many seconds to look at the database in each.
+ * A wall clock that is ahead while monotonic time runs normally. Every sleep lasts at least 20 s, because
+ * checking once a second for two days would be too slow.
  */
 const clockAhead = (aheadMs: () => number) =>
   Effect.map(Clock.Clock, (clock): Clock.Clock => {

@@ -1,3 +1,4 @@
+/** Tests that the database stays within its share of the heap. */
 import { assert, it } from "@effect/vitest"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

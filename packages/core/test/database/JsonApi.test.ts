@@ -1,3 +1,4 @@
+/** Tests the decoding of database calls by name. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import {
@@ -48,7 +49,7 @@ it.effect("[DB17] an option that does not exist is refused by its name", () =>
   })
 )
 
-it.effect("[DB17] a document is got by a parameter or by data", () =>
+it.effect("[DB17] GetDocument takes the id as a parameter or as data", () =>
   Effect.gen(function* () {
     const expected = { collection: "a", id: "1" }
     for (const got of [
@@ -73,7 +74,7 @@ it.effect("[DB17] a document is got by a parameter or by data", () =>
   })
 )
 
-it.effect("[DB17] only digits are the version that a watch goes on from", () =>
+it.effect("[DB17] a watch treats its start as a version only if it is all digits", () =>
   Effect.gen(function* () {
     assert.deepInclude(yield* payload(Watch, "", "a", "12"), { after: { version: 12 } })
     for (const text of [" ", "0x10", "1e3", "w1.2"])

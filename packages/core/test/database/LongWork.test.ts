@@ -1,4 +1,4 @@
-/** A node goes on while it does long work, and does none for watches that a change does not concern. */
+/** Tests that a node stays responsive during long work, and that changes wake only matching watches. */
 import { assert, it } from "@effect/vitest"
 import * as Filter from "@distri/store/filter/Filter"
 import * as Matcher from "@distri/store/filter/Matcher"
@@ -48,7 +48,7 @@ it.effect(
     })
 )
 
-it.effect("[LI13] an entry is applied to its end, though the leader is lost meanwhile", () =>
+it.effect("[LI13] an entry is applied completely even if the leader is lost meanwhile", () =>
   Effect.gen(function* () {
     const published = {
       first: 1,
@@ -81,7 +81,7 @@ it.effect("[LI13] an entry is applied to its end, though the leader is lost mean
 )
 
 it.effect(
-  "[LI13] long reads share one slice, let a short one pass, and end when they are given up",
+  "[LI13] long reads share one slice, let a short read pass, and stop when interrupted",
   () =>
     Effect.gen(function* () {
       const { run } = yield* Pacer.make
@@ -103,39 +103,37 @@ it.effect(
     })
 )
 
-it.effect(
-  "[LI14] a change wakes the watches that match it, and asks no filter for another value",
-  () =>
-    Effect.gen(function* () {
-      const changes = yield* Changes.make()
-      const log = new Log()
-      log.append(create("a"), create("b"), put("x", 5), put("x", 6), put("y", 7, "b"), {
-        _tag: "AddDocument",
-        collection: "a",
-        document: { _id: "z", n: [8, 9] }
-      })
-      const woken: Array<number> = []
-      let asked = 0
-      const filters: Array<Fields> = [
-        ...times(100, (n) => ({ n })),
-        { n: { $gt: 5 } },
-        { n: { $in: [9, 9, 10] } }
-      ]
-      for (const [at, filter] of filters.entries()) {
-        const parsed = (Filter.parse(filter) as Filter.Filter).node
-        const matcher = Matcher.make(parsed)
-        const matches = (document: Document) => ++asked > 0 && matcher.matches(document)
-        const watcher = { ...matcher, matches, uid: LogIndex.make(1) }
-        const watch = { watcher, keys: keysOf(parsed), place: changes.ring.end }
-        yield* start(Effect.map(changes.changed(watch), () => woken.push(at)))
-      }
-      const wokenBy = (index: number) => {
-        changes.push(LogIndex.make(index), log.moments[index]!.changes)
-        return woken.splice(0)
-      }
-      assert.deepStrictEqual([4, 5, 6].map(wokenBy), [[5, 100, 6], [], [8, 9, 101]])
-      assert.strictEqual(asked, 7)
+it.effect("[LI14] a change wakes matching watches without evaluating filters on other values", () =>
+  Effect.gen(function* () {
+    const changes = yield* Changes.make()
+    const log = new Log()
+    log.append(create("a"), create("b"), put("x", 5), put("x", 6), put("y", 7, "b"), {
+      _tag: "AddDocument",
+      collection: "a",
+      document: { _id: "z", n: [8, 9] }
     })
+    const woken: Array<number> = []
+    let asked = 0
+    const filters: Array<Fields> = [
+      ...times(100, (n) => ({ n })),
+      { n: { $gt: 5 } },
+      { n: { $in: [9, 9, 10] } }
+    ]
+    for (const [at, filter] of filters.entries()) {
+      const parsed = (Filter.parse(filter) as Filter.Filter).node
+      const matcher = Matcher.make(parsed)
+      const matches = (document: Document) => ++asked > 0 && matcher.matches(document)
+      const watcher = { ...matcher, matches, uid: LogIndex.make(1) }
+      const watch = { watcher, keys: keysOf(parsed), place: changes.ring.end }
+      yield* start(Effect.map(changes.changed(watch), () => woken.push(at)))
+    }
+    const wokenBy = (index: number) => {
+      changes.push(LogIndex.make(index), log.moments[index]!.changes)
+      return woken.splice(0)
+    }
+    assert.deepStrictEqual([4, 5, 6].map(wokenBy), [[5, 100, 6], [], [8, 9, 101]])
+    assert.strictEqual(asked, 7)
+  })
 )
 
 it.effect(
@@ -167,7 +165,7 @@ it.effect("[LI14][ST16] a costly watch keeps its place while the node forgets ol
   })
 )
 
-it.effect("[LI13] a node in the middle of a long command does not send its caller elsewhere", () =>
+it.effect("[LI13] a node that is applying a long command does not redirect its caller", () =>
   Effect.gen(function* () {
     const { executeFromAfar: execute } = (yield* writer()).database
     yield* execute({ _tag: "CreateCollection", collection: "a" })

@@ -12,7 +12,7 @@ import { follower, writer } from "./nodes.ts"
 
 const create: UserOperation = { _tag: "CreateCollection", collection: "a" }
 
-it.effect("[DB26] who claims to have seen what is in no log is refused soon", () =>
+it.effect("[DB26] a read that claims a version beyond the log is rejected quickly", () =>
   Effect.gen(function* () {
     const { call, database } = yield* writer()
     const { version } = yield* database.documents.execute(create)
@@ -28,7 +28,7 @@ it.effect("[DB26] who claims to have seen what is in no log is refused soon", ()
   })
 )
 
-it.effect("[DB10] [DB26] what the log has is waited for, however long it takes to come", () =>
+it.effect("[DB10] [DB26] a read keeps waiting for a version that is in the log", () =>
   Effect.gen(function* () {
     let held = false
     const { call, database } = yield* writer()
@@ -40,7 +40,7 @@ it.effect("[DB10] [DB26] what the log has is waited for, however long it takes t
       )) as Caller)
     yield* Effect.flip(countHaving(other, 0))
     held = true
-    // Ends the read of the log that waits at the writer.
+    // Ends the replica's pending log read at the writer.
     yield* TestClock.adjust("6 seconds")
     const { version } = yield* database.documents.execute(create)
     const waiting = yield* Effect.forkChild(countHaving(other, version))
@@ -52,7 +52,7 @@ it.effect("[DB10] [DB26] what the log has is waited for, however long it takes t
   })
 )
 
-/** Counts as a request whose caller has seen the version `seen`. */
+/** Counts documents in a request whose caller has seen the version `seen`. */
 const countHaving = ({ documents }: Database["Service"], seen: number) =>
   documents.count("a", undefined, { consistency: "session" }).pipe(
     Effect.provideService(CurrentRequest, {

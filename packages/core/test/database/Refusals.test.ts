@@ -1,3 +1,4 @@
+/** Tests that invalid writes never reach the log. */
 import { assert, it } from "@effect/vitest"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
@@ -54,7 +55,7 @@ it.effect("[DB11] an invalid write is refused and never appended", () =>
 )
 
 it.effect.each(["", "x".repeat(129), "é".repeat(65), "\ud800"])(
-  "[DB11] a session under an id that is none is refused and never appended: %j",
+  "[DB11] a session with an invalid id is rejected and never appended: %j",
   (id) =>
     Effect.gen(function* () {
       const { database, log } = yield* writer()
@@ -65,7 +66,7 @@ it.effect.each(["", "x".repeat(129), "é".repeat(65), "\ud800"])(
     })
 )
 
-it.effect("[DB11] [ST13] what no node could read back is refused, and stops nobody", () =>
+it.effect("[DB11] [ST13] an undecodable command is rejected and stops no node", () =>
   Effect.gen(function* () {
     const { database } = yield* writer()
     yield* database.documents.execute(create)
@@ -85,7 +86,7 @@ it.effect("[DB11] [ST13] what no node could read back is refused, and stops nobo
   })
 )
 
-it.effect("[DB11] a deepest and a largest document are taken", () =>
+it.effect("[DB11] documents of maximum depth and size are accepted", () =>
   Effect.gen(function* () {
     const { database } = yield* writer()
     yield* database.documents.execute(create)

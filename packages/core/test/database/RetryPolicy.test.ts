@@ -1,3 +1,4 @@
+/** Tests how long a node retries a write, and which error it then returns. */
 import { assert, it } from "@effect/vitest"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -17,7 +18,7 @@ import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
 import { overFake } from "./nodes.ts"
 
-it.effect("[RL9] a write that was never in the log says so, however short its time", () =>
+it.effect("[RL9] a write that never reached the log fails with its real error at any timeout", () =>
   Effect.gen(function* () {
     let refusal: AppendError = new Unavailable({ reason: "NoLeader" })
     const log = {
@@ -45,10 +46,10 @@ it.effect("[RL9] a write that was never in the log says so, however short its ti
 )
 
 it.effect(
-  "[DB28] a copy that is only slow is waited for, and so is any by who has no more time",
+  "[DB28] a write waits for a slow replica, and for a stalled one if it cannot redirect",
   () =>
     Effect.gen(function* () {
-      /** A write becomes the sixth entry; the copy takes so many of them, one a second. */
+      /** The write becomes the sixth entry; the replica applies `entries` entries, one per second. */
       const waitedFor = Effect.fnUntraced(function* (entries: number, timeout: number) {
         const log = {
           append: () => Effect.succeed(LogIndex.make(6)),
@@ -72,7 +73,7 @@ it.effect(
       })
       const hung = yield* waitedFor(0, 10_000)
       assert.isTrue(hung > 1.9 && hung < 2.5, `${hung} s`)
-      // What it comes to is not in these entries.
+      // These entries do not contain the write's result.
       assert.isAbove(yield* waitedFor(6, 10_000), 5)
       assert.isAbove(yield* waitedFor(0, 1000), 0.9)
     })
@@ -86,28 +87,34 @@ const entry = (index: number) =>
     data: new Uint8Array()
   })
 
-it.effect("[DB28] a write in doubt is kept for long only where no other node can be asked", () =>
-  Effect.gen(function* () {
-    const doubtsOf = Effect.fnUntraced(function* (caller: "execute" | "executeFromAfar") {
-      let isFirst = true
-      const log = {
-        append: () =>
-          Effect.suspend((): Effect.Effect<never, Ambiguous | Unavailable> => {
-            if (!isFirst) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-            isFirst = false
-            return Effect.delay(Effect.fail(new Ambiguous({ id: "k" })), "3 seconds")
-          }),
-        entries: () => Stream.never,
-        snapshots: { latest: Effect.succeedNone }
-      } as unknown as ReplicatedLog["Service"]
-      const { database } = yield* overFake(log)
-      const { execute } = caller === "execute" ? database.documents : { execute: database[caller] }
-      const write = execute({ _tag: "CreateCollection", collection: "a" }, { idempotencyKey: "k" })
-      const [took, error] = yield* passing(Effect.timed(Effect.flip(write)))
-      assert.strictEqual(error._tag, "Ambiguous")
-      return Duration.toSeconds(took)
+it.effect(
+  "[DB28] a write of unknown outcome is retried for long only if it cannot be redirected",
+  () =>
+    Effect.gen(function* () {
+      const doubtsOf = Effect.fnUntraced(function* (caller: "execute" | "executeFromAfar") {
+        let isFirst = true
+        const log = {
+          append: () =>
+            Effect.suspend((): Effect.Effect<never, Ambiguous | Unavailable> => {
+              if (!isFirst) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
+              isFirst = false
+              return Effect.delay(Effect.fail(new Ambiguous({ id: "k" })), "3 seconds")
+            }),
+          entries: () => Stream.never,
+          snapshots: { latest: Effect.succeedNone }
+        } as unknown as ReplicatedLog["Service"]
+        const { database } = yield* overFake(log)
+        const { execute } =
+          caller === "execute" ? database.documents : { execute: database[caller] }
+        const write = execute(
+          { _tag: "CreateCollection", collection: "a" },
+          { idempotencyKey: "k" }
+        )
+        const [took, error] = yield* passing(Effect.timed(Effect.flip(write)))
+        assert.strictEqual(error._tag, "Ambiguous")
+        return Duration.toSeconds(took)
+      })
+      assert.isBelow(yield* doubtsOf("executeFromAfar"), 6)
+      assert.isAbove(yield* doubtsOf("execute"), 8)
     })
-    assert.isBelow(yield* doubtsOf("executeFromAfar"), 6)
-    assert.isAbove(yield* doubtsOf("execute"), 8)
-  })
 )

@@ -1,4 +1,4 @@
-/** What a session and a watch may stand on, when there are two lives of one cloud's log. */
+/** Tests session reads and watches after a cloud has replaced its log with a new one. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -22,7 +22,7 @@ const version = (version: number, log?: string) => ({
   ...(log !== undefined && { log })
 })
 
-/** As a request whose caller has seen this. */
+/** Runs as a request whose caller has seen this position. */
 const having = (log: string, seen = 0) =>
   Effect.provideService(CurrentRequest, {
     idempotencyKey: undefined,
@@ -31,7 +31,7 @@ const having = (log: string, seen = 0) =>
     deadlineMs: Infinity
   })
 
-/** A writer, its next life, and a follower that still waits for entries of the first. */
+/** A writer, its successor with a new log, and a follower that is still on the old log. */
 const twoLives = Effect.gen(function* () {
   const [first, second] = [yield* life("old"), yield* life("new")]
   let writes = first
@@ -52,11 +52,11 @@ const life = Effect.fnUntraced(function* (id: string) {
 const refused = (effect: Effect.Effect<unknown, { readonly _tag: string }>) =>
   Effect.map(Effect.flip(effect), (error) => ("reason" in error ? error.reason : error._tag))
 
-it.effect("[DB10] a node that has not heard of the next log does not serve who has seen it", () =>
+it.effect("[DB10] a node on the old log does not serve a caller that has seen the new log", () =>
   Effect.gen(function* () {
     const { beginAnew, node, second } = yield* twoLives
     yield* beginAnew
-    // It waits for more of the old log, and knows nothing.
+    // The follower still waits on the old log, unaware of the new one.
     assert.strictEqual(yield* node.documents.count("a", undefined, session), 1)
     const read = node.documents.get("a", "new", session).pipe(having(second.id, 3))
     assert.strictEqual(yield* refused(read), "LogRegressed")
@@ -66,7 +66,7 @@ it.effect("[DB10] a node that has not heard of the next log does not serve who h
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB10] a node that follows the log as it is now serves who saw its last life", () =>
+it.effect("[DB10] a node on the current log serves a caller that has seen the old log", () =>
   Effect.gen(function* () {
     const { node } = yield* twoLives
     assert.strictEqual(
@@ -78,16 +78,16 @@ it.effect("[DB10] a node that follows the log as it is now serves who saw its la
   }).pipe(Effect.scoped)
 )
 
-it.effect("[ST16] a place in another log is refused, and not taken for one in this", () =>
+it.effect("[ST16] a position in another log is rejected", () =>
   Effect.gen(function* () {
     const { beginAnew, first, node, second } = yield* twoLives
     const ask = (after: ReturnType<typeof version>) => node.poll({ ...a, after })
     assert.strictEqual((yield* ask(version(2, first.id))).events.length, 1)
     assert.strictEqual(yield* refused(ask(version(2, "last life"))), "ResumeInvalid")
-    // A version alone is of the log that its caller has seen.
+    // A bare version refers to the log that the caller has seen.
     assert.strictEqual((yield* ask(version(2))).events.length, 1)
     assert.strictEqual(yield* refused(ask(version(2)).pipe(having("last life"))), "ResumeInvalid")
-    // Another node follows the new log, so this is no final answer.
+    // Another node follows the new log, so this error is retryable.
     const { token } = yield* second.database.poll(a)
     yield* beginAnew
     const resumed = node.poll({ ...a, after: token })
@@ -95,10 +95,10 @@ it.effect("[ST16] a place in another log is refused, and not taken for one in th
   }).pipe(Effect.scoped)
 )
 
-it.effect("[ST16] a watch from the start never goes on in another log", () =>
+it.effect("[ST16] a watch from the start never continues in another log", () =>
   Effect.gen(function* () {
     const { first, second } = yield* twoLives
-    /** The documents of one node, and what follows from another. */
+    /** The initial documents come from one node, and the changes from another. */
     const watched = Effect.fnUntraced(function* (from: Service, to: Service) {
       const events: Array<ChangeEvent> = []
       const follow = (after: ReturnType<typeof version>) =>
@@ -122,25 +122,23 @@ it.effect("[ST16] a watch from the start never goes on in another log", () =>
   }).pipe(Effect.scoped)
 )
 
-it.effect(
-  "[DB10] [DB13] a node that never caught up serves local reads, and nobody's session",
-  () =>
-    Effect.gen(function* () {
-      let reachable = false
-      const { call } = yield* life("1")
-      const node = yield* follower(((service, payload) =>
-        Effect.suspend(() =>
-          reachable ? call(service, payload) : Effect.fail(new LinkFailed({ started: false }))
-        )) as Caller)
-      const count = node.documents.count("a", undefined, session)
-      assert.strictEqual(yield* refused(count), "Joining")
-      assert.strictEqual(yield* refused(node.poll(a)), "Joining")
-      assert.strictEqual(yield* refused(node.poll({ ...a, after: version(2) })), "Joining")
-      assert.strictEqual(yield* refused(Stream.runDrain(node.documents.watch(a))), "Joining")
-      const local = node.documents.count("a", undefined, { consistency: "local" })
-      assert.strictEqual(yield* refused(local), "CollectionNotFound")
-      reachable = true
-      yield* TestClock.adjust("10 seconds")
-      assert.strictEqual(yield* count, 1)
-    }).pipe(Effect.scoped)
+it.effect("[DB10] [DB13] a node that never caught up serves local reads but no session reads", () =>
+  Effect.gen(function* () {
+    let reachable = false
+    const { call } = yield* life("1")
+    const node = yield* follower(((service, payload) =>
+      Effect.suspend(() =>
+        reachable ? call(service, payload) : Effect.fail(new LinkFailed({ started: false }))
+      )) as Caller)
+    const count = node.documents.count("a", undefined, session)
+    assert.strictEqual(yield* refused(count), "Joining")
+    assert.strictEqual(yield* refused(node.poll(a)), "Joining")
+    assert.strictEqual(yield* refused(node.poll({ ...a, after: version(2) })), "Joining")
+    assert.strictEqual(yield* refused(Stream.runDrain(node.documents.watch(a))), "Joining")
+    const local = node.documents.count("a", undefined, { consistency: "local" })
+    assert.strictEqual(yield* refused(local), "CollectionNotFound")
+    reachable = true
+    yield* TestClock.adjust("10 seconds")
+    assert.strictEqual(yield* count, 1)
+  }).pipe(Effect.scoped)
 )

@@ -1,3 +1,4 @@
+/** Tests the deduplication of writes by sequence number. */
 import { assert, it } from "@effect/vitest"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { SessionExpired } from "@distri/store/command/Refusal"
@@ -46,7 +47,7 @@ it.effect("[DB18] the first write opens a session, and the others are numbered i
   })
 )
 
-it.effect("[DB18] a session that expired is replaced, and the write goes on", () =>
+it.effect("[DB18] an expired session is replaced, and the write succeeds", () =>
   Effect.gen(function* () {
     const { call, database, log } = yield* writer()
     const other = yield* follower(call)
@@ -60,27 +61,29 @@ it.effect("[DB18] a session that expired is replaced, and the write goes on", ()
   })
 )
 
-it.effect("[ST7] [ST8] numbered writes take effect once at any node; strangers' never", () =>
-  Effect.gen(function* () {
-    const { call, database } = yield* writer()
-    const other = yield* follower(call)
-    yield* database.documents.execute(create)
-    const session = yield* database.openSession("mine")
-    assert.strictEqual(yield* other.openSession("mine"), session)
-    const first = yield* numbered(database, { session, seq: 7, ack: 0 }, add("1"))
-    assert.strictEqual(first._tag, "Written")
-    // Again, elsewhere, and as another operation even: the number counts.
-    assert.deepStrictEqual(yield* numbered(other, { session, seq: 7, ack: 0 }, add("2")), first)
-    yield* numbered(other, { session, seq: 8, ack: 7 }, add("2"))
-    const late = yield* numbered(database, { session, seq: 7, ack: 6 }, add("3"))
-    assert.strictEqual(late._tag, "Stale")
-    const stranger = yield* numbered(database, { session: "x", seq: 1, ack: 0 }, add("3"))
-    assert.strictEqual(stranger._tag, "SessionExpired")
-    assert.strictEqual(yield* other.documents.count("a"), 2)
-  })
+it.effect(
+  "[ST7] [ST8] numbered writes take effect once at any node, and never in an unknown session",
+  () =>
+    Effect.gen(function* () {
+      const { call, database } = yield* writer()
+      const other = yield* follower(call)
+      yield* database.documents.execute(create)
+      const session = yield* database.openSession("mine")
+      assert.strictEqual(yield* other.openSession("mine"), session)
+      const first = yield* numbered(database, { session, seq: 7, ack: 0 }, add("1"))
+      assert.strictEqual(first._tag, "Written")
+      // Retry on another node, even with another operation: only the number matters.
+      assert.deepStrictEqual(yield* numbered(other, { session, seq: 7, ack: 0 }, add("2")), first)
+      yield* numbered(other, { session, seq: 8, ack: 7 }, add("2"))
+      const late = yield* numbered(database, { session, seq: 7, ack: 6 }, add("3"))
+      assert.strictEqual(late._tag, "Stale")
+      const stranger = yield* numbered(database, { session: "x", seq: 1, ack: 0 }, add("3"))
+      assert.strictEqual(stranger._tag, "SessionExpired")
+      assert.strictEqual(yield* other.documents.count("a"), 2)
+    })
 )
 
-it.effect("[DB18] of writes that came together, each has its own answer", () =>
+it.effect("[DB18] each write of a batch gets its own result", () =>
   Effect.gen(function* () {
     const { database } = yield* writer()
     yield* database.documents.execute(create)
@@ -120,7 +123,7 @@ it.effect("[DB18] of writes that came together, each has its own answer", () =>
   })
 )
 
-it.effect("[DB18] a write goes without a number when a thousand wait behind one", () =>
+it.effect("[DB18] a write bypasses the session when one hung write fills the window", () =>
   Effect.gen(function* () {
     const session = WriteSession.make(() => Effect.succeed("session"))
     const run = <A>(send: (ticket: WriteSession.Ticket | undefined) => Effect.Effect<A>) =>
@@ -133,7 +136,7 @@ it.effect("[DB18] a write goes without a number when a thousand wait behind one"
     const tickets: Array<WriteSession.Ticket | undefined> = []
     const write = run((ticket) => Effect.sync(() => void tickets.push(ticket)))
     yield* Effect.repeat(write, { times: 1000 })
-    // Numbers 2 to 1,000 went out; none of them lets go of the first answer.
+    // Numbers 2 to 1,000 were sent; none acknowledges the first result.
     assert.deepStrictEqual(tickets[998], { session: "session", seq: 1000, ack: 0 })
     assert.isUndefined(tickets[999])
     yield* Deferred.succeed(stuck, undefined)
@@ -143,7 +146,7 @@ it.effect("[DB18] a write goes without a number when a thousand wait behind one"
   })
 )
 
-it.effect("[DB18] a write waits for its number when a thousand others are on their way", () =>
+it.effect("[DB18] a write waits for its number when a thousand others are in flight", () =>
   Effect.gen(function* () {
     const session = WriteSession.make(() => Effect.succeed("session"))
     const done = yield* Deferred.make<void>()
@@ -166,7 +169,7 @@ it.effect("[DB18] a write waits for its number when a thousand others are on the
   })
 )
 
-it.effect("[DB18] an expired session is opened again only once for all who wait", () =>
+it.effect("[DB18] an expired session is reopened only once for all waiting writes", () =>
   Effect.gen(function* () {
     let opened = 0
     const open = Effect.andThen(
@@ -185,7 +188,7 @@ it.effect("[DB18] an expired session is opened again only once for all who wait"
   })
 )
 
-it.effect("[ST7] a write in doubt is asked about under the name that its error gives", () =>
+it.effect("[ST7] a write of unknown outcome can be retried with the key in its error", () =>
   Effect.gen(function* () {
     let lost = false
     const { call, database } = yield* writer()
@@ -221,36 +224,38 @@ it.effect("[ST7] a write in doubt is asked about under the name that its error g
   })
 )
 
-it.effect("[DB18] [ST7] a write in doubt does not run again when its session has ended since", () =>
-  Effect.gen(function* () {
-    let lost = false
-    const { call, database, log } = yield* writer()
-    const other = yield* follower(((service, payload) =>
-      Effect.suspend(() => {
-        if (!lost || service !== (AppendEntry as unknown)) return call(service, payload)
-        lost = false
-        // It is written, and so is the end of its session; the answer is all that is lost.
-        return call(service, payload).pipe(
-          Effect.andThen(log.append(expireAll, { id: "expire" })),
-          Effect.andThen(Effect.fail(new LinkFailed({ started: true })))
-        )
-      })) as Caller)
-    yield* other.documents.execute(create)
-    yield* other.documents.execute(add("1"))
-    const inc: UserOperation = { _tag: "UpdateDocument", collection: "a", id: "1", inc: { n: 1 } }
-    const session = yield* other.openSession("mine")
-    lost = true
-    const own = yield* passing(Effect.flip(other.documents.execute(inc)))
-    yield* other.openSession("mine")
-    lost = true
-    const ofCaller = yield* passing(numbered(other, { session, seq: 1, ack: 0 }, inc))
-    assert.deepStrictEqual([own._tag, ofCaller._tag, lost], ["Ambiguous", "Ambiguous", false])
-    const { found } = yield* database.documents.read({ collection: "a" })
-    assert.deepStrictEqual(found[0]?.document, { _id: "1", n: 2 })
-  })
+it.effect(
+  "[DB18] [ST7] a write of unknown outcome does not run again after its session expired",
+  () =>
+    Effect.gen(function* () {
+      let lost = false
+      const { call, database, log } = yield* writer()
+      const other = yield* follower(((service, payload) =>
+        Effect.suspend(() => {
+          if (!lost || service !== (AppendEntry as unknown)) return call(service, payload)
+          lost = false
+          // Both the write and the expiry of its session are logged; only the reply is lost.
+          return call(service, payload).pipe(
+            Effect.andThen(log.append(expireAll, { id: "expire" })),
+            Effect.andThen(Effect.fail(new LinkFailed({ started: true })))
+          )
+        })) as Caller)
+      yield* other.documents.execute(create)
+      yield* other.documents.execute(add("1"))
+      const inc: UserOperation = { _tag: "UpdateDocument", collection: "a", id: "1", inc: { n: 1 } }
+      const session = yield* other.openSession("mine")
+      lost = true
+      const own = yield* passing(Effect.flip(other.documents.execute(inc)))
+      yield* other.openSession("mine")
+      lost = true
+      const ofCaller = yield* passing(numbered(other, { session, seq: 1, ack: 0 }, inc))
+      assert.deepStrictEqual([own._tag, ofCaller._tag, lost], ["Ambiguous", "Ambiguous", false])
+      const { found } = yield* database.documents.read({ collection: "a" })
+      assert.deepStrictEqual(found[0]?.document, { _id: "1", n: 2 })
+    })
 )
 
-it.effect("[DB29] results that nobody acknowledges stay within their limit", () =>
+it.effect("[DB29] unacknowledged results stay within their limit", () =>
   Effect.gen(function* () {
     const { database } = yield* writer({ maxResultBytes: 2000 })
     yield* database.documents.execute(create)
@@ -263,7 +268,7 @@ it.effect("[DB29] results that nobody acknowledges stay within their limit", () 
     assert.isBelow(count, 12)
     assert.deepStrictEqual(tags.slice(count), Array(20 - count).fill("Overloaded"))
     assert.strictEqual((yield* Effect.flip(database.openSession("3")))._tag, "Overloaded")
-    // Who acknowledges goes on, and so does who has little there, or asks again.
+    // Still accepted: sessions that acknowledge, sessions with few results, and retries.
     assert.strictEqual((yield* write(other, 1, 0))._tag, "Written")
     assert.strictEqual((yield* write(other, 2, 0))._tag, "Written")
     assert.strictEqual((yield* write(session, 1, 0))._tag, "Written")
@@ -274,7 +279,7 @@ it.effect("[DB29] results that nobody acknowledges stay within their limit", () 
   })
 )
 
-it("[ST7] only the name of a ticket is one", () => {
+it("[ST7] ticketOf accepts only keys in the format of keyOf", () => {
   const ticket = { session: "01ABC", seq: 7, ack: 3 }
   assert.deepStrictEqual(WriteSession.ticketOf(WriteSession.keyOf(ticket)), { ...ticket, ack: 0 })
   for (const key of [
@@ -292,7 +297,7 @@ it("[ST7] only the name of a ticket is one", () => {
     assert.isUndefined(WriteSession.ticketOf(key), key)
 })
 
-it.effect("[DB18] opening a session takes no longer than the write may", () =>
+it.effect("[DB18] opening a session respects the write's timeout", () =>
   Effect.gen(function* () {
     const run = WriteSession.make(() => Effect.never)
     const write = (timeout: number) => Effect.flip(run(timeout, () => Effect.void))
@@ -331,7 +336,7 @@ it.effect("[DB18] a write goes without a session when there are too many", () =>
   })
 )
 
-it.effect("[DB18] interrupted writes hold up no acknowledgement", () =>
+it.effect("[DB18] interrupted writes do not block acknowledgements", () =>
   Effect.gen(function* () {
     const run = WriteSession.make(() => Effect.succeed("session"))
     for (let at = 0; at < 200; at += 1) {
@@ -347,7 +352,7 @@ it.effect("[DB18] interrupted writes hold up no acknowledgement", () =>
   }).pipe(Effect.provideService(MaxOpsBeforeYield, 6))
 )
 
-/** Ends every session there is. */
+/** Expires all sessions. */
 const expireAll = CommandCodec.encode({
   language: 1,
   sender: { _tag: "System" },

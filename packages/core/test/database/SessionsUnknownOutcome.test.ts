@@ -1,3 +1,4 @@
+/** Tests acknowledgements after writes of unknown outcome. */
 import { assert, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -14,21 +15,21 @@ const makeSession = () => {
 
 const inDoubt = Effect.fail(new Ambiguous({ id: "?" }))
 
-it.effect("[DB18] one write in doubt does not fill the session with answers", () =>
+it.effect("[DB18] one unknown outcome does not fill the session with results", () =>
   Effect.gen(function* () {
     const run = makeSession()
     yield* Effect.flip(run(() => inDoubt))
     const acks: Array<number | undefined> = []
     const write = run((ticket) => Effect.sync(() => void acks.push(ticket?.ack)))
     yield* Effect.repeat(write, { times: 1000 })
-    // Its answer is kept for numbers 2 to 1,000, and let go with the next.
+    // Its result is kept through numbers 2 to 1,000, and acknowledged by the next write.
     assert.strictEqual(acks[998], 0)
     assert.strictEqual(acks[999], 1000)
     assert.strictEqual(acks[1000], 1001)
   })
 )
 
-it.effect("[ST7] of several writes in doubt the lowest number keeps its answer", () =>
+it.effect("[ST7] with several unknown outcomes, the lowest number stays unacknowledged", () =>
   Effect.gen(function* () {
     const run = makeSession()
     const first = yield* Deferred.make<void>()
@@ -44,7 +45,7 @@ it.effect("[ST7] of several writes in doubt the lowest number keeps its answer",
   })
 )
 
-it.effect("[ST7] all that one broken connection puts in doubt can be asked about again", () =>
+it.effect("[ST7] all writes in flight on a broken connection can be retried", () =>
   Effect.gen(function* () {
     const run = makeSession()
     const broken = yield* Deferred.make<void>()

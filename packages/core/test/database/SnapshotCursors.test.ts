@@ -1,3 +1,4 @@
+/** Tests paging through a snapshot, and backups. */
 import { assert, it } from "@effect/vitest"
 import type { UserOperation } from "@distri/store/command/Command"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
@@ -59,7 +60,7 @@ it.effect("[DB19] [ST15] the pages of a snapshot show the version of the first",
   })
 )
 
-it.effect("[DB19] another node names the one that keeps the snapshot", () =>
+it.effect("[DB19] another node replies with the address of the node that has the snapshot", () =>
   Effect.gen(function* () {
     const { call, database } = yield* filled
     const other = yield* follower(call, { home: "127.0.0.1:2" })
@@ -72,24 +73,22 @@ it.effect("[DB19] another node names the one that keeps the snapshot", () =>
   })
 )
 
-it.effect(
-  "[DB19] a snapshot that nobody asks for is gone after a minute, and after the last page",
-  () =>
-    Effect.gen(function* () {
-      const { database } = yield* filled
-      const { next } = yield* page(database, {})
-      yield* TestClock.adjust("50 seconds")
-      const second = yield* page(database, { cursor: next })
-      yield* TestClock.adjust("50 seconds")
-      yield* page(database, { cursor: second.next })
-      const used = yield* Effect.flip(page(database, { cursor: next }))
-      assert.strictEqual(used._tag, "CursorExpired")
+it.effect("[DB19] a snapshot is released after an idle minute, and after the last page", () =>
+  Effect.gen(function* () {
+    const { database } = yield* filled
+    const { next } = yield* page(database, {})
+    yield* TestClock.adjust("50 seconds")
+    const second = yield* page(database, { cursor: next })
+    yield* TestClock.adjust("50 seconds")
+    yield* page(database, { cursor: second.next })
+    const used = yield* Effect.flip(page(database, { cursor: next }))
+    assert.strictEqual(used._tag, "CursorExpired")
 
-      const rested = yield* page(database, {})
-      yield* TestClock.adjust("61 seconds")
-      const expired = yield* Effect.flip(page(database, { cursor: rested.next }))
-      assert.strictEqual(expired._tag, "CursorExpired")
-    })
+    const rested = yield* page(database, {})
+    yield* TestClock.adjust("61 seconds")
+    const expired = yield* Effect.flip(page(database, { cursor: rested.next }))
+    assert.strictEqual(expired._tag, "CursorExpired")
+  })
 )
 
 it.effect("[DB19] any number of cursors share the snapshot of one version", () =>
@@ -98,7 +97,7 @@ it.effect("[DB19] any number of cursors share the snapshot of one version", () =
     const pages = yield* Effect.replicateEffect(page(database, {}), 200)
     for (const { next } of pages)
       assert.strictEqual((yield* page(database, { cursor: next })).found.length, 3)
-    // The end of one cursor is not the end of those that share with it.
+    // Finishing one cursor does not close the others on the same snapshot.
     for (const { next } of pages) {
       const { next: last } = yield* page(database, { cursor: next })
       const { found } = yield* page(database, { cursor: last })
@@ -110,7 +109,7 @@ it.effect("[DB19] any number of cursors share the snapshot of one version", () =
   })
 )
 
-it.effect("[DB19] a node keeps 64 versions, and takes none from a cursor in use", () =>
+it.effect("[DB19] a node pins 64 versions and never evicts an active cursor", () =>
   Effect.gen(function* () {
     const { database } = yield* filled
     const first = Effect.tap(page(database, {}), () => database.documents.execute(change("1")))
@@ -130,7 +129,7 @@ it.effect("[DB19] a node keeps 64 versions, and takes none from a cursor in use"
 )
 
 it.effect(
-  "[DB19] what was replaced since the oldest snapshot is bounded",
+  "[DB19] bytes replaced since the oldest snapshot are bounded",
   () =>
     Effect.gen(function* () {
       const { database } = yield* filled
@@ -150,7 +149,7 @@ it.effect(
   60_000
 )
 
-it.effect("a cursor that was altered, or is none, is refused", () =>
+it.effect("an altered or malformed cursor is rejected", () =>
   Effect.gen(function* () {
     const { database } = yield* filled
     const { next } = yield* page(database, { mode: "live" })
@@ -158,7 +157,7 @@ it.effect("a cursor that was altered, or is none, is refused", () =>
       const other = next![at] === "A" ? "B" : "A"
       const altered = next!.slice(0, at) + other + next!.slice(at + 1)
       const read = yield* Effect.result(page(database, { cursor: altered }))
-      // The last character may hold bits that count for nothing.
+      // The last character may contain padding bits.
       if (read._tag === "Failure") assert.strictEqual(read.failure._tag, "CursorInvalid")
       else assert.strictEqual(at, next!.length - 1)
     }

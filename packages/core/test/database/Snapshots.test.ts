@@ -1,4 +1,4 @@
-/** A node that takes snapshots and trims its log. */
+/** Tests when a node takes snapshots and compacts its log. */
 import { assert, it } from "@effect/vitest"
 import type { Command, UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -32,7 +32,7 @@ const logged = (operation: Command["operation"]) =>
 const counted = ({ documents }: Database["Service"]) => documents.count("a")
 const settle = Effect.repeat(Effect.yieldNow, { times: 50 })
 
-it.effect("[DB15] a write that finds no room in the log waits until that is trimmed", () =>
+it.effect("[DB15] a write to a full log waits until the log is compacted", () =>
   Effect.gen(function* () {
     const { database } = yield* writer({ retainedMaxBytes: 8192 })
     yield* database.documents.execute(create)
@@ -41,7 +41,7 @@ it.effect("[DB15] a write that finds no room in the log waits until that is trim
   }).pipe(passing)
 )
 
-it.effect("[DB15] a log without room is trimmed, though all who write are on other nodes", () =>
+it.effect("[DB15] a full log is compacted even if all writes come from other nodes", () =>
   Effect.gen(function* () {
     const { call, database, log } = yield* writer({ retainedMaxBytes: 8192 })
     yield* database.documents.execute(create)
@@ -59,7 +59,7 @@ it.effect("[DB15] a log without room is trimmed, though all who write are on oth
   })
 )
 
-it.effect("[DB15] a log that only has too much to do is neither written down nor trimmed", () =>
+it.effect("[DB15] a log that is only busy triggers neither a snapshot nor compaction", () =>
   Effect.gen(function* () {
     const { context, log } = yield* single({})
     let isBusy = false
@@ -80,7 +80,7 @@ it.effect("[DB15] a log that only has too much to do is neither written down nor
   })
 )
 
-it.effect("[DB15] a node that starts again has room for its writes before its next snapshot", () =>
+it.effect("[DB15] a restarted node has room for writes before its next snapshot", () =>
   Effect.gen(function* () {
     const { context, log } = yield* single({ retainedMaxBytes: 53_000 })
     const start = overLog(context, { compactAfterBytes: 20_000 })
@@ -101,14 +101,14 @@ it.effect("[DB15] a node that starts again has room for its writes before its ne
 
     const after = yield* start
     yield* fill(after, 30, 60)
-    // Nothing was refused, and nothing had to be trimmed that the snapshot before is to keep.
+    // No write was rejected, and no entry after the previous snapshot had to be compacted.
     const later = Option.getOrThrow(yield* log.snapshots.latest)
     assert.isAbove(later.index, kept.index + 30)
     assert.strictEqual(yield* counted(after), 90)
   })
 )
 
-it.effect("[DB15] on a disk, where each write takes a page, small ones end in a snapshot too", () =>
+it.effect("[DB15] on disk, small writes also trigger a snapshot, because each takes a page", () =>
   Effect.gen(function* () {
     const { context, log } = yield* single({})
     for (const durability of ["memory", "disk"] as const) {
@@ -124,7 +124,7 @@ it.effect("[DB15] on a disk, where each write takes a page, small ones end in a 
   })
 )
 
-it.effect("[DB15] on a disk, small writes end in a snapshot later if the database is large", () =>
+it.effect("[DB15] on disk, small writes trigger a snapshot later if the database is large", () =>
   Effect.gen(function* () {
     const mebibyte = 1024 * 1024
     for (const [database, disk] of [
@@ -150,7 +150,7 @@ it.effect("[DB15] on a disk, small writes end in a snapshot later if the databas
   })
 )
 
-it.effect("[DB15] the log keeps as much as the database is worth, from 8 to 24 MiB", () =>
+it.effect("[DB15] log retention grows with the database, from 8 to 24 MiB", () =>
   Effect.gen(function* () {
     const mebibyte = 1024 * 1024
     const { context, log } = yield* single({})
@@ -175,7 +175,7 @@ it.effect("[DB15] the log keeps as much as the database is worth, from 8 to 24 M
 )
 
 it.effect(
-  "[DB15] entries go without a snapshot, until another node wants one or a disk is long",
+  "[DB15] compaction needs no snapshot until a node requests one or the log on disk is long",
   () =>
     Effect.gen(function* () {
       const { context, log } = yield* single({})
@@ -209,7 +209,7 @@ it.effect(
         assert.deepStrictEqual(forgotten.slice(1), [first.index])
         assert.strictEqual(yield* latest, before)
         if (durability === "memory") {
-          yield* Effect.forkChild(compaction.whenWanted(Effect.succeed(second)), {
+          yield* Effect.forkChild(compaction.whenRequested(Effect.succeed(second)), {
             startImmediately: true
           })
           yield* wanted.release
@@ -220,38 +220,36 @@ it.effect(
     })
 )
 
-it.effect(
-  "[DB15] a log without room forgets what is applied, and gets a snapshot if that is none",
-  () =>
-    Effect.gen(function* () {
-      const { context, log } = yield* single({})
-      const forgotten: Array<number> = []
-      const full = Latch.makeUnsafe()
-      const kept = ReplicatedLog.of({
-        ...log,
-        forget: (through) => void forgotten.push(through),
-        full: full.await
-      })
-      const compaction = yield* Effect.provide(
-        Snapshots.make(24 * 1024 * 1024),
-        Context.add(context, ReplicatedLog, kept)
-      )
-      const index = yield* log.append(new Uint8Array(1), { id: "1" })
-      yield* Effect.forkChild(compaction.whenFull(Effect.succeed({ ...State.empty, index })), {
-        startImmediately: true
-      })
-      yield* full.release
-      yield* settle
-      assert.deepStrictEqual(forgotten, [index])
-      assert.isTrue(Option.isNone(yield* log.snapshots.latest))
-      yield* full.release
-      yield* settle
-      assert.deepStrictEqual(forgotten, [index])
-      assert.strictEqual(Option.getOrThrow(yield* log.snapshots.latest).index, index)
+it.effect("[DB15] a full log discards applied entries, or takes a snapshot if there are none", () =>
+  Effect.gen(function* () {
+    const { context, log } = yield* single({})
+    const forgotten: Array<number> = []
+    const full = Latch.makeUnsafe()
+    const kept = ReplicatedLog.of({
+      ...log,
+      forget: (through) => void forgotten.push(through),
+      full: full.await
     })
+    const compaction = yield* Effect.provide(
+      Snapshots.make(24 * 1024 * 1024),
+      Context.add(context, ReplicatedLog, kept)
+    )
+    const index = yield* log.append(new Uint8Array(1), { id: "1" })
+    yield* Effect.forkChild(compaction.whenFull(Effect.succeed({ ...State.empty, index })), {
+      startImmediately: true
+    })
+    yield* full.release
+    yield* settle
+    assert.deepStrictEqual(forgotten, [index])
+    assert.isTrue(Option.isNone(yield* log.snapshots.latest))
+    yield* full.release
+    yield* settle
+    assert.deepStrictEqual(forgotten, [index])
+    assert.strictEqual(Option.getOrThrow(yield* log.snapshots.latest).index, index)
+  })
 )
 
-it.effect("[DB15] a snapshot for which there is no room is tried again after a while only", () =>
+it.effect("[DB15] a snapshot that fails on a full disk is retried only after a delay", () =>
   Effect.gen(function* () {
     const { context, log } = yield* single({})
     const wanted = Latch.makeUnsafe()
@@ -270,7 +268,7 @@ it.effect("[DB15] a snapshot for which there is no room is tried again after a w
       Snapshots.make(24 * 1024 * 1024),
       Context.add(context, ReplicatedLog, kept)
     )
-    yield* Effect.forkChild(compaction.whenWanted(Effect.succeed(State.empty)), {
+    yield* Effect.forkChild(compaction.whenRequested(Effect.succeed(State.empty)), {
       startImmediately: true
     })
     const ask = Effect.andThen(wanted.release, settle)
@@ -283,7 +281,7 @@ it.effect("[DB15] a snapshot for which there is no room is tried again after a w
 )
 
 it.effect(
-  "[LI15] filling a database writes less than twice its size, and long work ends in a snapshot",
+  "[LI15] filling a database writes less than twice its size, and long work triggers a snapshot",
   () =>
     Effect.gen(function* () {
       const mebibyte = 1024 * 1024

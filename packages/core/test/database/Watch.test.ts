@@ -1,3 +1,4 @@
+/** Tests local watches. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -48,7 +49,7 @@ describe("a watch on a node", () => {
       const puts = ["1", "2", "3", "4", "5"].map((id) => put(id, 1))
       const { log, node: here, write } = yield* node([create("a"), ...puts])
       const events: Array<ChangeEvent> = []
-      // Between any two events something happens to a document that was shown, and one that was not.
+      // Between any two events, change one document that was emitted and one that was not.
       yield* here.watch({ collection: "a", from: "start" }).pipe(
         Stream.rechunk(1),
         Stream.runForEach((event) => {
@@ -75,7 +76,7 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] a token in the middle of a batch goes on in the middle", () =>
+  it.effect("[ST16] a token from the middle of a batch resumes there", () =>
     Effect.gen(function* () {
       const all = ["1", "2", "3", "4"].map((id) => put(id, 1))
       const { node: here, write } = yield* node([create("a")])
@@ -91,36 +92,34 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect(
-    "[ST16] a watcher that stands still holds nothing, and learns that it missed something",
-    () =>
-      Effect.gen(function* () {
-        const { node: here, write } = yield* node([create("a")], { changesMax: 10 })
-        const seen: Array<ChangeEvent> = []
-        const end = yield* here.watch({ collection: "a" }).pipe(
-          Stream.runForEach((event) => {
-            seen.push(event)
-            const more = Array.from({ length: 30 }, (_, n) => put("1", n))
-            return seen.length === 1 ? write(...more) : Effect.void
-          }),
-          Effect.flip
-        )
-        assert.strictEqual(here.ring.length, 10)
-        assert.deepStrictEqual(brief(seen), ["ready"])
-        assert.deepInclude(end, { _tag: "SlowConsumer", resume: tokens(seen)[0]! })
-        const again = yield* watched(here, { collection: "a", from: tokens(seen)[0] })
-        assert.deepInclude(yield* again.end, { _tag: "ResumeExpired", oldest: 22 })
-      }).pipe(Effect.scoped)
+  it.effect("[ST16] a stalled watcher retains no changes, and learns that it missed some", () =>
+    Effect.gen(function* () {
+      const { node: here, write } = yield* node([create("a")], { changesMax: 10 })
+      const seen: Array<ChangeEvent> = []
+      const end = yield* here.watch({ collection: "a" }).pipe(
+        Stream.runForEach((event) => {
+          seen.push(event)
+          const more = Array.from({ length: 30 }, (_, n) => put("1", n))
+          return seen.length === 1 ? write(...more) : Effect.void
+        }),
+        Effect.flip
+      )
+      assert.strictEqual(here.ring.length, 10)
+      assert.deepStrictEqual(brief(seen), ["ready"])
+      assert.deepInclude(end, { _tag: "SlowConsumer", resume: tokens(seen)[0]! })
+      const again = yield* watched(here, { collection: "a", from: tokens(seen)[0] })
+      assert.deepInclude(yield* again.end, { _tag: "ResumeExpired", oldest: 22 })
+    }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST22] it ends when its collection is dropped, after all that happened before", () =>
+  it.effect("[ST22] ends when its collection is dropped, after all earlier events", () =>
     Effect.gen(function* () {
       const { node: here, write } = yield* node([create("a")])
       const { end, events } = yield* watched(here, { collection: "a" })
       yield* write(put("1", 1), drop("a"), create("a"), put("2", 2))
       assert.deepInclude(yield* end, { _tag: "CollectionDropped", collection: "a" })
       assert.deepStrictEqual(brief(events), ["ready", "entered 1"])
-      // The collection is another one now, whatever its name.
+      // A recreated collection is a different one, despite its name.
       for (const from of tokens(events)) {
         const later = yield* watched(here, { collection: "a", from })
         assert.deepInclude(yield* later.end, { _tag: "CollectionDropped" })
@@ -128,7 +127,7 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST17] what expires leaves the set when an entry removes it", () =>
+  it.effect("[ST17] an expired document leaves the set when a log entry removes it", () =>
     Effect.gen(function* () {
       // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
       const document = { _id: "1", until: new Date(35) }
@@ -148,7 +147,7 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("a watch that cannot begin says why", () =>
+  it.effect("a watch that cannot start fails with the reason", () =>
     Effect.gen(function* () {
       const { node: here } = yield* node([create("a"), create("b")])
       const { token } = yield* here.poll({ collection: "a" })
@@ -164,7 +163,7 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[DB13] a watch ends with the copy, and says why", () =>
+  it.effect("[DB13] a watch fails with the reason when the replica stops", () =>
     Effect.gen(function* () {
       const { node: here } = yield* node([create("a")])
       const { end } = yield* watched(here, { collection: "a" })
@@ -175,7 +174,7 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] a snapshot that the node takes over wakes those who wait", () =>
+  it.effect("[ST16] restoring a snapshot wakes waiting watches", () =>
     Effect.gen(function* () {
       const { log, node: here } = yield* node([create("a"), create("b")])
       const { end } = yield* watched(here, { collection: "a" })

@@ -1,3 +1,4 @@
+/** Tests the long polls of remote watches. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -26,8 +27,8 @@ import {
 const numRuns = Number(process.env["RUNS"] ?? 150)
 const seed = Number(process.env["SEED"] ?? 1)
 
-describe("a round of a watch", () => {
-  it.effect("[ST16] it waits until something happens, and no longer than it was told", () =>
+describe("a long poll of a watch", () => {
+  it.effect("[ST16] waits for a change, but no longer than waitMs", () =>
     Effect.gen(function* () {
       const { node: here, write } = yield* node([create("a"), create("b")])
       const { token: after } = yield* here.poll({ collection: "a" })
@@ -46,12 +47,12 @@ describe("a round of a watch", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] it misses nothing that was applied but not published when it came", () =>
+  it.effect("[ST16] does not miss changes that were applied but not yet published", () =>
     Effect.gen(function* () {
       const { log, node: here } = yield* node([create("a")])
       const { token: after } = yield* here.poll({ collection: "a" })
       log.append(put("1", 1))
-      // It pushes the changes, and lets others run before it publishes the state.
+      // The node pushes the changes, and yields before it publishes the state.
       yield* Effect.forkScoped(here.apply(), { startImmediately: true })
       assert.strictEqual((yield* here.state).index, 1)
       const asked = yield* Effect.forkScoped(
@@ -65,7 +66,7 @@ describe("a round of a watch", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("a push wakes once, and only those of its collection", () =>
+  it.effect("a push wakes only the watches of its collection, once each", () =>
     Effect.gen(function* () {
       const { changed, push, ring } = yield* Changes.make()
       const wait = (uid: number) =>
@@ -93,7 +94,7 @@ describe("a round of a watch", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] after the version of a read it shows what happened since", () =>
+  it.effect("[ST16] returns the changes after the version of a read", () =>
     Effect.gen(function* () {
       const { node: here } = yield* node([create("a"), put("1", 1), put("2", 1), put("3", 1)])
       const after = (version: number) =>
@@ -102,12 +103,12 @@ describe("a round of a watch", () => {
       assert.deepStrictEqual(brief((yield* after(4)).events), [])
       const { start, token } = yield* after(4)
       assert.strictEqual(start, token)
-      // Before the collection was created nobody can have read it.
+      // No read can have a version from before the collection was created.
       assert.deepInclude(yield* Effect.flip(after(0)), { _tag: "CollectionDropped" })
     }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] an answer is bounded, and the next one goes on where it ended", () =>
+  it.effect("[ST16] a reply is bounded, and the next poll resumes after it", () =>
     Effect.gen(function* () {
       const large = "x".repeat(300 * 1024)
       const puts = Array.from({ length: 9 }, (_, n): Operation => {
@@ -134,37 +135,32 @@ describe("a round of a watch", () => {
     }).pipe(Effect.scoped)
   )
 
-  it.effect(
-    "[ST16] a node that is behind its caller catches up first, or says that it is behind",
-    () =>
-      Effect.gen(function* () {
-        const log = new Log()
-        log.append(create("a"), put("1", 1), put("2", 1))
-        const [ahead, behind] = [yield* makeNode(log), yield* makeNode(log)]
-        yield* ahead.apply()
-        const { token: after } = yield* ahead.poll({ collection: "a" })
-        const late = yield* Effect.forkScoped(
-          Effect.flip(behind.poll({ collection: "a", after })),
-          {
-            startImmediately: true
-          }
-        )
-        yield* TestClock.adjust("5 seconds")
-        assert.deepInclude(yield* Fiber.join(late), { _tag: "Unavailable", reason: "Behind" })
-        // Who has seen the collection finds it.
-        const seen = Effect.provideService(behind.poll({ collection: "a" }), CurrentRequest, {
-          idempotencyKey: undefined,
-          seen: 3,
-          log: "",
-          deadlineMs: Infinity
-        })
-        const fiber = yield* Effect.forkScoped(seen, { startImmediately: true })
-        yield* behind.apply()
-        assert.strictEqual((yield* Fiber.join(fiber)).token, after)
-      }).pipe(Effect.scoped)
+  it.effect("[ST16] a node that lags its caller catches up first, or fails with Behind", () =>
+    Effect.gen(function* () {
+      const log = new Log()
+      log.append(create("a"), put("1", 1), put("2", 1))
+      const [ahead, behind] = [yield* makeNode(log), yield* makeNode(log)]
+      yield* ahead.apply()
+      const { token: after } = yield* ahead.poll({ collection: "a" })
+      const late = yield* Effect.forkScoped(Effect.flip(behind.poll({ collection: "a", after })), {
+        startImmediately: true
+      })
+      yield* TestClock.adjust("5 seconds")
+      assert.deepInclude(yield* Fiber.join(late), { _tag: "Unavailable", reason: "Behind" })
+      // A caller that has seen the collection finds it.
+      const seen = Effect.provideService(behind.poll({ collection: "a" }), CurrentRequest, {
+        idempotencyKey: undefined,
+        seen: 3,
+        log: "",
+        deadlineMs: Infinity
+      })
+      const fiber = yield* Effect.forkScoped(seen, { startImmediately: true })
+      yield* behind.apply()
+      assert.strictEqual((yield* Fiber.join(fiber)).token, after)
+    }).pipe(Effect.scoped)
   )
 
-  it.effect("[ST16] a thousand rounds that wait are woken by what concerns them alone", () =>
+  it.effect("[ST16] a thousand waiting polls are woken only by matching changes", () =>
     Effect.gen(function* () {
       const { node: here, write } = yield* node([create("a"), create("b")])
       const { token: after } = yield* here.poll({ collection: "a" })
@@ -251,7 +247,7 @@ describe("watches", () => {
               set = matching(log.moments[index]!.state, "a", filter)
               after = { version: index }
             }
-            // The end of the clock's wait is the node's: nothing is applied meanwhile.
+            // Nothing is applied meanwhile, so the node's wait ends only by timeout.
             const asked = yield* Effect.forkScoped(
               Effect.result(node.poll({ collection: "a", filter, after, limit: count })),
               { startImmediately: true }

@@ -65,7 +65,7 @@ export const overLog = (context: Context.Context<ReplicatedLog>, options?: Optio
     Context.get(built, Database)
   )
 
-/** The log of one node, in the part of the only member of a cloud. */
+/** A single-node log that acts as the only member of a cloud. */
 export const onlyMember = Effect.map(ReplicatedLog, (local) =>
   LogMember.of({
     local,
@@ -93,7 +93,7 @@ export const onlyMember = Effect.map(ReplicatedLog, (local) =>
 
 const writerNode = "127.0.0.1:7401"
 
-/** The log of a replica, which knows the member behind `call` and nobody else. */
+/** The log of a replica that knows only the member behind `call`. */
 export const replicaLog = (
   call: Caller,
   of = cluster
@@ -113,7 +113,7 @@ export const replicaLog = (
     )
   )
 
-/** A database that copies what the writer behind `call` has. If that answers, it does so already. */
+/** A replica of the writer behind `call`. If the writer is reachable, replication has started on return. */
 export const follower = Effect.fnUntraced(function* (call: Caller, options?: Options) {
   const context = yield* Layer.build(over(replicaLog(call), options))
   const { identity } = Context.get(context, ReplicatedLog)
@@ -123,12 +123,12 @@ export const follower = Effect.fnUntraced(function* (call: Caller, options?: Opt
       { times: 50 }
     )
   )
-  // What was asked of the log before it was found is asked again.
+  // Requests made before the log was found are retried.
   if (found._tag === "Success") yield* TestClock.adjust("200 millis")
   return Context.get(context, Database)
 })
 
-/** A database over a log that a test makes up. */
+/** A database over a fake log. */
 export const overFake = Effect.fnUntraced(function* (
   log: Pick<ReplicatedLog["Service"], "entries" | "snapshots">
 ) {
@@ -138,7 +138,7 @@ export const overFake = Effect.fnUntraced(function* (
     barrier: Effect.succeed(LogIndex.make(0)),
     full: Effect.never
   }
-  // No `Layer.mock`: to that, what is optional is there, and fails.
+  // Not `Layer.mock`, which makes optional members appear present and then fail.
   const fake = { info, ...start, ...log } as unknown as ReplicatedLog["Service"]
   const context = yield* Layer.build(over(Layer.succeed(ReplicatedLog, fake)))
   return { database: Context.get(context, Database), halt: Context.get(context, Halt) }

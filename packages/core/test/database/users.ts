@@ -1,4 +1,4 @@
-/** A collection of users, in a database that writes down what it was asked. */
+/** A collection of users, in a database that records its writes. */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -51,7 +51,7 @@ export const started = Effect.gen(function* () {
 export const ada = { _id: "ada", name: "Ada", age: 36 }
 export const at = DateTime.makeUnsafe("2030-01-02T03:04:05Z")
 
-/** Writes as somebody would who does not know the schema. */
+/** Writes without going through the schema. */
 export const raw = (documents: Documents, document: Fields) =>
   documents.execute({ _tag: "AddDocument", collection: "users", document })
 

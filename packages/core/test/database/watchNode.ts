@@ -1,4 +1,4 @@
-/** Nodes for tests of watching: a log that is made up, and copies of it that apply it as told. */
+/** Test nodes for watches: a fake log, and replicas that apply it on demand. */
 import * as Effect from "effect/Effect"
 import type { Operation, SingleOperation } from "@distri/store/command/Command"
 import { apply, type Entry } from "@distri/store/apply/apply"
@@ -16,7 +16,7 @@ import { makeAppliedState } from "../../src/database/internal/replica.ts"
 import * as Watch from "../../src/database/internal/watch.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
-/** After an entry. */
+/** The state and the changes after an entry. */
 interface Moment {
   readonly state: State
   readonly changes: ReadonlyArray<Change | Dropped>
@@ -70,16 +70,16 @@ export const makeNode = Effect.fnUntraced(function* (
   limits?: Parameters<typeof Changes.make>[0],
   home = "here"
 ) {
-  const copy = yield* makeAppliedState()
+  const replica = yield* makeAppliedState()
   const changes = yield* Changes.make(limits)
-  const read = reader(log, copy.state)
+  const read = reader(log, replica.state)
   const watching = yield* Watch.make({
     changes,
-    copy,
+    replica,
     read,
     home,
-    confirmed: copy.running,
-    footing: Effect.map(Effect.andThen(copy.running, CurrentRequest), ({ seen }) => ({
+    confirmLog: replica.running,
+    sessionPosition: Effect.map(Effect.andThen(replica.running, CurrentRequest), ({ seen }) => ({
       log: "the-log",
       seen
     }))
@@ -88,31 +88,31 @@ export const makeNode = Effect.fnUntraced(function* (
     ...watching,
     read,
     ring: changes.ring,
-    state: copy.state,
-    stop: Effect.ignore(copy.stop("LogRegressed")),
+    state: replica.state,
+    stop: Effect.ignore(replica.stop("LogRegressed")),
     /** Applies up to `count` entries as one batch. */
     apply: Effect.fnUntraced(function* (count = Infinity) {
-      const { index } = yield* copy.state
+      const { index } = yield* replica.state
       const to = Math.min(index + count, log.moments.length - 1)
       for (const { changes: list, state } of log.moments.slice(index + 1, to + 1))
         if (list.length > 0) changes.push(state.index, list)
-      // Whoever was woken by a push must not look at the state before it is published.
+      // A watch woken by a push must not read the state before it is published.
       yield* Effect.yieldNow
-      copy.publish(log.moments[to]!.state)
+      replica.publish(log.moments[to]!.state)
     }),
-    /** Takes over a snapshot that is `count` entries ahead. */
+    /** Restores a snapshot that is `count` entries ahead. */
     jump: Effect.fnUntraced(function* (count: number) {
-      const { index } = yield* copy.state
+      const { index } = yield* replica.state
       const { state } = log.moments[Math.min(index + count, log.moments.length - 1)]!
       if (state.index === index) return
       changes.reset(state.index)
       yield* Effect.yieldNow
-      copy.publish(state)
+      replica.publish(state)
     })
   }
 })
 
-/** A node that has applied `operations`, and what appends more and applies them. */
+/** A node that has applied `operations`, and a function that appends and applies more. */
 export const node = Effect.fnUntraced(function* (
   operations: ReadonlyArray<Operation>,
   limits?: Parameters<typeof makeNode>[1]
@@ -147,6 +147,6 @@ export const batch = (...operations: ReadonlyArray<SingleOperation>): Operation 
   operations
 })
 
-/** Events, briefly. */
+/** Summarizes events for assertions. */
 export const brief = (events: ReadonlyArray<ChangeEvent | WatchedChange>) =>
   events.map((event) => ("id" in event ? `${event.kind} ${event.id}` : event.kind))

@@ -16,15 +16,16 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
   options: WriteOptions = {}
 ): Effect.fn.Return<number, AddAllFailed<E>> {
   const { idempotencyKey: key } = options
-  const all = yield* batches(operation, documents)
-  // A key that only the later batches make too long would be refused after the first were added.
+  const all = yield* toBatches(operation, documents)
+  // Check the longest batch key first, so that the call does not fail on it after adding some batches.
   if (key !== undefined && all.length > 0 && !Canonical.isId(keyOf(key, all.length - 1)))
-    return yield* new AddAllFailed<E>({ added: 0, reason: tooLong(all.length) })
+    return yield* new AddAllFailed<E>({ added: 0, reason: keyTooLong(all.length) })
   let added = 0
   for (const [number, operations] of all.entries()) {
-    // The same documents make the same batches, so a repeat finds each under its own key.
-    const named = key === undefined ? options : { ...options, idempotencyKey: keyOf(key, number) }
-    yield* Effect.mapError(execute({ _tag: "Batch", operations }, named), (reason) =>
+    // Batching is deterministic, so a retry sends the same batch under the same key.
+    const batchOptions =
+      key === undefined ? options : { ...options, idempotencyKey: keyOf(key, number) }
+    yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (reason) =>
       reason instanceof BatchRefused
         ? refused(added, added + reason.position, reason.reason)
         : new AddAllFailed<E>({ added, reason })
@@ -36,13 +37,13 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
 
 const keyOf = (key: string, number: number) => `${key}/${number}`
 
-const tooLong = (count: number) =>
+const keyTooLong = (count: number) =>
   new InvalidCommand({
     path: "idempotencyKey",
-    issue: `with "/${count - 1}", for the last of ${count} batches, it has to be a text of at most 128 bytes`
+    issue: `with "/${count - 1}", for the last of ${count} toBatches, the key must be a string of at most 128 bytes`
   })
 
-const batches = Effect.fnUntraced(function* <D>(
+const toBatches = Effect.fnUntraced(function* <D>(
   operation: (document: D) => Effect.Effect<Add, InvalidDocument>,
   documents: Iterable<D>
 ) {

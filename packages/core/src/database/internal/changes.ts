@@ -1,52 +1,65 @@
+/**
+ * Buffers this node's recent changes, and wakes the watches that wait for new ones. A change wakes only the
+ * watches whose filters may match it (LI14).
+ */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
 import * as Matcher from "@distri/store/filter/Matcher"
 import type { Stored } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import { ChangeRing, defaultLimits, type RingLimits } from "@distri/store/watch/ChangeRing"
-import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import { Waiting, type Key } from "@distri/store/watch/Waiting"
+import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import * as Work from "@distri/store/Work"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Pacer from "./pacer.ts"
 
-export type Changes = Effect.Success<ReturnType<typeof make>>
-
 type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 
-/** What a watch waits for, and where it stands. */
-export interface Interest {
+/** A watch's filter, and its position in the buffer. */
+export interface Subscription {
   readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
   readonly keys: ReadonlyArray<Key>
   place: WatchPosition.WatchPosition
 }
 
 interface Waiter {
-  readonly watch: Interest
-  readonly wake: (news: Effect.Effect<void, Unavailable>) => void
+  readonly watch: Subscription
+  readonly wake: (result: Effect.Effect<void, Unavailable>) => void
 }
 
 /** The watches that wait for a change of one collection. */
 interface Group {
   readonly uid: LogIndex
   readonly waiting: Waiting<Waiter>
-  /** The first change that is not yet checked against all their filters, if there is one. */
+  /** The first change not yet matched against the waiting watches, if any. */
   unchecked: WatchPosition.WatchPosition | undefined
 }
 
+export interface Changes {
+  readonly ring: ChangeRing
+  readonly pacer: Pacer.Pacer
+  /** Adds all changes of the entry at `index`, in order. */
+  readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
+  /** Empties the buffer when the replica is restored from the snapshot at `index`. */
+  readonly reset: (index: LogIndex) => void
+  /** Waits for a change that may match `watch`, and advances the watch up to that change. */
+  readonly changed: (watch: Subscription) => Effect.Effect<void, Unavailable>
+  /** Fails all present and future waits. */
+  readonly stop: (error: Unavailable) => void
+}
+
 /**
- * The last changes of this node, and the watches that have read them all. A change wakes only the watches
- * whose filters match it (LI14).
- *
- * Both `push` and `reset` come before the state that they lead to is published (ST16): a watcher
- * that sees a state finds all that led to it here, or learns that it is forgotten.
+ * Both `push` and `reset` are called before the resulting state is published (ST16). So a watch that sees a
+ * state either finds all earlier changes in the buffer, or detects that they were evicted.
  */
 export const make = Effect.fnUntraced(function* ({
   bytesMax = defaultLimits.bytesMax,
   changesMax = defaultLimits.changesMax,
   footprintMax
-}: Limits = {}) {
+}: Limits = {}): Effect.fn.Return<Changes, never, Scope.Scope> {
   const pacer = yield* Pacer.make
   const fork = yield* FiberSet.makeRuntime()
   const ring = new ChangeRing({ bytesMax, changesMax, footprintMax })
@@ -54,11 +67,11 @@ export const make = Effect.fnUntraced(function* ({
   let stopped: Unavailable | undefined
 
   const check = (due: ReadonlyArray<Group>) => {
-    for (const group of due) fork(pacer.run(() => wakeConcerned(ring, group)))
+    for (const group of due) fork(pacer.run(() => wakeMatching(ring, group)))
   }
 
-  /** A watch that stops waiting moves past the changes that did not concern it: they may be forgotten. */
-  const leave = (group: Group, waiter: Waiter): boolean => {
+  /** Also advances the watch past the changes that did not match, so that their eviction cannot fail it. */
+  const removeWaiter = (group: Group, waiter: Waiter): boolean => {
     if (!group.waiting.delete(waiter)) return false
     if (group.waiting.size === 0) groups.delete(group.uid)
     waiter.watch.place = WatchPosition.later(waiter.watch.place, group.unchecked ?? ring.end)
@@ -68,11 +81,10 @@ export const make = Effect.fnUntraced(function* ({
   return {
     ring,
     pacer,
-    /** All changes of the entry at `index`, in order. */
     push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => {
       ring.push(index, changes)
       if (groups.size === 0) return
-      // All groups are marked before any watch wakes: a woken one may end the wait of another.
+      // Mark all groups before waking any watch, because a woken watch may end the wait of another.
       const due: Array<Group> = []
       for (const { op, uid } of changes) {
         const group = groups.get(uid)
@@ -82,36 +94,36 @@ export const make = Effect.fnUntraced(function* ({
       }
       check(due)
     },
-    /** The copy begins anew with the state after `index`. */
     reset: (index: LogIndex) => {
       const due = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
       for (const group of due) group.unchecked = ring.end
       ring.reset(index)
       check(due)
     },
-    /** Waits for a change that may concern `watch`, and moves its place up to that change. */
-    changed: (watch: Interest): Effect.Effect<void, Unavailable> =>
+    changed: (watch: Subscription): Effect.Effect<void, Unavailable> =>
       Effect.callback((resume) => {
         if (stopped !== undefined) return resume(Effect.fail(stopped))
         if (WatchPosition.isBefore(watch.place, ring.end)) return resume(Effect.void)
         const { uid } = watch.watcher
         const group = groups.get(uid) ?? { uid, waiting: new Waiting(), unchecked: undefined }
-        const waiter: Waiter = { watch, wake: (news) => leave(group, waiter) && resume(news) }
+        const waiter: Waiter = {
+          watch,
+          wake: (result) => removeWaiter(group, waiter) && resume(result)
+        }
         groups.set(uid, group)
         group.waiting.add(waiter, watch.keys)
-        return Effect.sync(() => leave(group, waiter))
+        return Effect.sync(() => removeWaiter(group, waiter))
       }),
-    /** Nothing more will come. Watches that wait fail with the reason. */
-    stop: (why: Unavailable) => {
-      stopped = why
+    stop: (error: Unavailable) => {
+      stopped = error
       for (const { waiting } of groups.values())
-        for (const { wake } of waiting.all()) wake(Effect.fail(why))
+        for (const { wake } of waiting.all()) wake(Effect.fail(error))
     }
   }
 })
 
-/** Goes through the unchecked changes of a group, and those that are pushed meanwhile. */
-const wakeConcerned = Work.fn(function* (ring: ChangeRing, group: Group): Work.Steps<void> {
+/** Matches the group's unchecked changes against its watches, including changes pushed meanwhile. */
+const wakeMatching = Work.fn(function* (ring: ChangeRing, group: Group): Work.Steps<void> {
   const { uid, waiting } = group
   while (group.unchecked !== undefined && waiting.size > 0) {
     const { oldest } = ring
@@ -142,7 +154,7 @@ function* wakeFor(
       yield* wakeBefore(next, yield* Work.wait(waiting.candidates(stored)), stored)
 }
 
-/** Wakes the watches that stand before `place`; with `stored`, only those that may match it. */
+/** Wakes the watches that have not reached the position. With `stored`, only those that may match it. */
 function* wakeBefore(
   place: WatchPosition.WatchPosition,
   waiters: ReadonlyArray<Waiter>,
@@ -161,9 +173,9 @@ function* wakeBefore(
   }
 }
 
-/** A filter that takes longer than a step is left to its own watch, so that it delays no other. */
-const mayMatch = ({ watcher }: Interest, stored: Stored) =>
+/** A filter that costs more than one step is evaluated by its own watch, so that it delays no others. */
+const mayMatch = ({ watcher }: Subscription, stored: Stored) =>
   watcher.walks * stored.bytes > Work.stepCost || Matcher.test(watcher, stored) === true
 
-/** A watch that is woken runs at once, up to the bytes of its answer. */
+/** A woken watch runs synchronously until its reply is encoded, so waking counts as work. */
 const wakeCost = Work.stepCost / 32

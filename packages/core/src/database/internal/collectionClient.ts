@@ -1,4 +1,4 @@
-/** A typed collection over untyped documents. */
+/** Implements `CollectionClient` on untyped `Documents`: encodes writes, decodes reads and events. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
@@ -21,7 +21,7 @@ import * as TypedOperations from "./typedOperations.ts"
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
   definition: Definition<S>,
-  { onUndecodable: usual = "skip" }: Decoding = {}
+  { onUndecodable: defaultPolicy = "skip" }: Decoding = {}
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
@@ -32,13 +32,13 @@ export const make = <S extends DocumentSchema, E>(
   const write = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,
     options?: WriteOptions
-  ) => Effect.flatMap(operation, (made) => documents.execute(made, writing(options)))
+  ) => Effect.flatMap(operation, (encoded) => documents.execute(encoded, writeOptions(options)))
 
   const read = Effect.fnUntraced(function* (
     query?: Parameters<Client["read"]>[0],
     options?: PageOptions & Decoding
   ) {
-    const page = yield* documents.read(untyped(collection, query), options)
+    const page = yield* documents.read(untypedQuery(collection, query), options)
     const found: Array<Found<S["Type"]>> = []
     const undecodable: Array<DocumentDecodeError> = []
     for (const stored of page.found) {
@@ -47,7 +47,7 @@ export const make = <S extends DocumentSchema, E>(
       else undecodable.push(decoded.failure)
     }
     if (undecodable.length === 0) return { ...page, found }
-    yield* report(options?.onUndecodable ?? usual, undecodable)
+    yield* report(options?.onUndecodable ?? defaultPolicy, undecodable)
     return { ...page, found, undecodable }
   })
 
@@ -70,13 +70,13 @@ export const make = <S extends DocumentSchema, E>(
         ])
       ),
     count: (filter, options) => documents.count(collection, asFilter(filter), options),
-    explain: (query, options) => documents.explain(untyped(collection, query), options),
+    explain: (query, options) => documents.explain(untypedQuery(collection, query), options),
     update: (id, changes, options) => write(operations.update(id, changes, options), options),
     replace: (document, options) =>
       Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options)),
     delete: (id, options) => write(operations.delete(id, options), options),
     deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
-    watch: ({ filter, from, onUndecodable = usual } = {}) =>
+    watch: ({ filter, from, onUndecodable = defaultPolicy } = {}) =>
       documents
         .watch({ collection, filter: asFilter(filter), from })
         .pipe(
@@ -95,11 +95,11 @@ const warn = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
   const others =
     more.length === 0
       ? ""
-      : `\n${more.length} more of this page: ${ids}${more.length > 10 ? ", ..." : ""}`
-  return Effect.logWarning(`a document is left out: ${first!.message}${others}`)
+      : `\n${more.length} more on this page: ${ids}${more.length > 10 ? ", ..." : ""}`
+  return Effect.logWarning(`skipped a document: ${first!.message}${others}`)
 }
 
-/** Does with one or more documents that do not fit what the caller has asked for. */
+/** Applies the caller's `onUndecodable` policy to one or more decode errors. */
 const report = (
   policy: OnUndecodable,
   errors: ReadonlyArray<DocumentDecodeError>
@@ -110,10 +110,10 @@ const report = (
     : Effect.forEach(errors, (error) => policy(error), { discard: true })
 }
 
-// Types of a generic schema's paths are not to be compared with anything.
+// TypeScript cannot compare the path types of a generic schema, so the cast goes through `unknown`.
 const asFilter = (filter: unknown) => filter as Fields | undefined
 
-const untyped = (
+const untypedQuery = (
   collection: string,
   { filter, sort }: { readonly filter?: unknown; readonly sort?: unknown } = {}
 ): Query => ({
@@ -122,7 +122,7 @@ const untyped = (
   ...(sort === undefined ? {} : { sort: sort as NonNullable<Query["sort"]> })
 })
 
-const writing = ({ idempotencyKey, timeout }: WriteOptions = {}): WriteOptions => ({
+const writeOptions = ({ idempotencyKey, timeout }: WriteOptions = {}): WriteOptions => ({
   idempotencyKey,
   timeout
 })
@@ -133,21 +133,23 @@ const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
     if (event.kind === "initial") return { ...event, ...(yield* codec.decode(event)) }
     const { after, before, ...rest } = event
     const { token: resume, version: rev } = event
-    const now =
+    const decodedAfter =
       after === undefined
         ? undefined
         : yield* Effect.mapError(
             codec.decode({ document: after, rev }),
             (error) => new DocumentDecodeError({ ...error, resume })
           )
-    const then =
+    const decodedBefore =
       before === undefined
         ? undefined
         : yield* Effect.option(codec.decode({ document: before, rev }))
     return {
       ...rest,
-      ...(then === undefined || Option.isNone(then) ? {} : { before: then.value.document }),
-      ...(now === undefined ? {} : { after: now.document })
+      ...(decodedBefore === undefined || Option.isNone(decodedBefore)
+        ? {}
+        : { before: decodedBefore.value.document }),
+      ...(decodedAfter === undefined ? {} : { after: decodedAfter.document })
     }
   })
 
@@ -158,6 +160,6 @@ const decodeOrReport =
       const reported = report(policy, [error])
       if (event.kind !== "left") return Effect.as(reported, undefined)
       const { after: _, ...left } = event
-      // It left what is watched, whatever became of it. Without `after` nothing is left to fail.
+      // The consumer must still learn that the document left. Without `after`, decoding cannot fail.
       return Effect.andThen(reported, Effect.orDie(decode(left)))
     })

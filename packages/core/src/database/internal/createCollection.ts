@@ -1,4 +1,4 @@
-/** Creates what a typed collection lacks, and says where the stored one differs from its definition. */
+/** Creates a typed collection and its missing indexes, and reports conflicts with the stored definition. */
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import { IndexExists, InvalidCommand } from "@distri/store/command/Refusal"
@@ -26,30 +26,30 @@ export const create = Effect.fnUntraced(function* <E>(
     yield* Effect.logWarning(
       `"${collection}" exists, and its ${given.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
     )
-  // Only a warning: a later release of the program may have added it.
+  // An extra index is only a warning: a newer release of the application may have added it.
   for (const index of stored?.indexes ?? [])
     if (!indexes.some(({ name }) => name === index.name))
       yield* Effect.logWarning(
-        `"${collection}" keeps the index "${index.name}" ${shown(index)}, which its definition does not name; DeleteIndex removes it`
+        `"${collection}" keeps the index "${index.name}" ${formatIndex(index)}, which its definition does not name; DeleteIndex removes it`
       )
 
-  const ofOptions = stored === undefined ? [] : optionDifferences(stored, definition)
-  const ofIndexes = changed.map((index) => indexDifference(stored, index))
+  const optionConflicts = stored === undefined ? [] : optionDifferences(stored, definition)
+  const indexConflicts = changed.map((index) => indexDifference(stored, index))
   const issue = [
-    `"${collection}" exists with another definition: ${[...ofOptions, ...ofIndexes].join("; ")}`,
-    ...(ofOptions.length > 0 ? [optionsCure] : []),
-    ...(ofIndexes.length > 0 ? [indexCure] : [])
+    `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}`,
+    ...(optionConflicts.length > 0 ? [optionsRemedy] : []),
+    ...(indexConflicts.length > 0 ? [indexRemedy] : [])
   ].join(". ")
-  if (ofOptions.length > 0) return yield* new InvalidCommand({ path: "", issue })
+  if (optionConflicts.length > 0) return yield* new InvalidCommand({ path: "", issue })
   if (changed.length === 0) return
-  // Nodes of earlier releases share the fields of this error, so only its message can say more.
+  // The fields of this error are part of the wire format, so the details go into its message.
   const error = new IndexExists({ collection, index: changed[0]!.name })
   return yield* Object.defineProperty(error, "message", { value: issue })
 })
 
-const optionsCure =
+const optionsRemedy =
   "Expiry and limits cannot be changed for now: create a new collection under another name and copy the documents, or keep the stored values"
-const indexCure =
+const indexRemedy =
   "To change an index, give it another name, delete it first (DeleteIndex), or create a new collection"
 
 const failsWith = <A, E>(tag: string, write: Effect.Effect<A, E>): Effect.Effect<boolean, E> =>
@@ -69,7 +69,8 @@ const optionDifferences = (stored: Description, defined: Description) =>
 
 const indexDifference = (stored: Description | undefined, index: Index) => {
   const was = stored?.indexes.find(({ name }) => name === index.name)
-  return `the index "${index.name}" is ${was ? shown(was) : "another one"} in the database and ${shown(index)} in the definition`
+  return `the index "${index.name}" is ${was ? formatIndex(was) : "another one"} in the database and ${formatIndex(index)} in the definition`
 }
 
-const shown = ({ keys, unique }: Index) => `(${keys.join(", ")})${unique === true ? " unique" : ""}`
+const formatIndex = ({ keys, unique }: Index) =>
+  `(${keys.join(", ")})${unique === true ? " unique" : ""}`

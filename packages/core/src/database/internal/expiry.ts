@@ -1,10 +1,10 @@
 /**
- * What the node that leads does for the database now and then: it logs the end of documents whose
- * time has come, and of results and sessions that nobody will ask for again.
+ * Expires documents, idle sessions and old idempotency keys. Once a second, the leader proposes commands
+ * that remove what is due.
  *
- * Nothing ends by a node's own clock, only by what the log says. And no wall clock that is ahead ends
- * what somebody may ask for again: how long it lay still is told by the monotonic clock of the node that
- * leads, which was there all the while.
+ * Only logged commands remove data, never a node's own clock, so all replicas stay equal. The age of
+ * sessions and keys is measured on the leader's monotonic clock. A wall clock that jumps ahead therefore
+ * cannot expire a result that a retry may still need.
  */
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -18,52 +18,52 @@ import { LogTime } from "@distri/store/value/LogIndex"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import type { Replica } from "./replica.ts"
 
-/** A session that was silent for this long ends. */
+/** A session expires after being idle for this long. */
 const sessionIdleMs = 60 * 60_000
-/** How long the result of a one-shot command is kept. */
+/** How long the result for an idempotency key is kept. */
 const keyLifeMs = 24 * 60 * 60_000
-/** The same when there are more than `keysMax`. No call lasts longer than 10 minutes. */
+/** The shorter lifetime used when there are more than `keysMax` keys. No call lasts over 10 minutes. */
 const keyLifeMinMs = 11 * 60_000
 const keysMax = 100_000
-const lookEveryMs = 1000
-/** How often one look proposes what is due: up to 50,000 documents. */
+const checkEveryMs = 1000
+/** Rounds of proposals per check: enough for 50,000 documents. */
 const roundsMax = 50
 
-/** Looks after the database for as long as the scope is open. `sweep`: this node's own leftovers. */
-export const run = Effect.fnUntraced(function* (copy: Replica, sweep: Effect.Effect<void>) {
+/** Runs until the scope closes. `sweep` is local cleanup, run before each check on every node. */
+export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
   const log = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
 
   const propose = Effect.fnUntraced(function* (operation: Operation) {
     const command = { language, sender: { _tag: "System" } as const, operation }
     const index = yield* log.append(CommandCodec.encode(command), { id: yield* random.ulid })
-    yield* copy.applied(index)
+    yield* replica.applied(index)
   })
 
-  const past = makeLogTimeHistory(keyLifeMs)
+  const history = makeLogTimeHistory(keyLifeMs)
 
-  const look = Effect.gen(function* () {
+  const check = Effect.gen(function* () {
     const monotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
-    past.note(monotonicMs, (yield* copy.state).time)
-    const ago = (ms: number) => past.timeBefore(monotonicMs - ms)
-    // One command ends only so much, not to hold up others. More may be due than one a look.
+    history.record(monotonicMs, (yield* replica.state).time)
+    const ago = (ms: number) => history.timeBefore(monotonicMs - ms)
+    // A command removes a bounded amount so as not to delay other writes, so several may be needed.
     for (let round = 0; round < roundsMax; round += 1) {
       if (!(yield* log.leads)) return
-      const operations = due(yield* copy.state, yield* Clock.currentTimeMillis, ago)
+      const operations = due(yield* replica.state, yield* Clock.currentTimeMillis, ago)
       if (operations.length === 0) return
       for (const operation of operations) yield* propose(operation)
     }
   })
-  yield* Effect.andThen(sweep, look).pipe(
-    // What is due stays due: the next look tries again.
+  yield* Effect.andThen(sweep, check).pipe(
+    // After a failure, the next check finds the same work and retries.
     Effect.ignore,
-    Effect.andThen(Effect.sleep(lookEveryMs)),
+    Effect.andThen(Effect.sleep(checkEveryMs)),
     Effect.forever({ disableYield: true }),
     Effect.forkScoped
   )
 })
 
-/** What should be logged at `nowMs`. `ago`: what the log's time was so many milliseconds before. */
+/** The operations to propose at `nowMs`. `ago(ms)` returns the log's time as of `ms` ago. */
 export const due = (
   state: State,
   nowMs: number,
@@ -71,15 +71,15 @@ export const due = (
 ): ReadonlyArray<Operation> => {
   const operations: Array<Operation> = []
   if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
-  const sessionsBefore = ago(sessionIdleMs) ?? never
-  const keysBefore = ago(state.keys.size > keysMax ? keyLifeMinMs : keyLifeMs) ?? never
+  const sessionsBefore = ago(sessionIdleMs) ?? beforeAnyEntry
+  const keysBefore = ago(state.keys.size > keysMax ? keyLifeMinMs : keyLifeMs) ?? beforeAnyEntry
   if (hasIdleSession(state, sessionsBefore) || oldestKey(state) <= keysBefore)
     operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
   return operations
 }
 
-/** Before all that a log says. */
-const never = LogTime.make(-1)
+/** Earlier than any timestamp in a log, so nothing expires. */
+const beforeAnyEntry = LogTime.make(-1)
 
 const hasIdleSession = ({ sessions }: State, before: LogTime) => {
   const scan = Tree.scan(sessions)
@@ -93,32 +93,31 @@ const oldestKey = ({ keyOrder, keys }: State): number => {
   return remembered === undefined ? Infinity : remembered.time
 }
 
-/** One time a minute is enough to tell hours. */
-const everyMs = 60_000
+/** One sample a minute is precise enough for the lifetimes above. */
+const sampleEveryMs = 60_000
 
 /**
- * What the log's time was some while ago, by this node's monotonic clock: what is not younger than
- * that has lain still for as long.
+ * Samples the log's time against this node's monotonic clock, and keeps the samples for `keepMs`.
  *
- * The log's time comes from the wall clock of whoever leads, and jumps with it. Two times of the log
- * say nothing about how long it was between them.
+ * The log's time comes from the leader's wall clock and jumps with it. So the difference between two log
+ * timestamps is not a reliable duration.
  */
 const makeLogTimeHistory = (keepMs: number) => {
-  const noted: Array<{ readonly atMs: number; readonly time: LogTime }> = []
+  const samples: Array<{ readonly atMs: number; readonly time: LogTime }> = []
   return {
-    /** `time` has been reached by `atMs`. */
-    note: (atMs: number, time: LogTime): void => {
-      const last = noted.at(-1)
-      if (last !== undefined && atMs - last.atMs < everyMs) return
-      noted.push({ atMs, time })
-      while (noted.length > 1 && noted[1]!.atMs <= atMs - keepMs) noted.shift()
+    /** Records that the log had reached `time` at the monotonic time `atMs`. */
+    record: (atMs: number, time: LogTime): void => {
+      const last = samples.at(-1)
+      if (last !== undefined && atMs - last.atMs < sampleEveryMs) return
+      samples.push({ atMs, time })
+      while (samples.length > 1 && samples[1]!.atMs <= atMs - keepMs) samples.shift()
     },
     /**
-     * The last time before the one that had been reached by `atMs`, as far as this node was there. Not
-     * that one itself: it is all that a log says for hours whose leader's clock was set back.
+     * Returns the log's time at `atMs` minus 1 ms, or `undefined` if no sample is that old. The 1 ms
+     * matters if the leader's clock was set back: new entries may then carry the same timestamp for hours.
      */
     timeBefore: (atMs: number): LogTime | undefined => {
-      const reached = noted.findLast((known) => known.atMs <= atMs)
+      const reached = samples.findLast((sample) => sample.atMs <= atMs)
       return reached === undefined ? undefined : LogTime.make(reached.time - 1)
     }
   }

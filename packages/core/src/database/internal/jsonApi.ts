@@ -1,4 +1,7 @@
-/** What stands in plain bytes for the database: JSON, with the collection as first parameter. */
+/**
+ * Decodes requests and encodes replies for database calls by name (`sendData`). The data is JSON, and the
+ * first parameter is usually the collection. Decoders fail with a message for the caller.
+ */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { UserOperation, type UserOperation as Operation } from "@distri/store/command/Command"
@@ -8,39 +11,39 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import { Consistency, type Found, type Page } from "../Documents.ts"
 import { jsonOf, textOf } from "../../rpc/codec/JsonCodec.ts"
 
-/** A value of the database in JSON bytes, or what is wrong with them. */
+/** Parses JSON bytes into a database value. */
 const value = (data: Uint8Array): Effect.Effect<Value, string> =>
   textOf(data).pipe(
     Effect.flatMap(jsonOf),
     Effect.flatMap((json) => {
-      const read = Json.fromJson(json)
-      if (read._tag !== "Value")
-        return Effect.fail(read.path === "" ? read.issue : `${read.path}: ${read.issue}`)
-      return hasEscapedName(read.value)
+      const parsed = Json.fromJson(json)
+      if (parsed._tag !== "Value")
+        return Effect.fail(parsed.path === "" ? parsed.issue : `${parsed.path}: ${parsed.issue}`)
+      return hasEscapedName(parsed.value)
         ? Effect.fail(
-            "a field name has a quote, a backslash or a control character; write it typed"
+            "a field name has a quote, a backslash or a control character; use the typed API for such names"
           )
-        : Effect.succeed(read.value)
+        : Effect.succeed(parsed.value)
     })
   )
 
 /**
- * V8 can read such a name as another, depending on what it parsed before (nodejs/node#63785). Not to
- * store what nobody wrote, all of them are refused here.
+ * V8 can misread a field name that contains an escape, depending on what it parsed before
+ * (nodejs/node#63785). All such names are rejected, so that a wrong name is never stored.
  */
-const hasEscapedName = (read: Value): boolean => {
-  if (Array.isArray(read)) return read.some(hasEscapedName)
+const hasEscapedName = (parsed: Value): boolean => {
+  if (Array.isArray(parsed)) return parsed.some(hasEscapedName)
   return (
-    isFields(read) &&
-    Object.entries(read).some(
+    isFields(parsed) &&
+    Object.entries(parsed).some(
       ([name, member]) => JSON.stringify(name).length > name.length + 2 || hasEscapedName(member)
     )
   )
 }
 
 const fields = (data: Uint8Array): Effect.Effect<Fields, string> =>
-  Effect.flatMap(value(data), (read) =>
-    isFields(read) ? Effect.succeed(read) : Effect.fail("the data is not a JSON object")
+  Effect.flatMap(value(data), (parsed) =>
+    isFields(parsed) ? Effect.succeed(parsed) : Effect.fail("the data is not a JSON object")
   )
 
 const collectionIn = ([collection = ""]: ReadonlyArray<string>) =>
@@ -48,28 +51,29 @@ const collectionIn = ([collection = ""]: ReadonlyArray<string>) =>
     ? Effect.fail("the first parameter is the name of the collection; it is missing")
     : Effect.succeed(collection)
 
-/** `{collection, [field]: data}`. */
+/** Decodes a request into `{collection, [field]: data}`. */
 export const inCollection =
   <const Field extends string>(field: Field) =>
   (data: Uint8Array, params: ReadonlyArray<string>) =>
     Effect.map(
       Effect.all([collectionIn(params), fields(data)]),
-      ([collection, read]) => ({ collection, [field]: read }) as never
+      ([collection, parsed]) => ({ collection, [field]: parsed }) as never
     )
 
-/** A name or an id: JSON text, or as it is, without the line end and the spaces around it that `echo` and editors add. */
-const bare = (text: string): Effect.Effect<string> =>
+/** Parses a name or an id, quoted as JSON or bare. Strips the trailing newline that `echo` adds. */
+const parseName = (text: string): Effect.Effect<string> =>
   Schema.decodeEffect(Schema.fromJsonString(Schema.String))(text).pipe(
-    // What is not JSON is taken as the name itself.
+    // Input that is not a JSON string is the name itself.
     Effect.orElseSucceed(() =>
       /[\r\n]/.test(text.slice(text.trimEnd().length)) ? text.trimEnd() : text
     )
   )
 
-const named = (text: string) => Effect.map(bare(text.trim()), (collection) => ({ collection }))
+const parseCollection = (text: string) =>
+  Effect.map(parseName(text.trim()), (collection) => ({ collection }))
 
 /** The name of a collection. */
-export const name = (data: Uint8Array) => Effect.flatMap(textOf(data), named)
+export const decodeName = (data: Uint8Array) => Effect.flatMap(textOf(data), parseCollection)
 
 const Creation = Schema.Struct({
   name: Schema.String,
@@ -87,13 +91,13 @@ const Creation = Schema.Struct({
   bytesMax: Schema.optionalKey(Schema.Natural)
 })
 
-// What is written wrong must not pass as if it had been left out.
+// A misspelled option must fail instead of being ignored.
 const exact = { onExcessProperty: "error" } as const
 
 const decodeCreation = Schema.decodeUnknownEffect(Creation, exact)
 
-/** A name, or an object with the name and the options. */
-export const creation = (data: Uint8Array) =>
+/** Decodes `CreateCollection`: a name, or an object with the name and the options. */
+export const decodeCreate = (data: Uint8Array) =>
   Effect.flatMap(textOf(data), (text) =>
     text.trimStart().startsWith("{")
       ? Effect.flatMap(jsonOf(text), (json) =>
@@ -102,22 +106,22 @@ export const creation = (data: Uint8Array) =>
             onFailure: ({ message }) => message
           })
         )
-      : named(text)
+      : parseCollection(text)
   )
 
 const decodeOperation = Schema.decodeUnknownEffect(UserOperation, exact)
 
-export const operation = (
+export const decodeExecute = (
   data: Uint8Array
 ): Effect.Effect<{ readonly operation: Operation }, string> =>
-  Effect.flatMap(value(data), (read) =>
-    Effect.mapBoth(decodeOperation(read), {
+  Effect.flatMap(value(data), (parsed) =>
+    Effect.mapBoth(decodeOperation(parsed), {
       onSuccess: (operation) => ({ operation }),
       onFailure: ({ message }) => message
     })
   )
 
-/** The original's update: the document of this `_id` becomes `document`, and is added if absent. */
+/** The operation behind the `UpdateDocument` service: replaces the document of this `_id`, or adds it. */
 export const replacement = (collection: string, document: Fields): Operation => {
   const { _id = "" } = document
   return {
@@ -139,32 +143,32 @@ const consistencyOf = (text: string) =>
         onFailure: ({ message }) => message
       })
 
-/** Of one document. Its id is the second parameter, or the data, as JSON text or as it is. */
-export const one = (data: Uint8Array, params: ReadonlyArray<string>) =>
+/** Decodes `GetDocument`. The id is either the second parameter or the data. */
+export const decodeGet = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, idParam = "", consistency = ""] = params
     const collection = yield* collectionIn(params)
-    const id = idParam === "" ? yield* Effect.flatMap(textOf(data), bare) : idParam
+    const id = idParam === "" ? yield* Effect.flatMap(textOf(data), parseName) : idParam
     if (id === "")
       return yield* Effect.fail("the second parameter, or the data, is the id; it is missing")
     if (idParam !== "" && data.length > 0)
-      return yield* Effect.fail("the id is a parameter or the data, not both")
+      return yield* Effect.fail("pass the id as a parameter or as the data, not both")
     return { collection, id, ...(yield* consistencyOf(consistency)) }
   })
 
 const json = (value: unknown) => Effect.sync(() => new TextEncoder().encode(JSON.stringify(value)))
 
 /** `{document, rev}`, or `{}` if there is none. */
-export const found = ({ found }: { readonly found?: Found }) =>
+export const encodeFound = ({ found }: { readonly found?: Found }) =>
   json(found === undefined ? {} : { document: Json.toJson(found.document), rev: found.rev })
 
-export const paged = (data: Uint8Array, params: ReadonlyArray<string>) =>
+export const decodeRead = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, limit = "", cursor = "", consistency = ""] = params
     const collection = yield* collectionIn(params)
     const filter = data.length === 0 ? {} : { filter: yield* fields(data) }
     if (limit !== "" && !(Number(limit) >= 1 && Number(limit) <= 1000))
-      return yield* Effect.fail(`the limit is a number from 1 to 1,000, not "${limit}"`)
+      return yield* Effect.fail(`the limit must be a number from 1 to 1,000, not "${limit}"`)
     return {
       query: { collection, ...filter },
       ...(limit !== "" && { limit: Math.floor(Number(limit)) }),
@@ -173,6 +177,6 @@ export const paged = (data: Uint8Array, params: ReadonlyArray<string>) =>
     }
   })
 
-/** `{documents, next?, version}`: the original knew no revisions. */
-export const page = ({ found, next, version }: Page) =>
+/** Encodes `{documents, next?, version}`. This reply has no revisions. */
+export const encodePage = ({ found, next, version }: Page) =>
   json({ documents: found.map(({ document }) => Json.toJson(document)), next, version })

@@ -1,3 +1,4 @@
+/** Checks a command against the database's size and memory limits before this node proposes it. */
 import { makesRoom } from "@distri/store/apply/deduplication"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
@@ -9,11 +10,11 @@ import { Overloaded } from "../../rpc/RpcError.ts"
 import { DatabaseFull } from "../DatabaseError.ts"
 import { systemWriteError } from "./systemCollections.ts"
 
-/** Soft limits, held by the node that proposes. */
+/** The limits are soft: writes that are already in flight may exceed them. */
 export interface Limits {
   readonly maxBytes: number
   readonly maxDocuments: number
-  /** Of results that sessions have not acknowledged. */
+  /** Applies to write results that sessions have not acknowledged. */
   readonly maxResultBytes: number
   readonly heap: HeapLimit
 }
@@ -23,22 +24,22 @@ const keysMax = 1_000_000
 
 const sessionsMax = 100_000
 
-/** Why there is no room for a command, if so. A full database still takes what cannot grow it. */
+/** Returns an error if the command exceeds a limit. A full database accepts commands that cannot grow it. */
 export const limitError = (
   state: State,
   { operation, sender }: Command,
   { heap, maxBytes, maxDocuments, maxResultBytes }: Limits
 ): Overloaded | DatabaseFull | undefined => {
   const { bytes, documents, keys, resultBytes, sessions } = state
-  const areMany = resultBytes >= maxResultBytes
+  const areResultsFull = resultBytes >= maxResultBytes
   const share = maxResultBytes / Math.max(1, sessions.size)
-  const isTooMuch =
+  const isOverloaded =
     (sender._tag === "Key" &&
-      (keys.size >= keysMax || heap.hasManyResults(state, grows(operation)))) ||
-    (sender._tag === "Session" && areMany && !makesRoom(state, sender, share)) ||
+      (keys.size >= keysMax || heap.exceedsResultLimit(state, grows(operation)))) ||
+    (sender._tag === "Session" && areResultsFull && !makesRoom(state, sender, share)) ||
     (operation._tag === "OpenSession" &&
-      (areMany || sessions.size >= sessionsMax || heap.hasManyResults(state, false)))
-  if (isTooMuch) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
+      (areResultsFull || sessions.size >= sessionsMax || heap.exceedsResultLimit(state, false)))
+  if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
   const full =
     (documents >= maxDocuments && addsDocument(state, operation)) ||
     bytes >= maxBytes ||
@@ -46,10 +47,13 @@ export const limitError = (
   return full && grows(operation) ? new DatabaseFull({ bytes, documents }) : undefined
 }
 
-/** In a full database a name can still be refused, and a grant revoked. What peers add needs room. */
-export const needsNoRoom = (operation: Operation): boolean =>
+/**
+ * Updates and deletes in system collections are exempt, so that access can be revoked even when the
+ * database is full. `AddDocument` is not exempt, because peers can trigger it.
+ */
+export const isExemptFromLimits = (operation: Operation): boolean =>
   operation._tag === "Batch"
-    ? operation.operations.every(needsNoRoom)
+    ? operation.operations.every(isExemptFromLimits)
     : operation._tag !== "AddDocument" && systemWriteError(operation) !== undefined
 
 const addsDocument = (state: State, operation: Operation): boolean => {
@@ -69,16 +73,16 @@ const grows = (operation: Operation): boolean =>
 /**
  * Keeps the database within the heap (LI5).
  *
- * Its footprint is an estimate that follows each write, so a delete makes room at once. The estimate does not
- * see the rest of the program, so each measurement of the process sets a second limit: the footprint of that
- * moment, and what was spare.
+ * The database's footprint is an estimate that every write updates, so a delete makes room at once. The
+ * estimate ignores the rest of the program. So each memory measurement of the process sets a second limit:
+ * the footprint at that moment plus the free memory.
  */
 export interface HeapLimit {
-  /** Hears of each new state. */
+  /** Must be called with each new state. */
   readonly observe: (state: State) => void
   readonly isFull: (state: State) => boolean
-  /** Whether keys and sessions take too much for one more. Commands that add are refused first. */
-  readonly hasManyResults: (state: State, adds: boolean) => boolean
+  /** Whether keys and sessions use too much memory to add one. Commands that add data hit this limit first. */
+  readonly exceedsResultLimit: (state: State, adds: boolean) => boolean
 }
 
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
@@ -95,11 +99,11 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
     isFull: (state) => {
       observe(state)
       const footprint = footprintOf(state)
-      // The program may have let go of its memory since.
+      // The program may have released memory since the last measurement, so collect garbage.
       if (footprint >= ceiling) collect()
       return footprint >= Math.min(share, ceiling)
     },
-    hasManyResults: (state, adds) => Footprint.ofResults(state) >= share * (adds ? 0.75 : 1.25)
+    exceedsResultLimit: (state, adds) => Footprint.ofResults(state) >= share * (adds ? 0.75 : 1.25)
   }
 }
 

@@ -1,8 +1,9 @@
 /**
- * Runs the store's long work (`Work`) in slices, one in each pass of the event loop, so that timers and
+ * Runs long computations of the store (`Work`) in time slices, one per event loop tick, so that timers and
  * sockets are served in between.
  *
- * The store counts the worst case, so most of its steps are short. The clock says how many fit into a slice.
+ * The store sizes its steps for the worst case, so most steps are short. A slice runs steps until `sliceMs`
+ * has passed.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -10,19 +11,19 @@ import * as Scheduler from "effect/Scheduler"
 import * as Work from "@distri/store/Work"
 
 const sliceMs = 20
-/** A full step counts as at least this long, so a slice also ends on a clock that stands still. */
+/** The minimum time charged for a full step, so that a slice also ends under a frozen test clock. */
 const stepMinMs = 0.25
-/** The same for a last step: its caller goes on to encode and send the result. */
+/** The minimum time charged for a final step, after which the caller encodes and sends the result. */
 const resultMinMs = 0.05
 
 export interface Pacer {
-  /** One slice of work that has the node's attention by itself: applying the log. */
+  /** Runs one slice that is not shared with other work. Used for applying the log. */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
   /** How often `slice` was called. */
   readonly slices: () => number
-  /** All work that is run here shares the slices, in turns. It starts at once if there is time left. */
+  /** Runs work round-robin with other work in shared slices. Starts at once if the slice has time left. */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
-  /** As `run`, but the first step is taken in this call: short work keeps its order. */
+  /** Like `run`, but runs the first step synchronously, so short jobs finish in call order. */
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }
 
@@ -99,7 +100,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   }
 })
 
-/** What a job throws is a defect of its own fiber, and not of the task that runs all jobs. */
+/** Turns an exception in a job into a defect of that job's fiber, so that the other jobs keep running. */
 const caught =
   <A>(begin: () => Work.Work<A>) =>
   () =>

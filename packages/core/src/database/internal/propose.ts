@@ -1,6 +1,12 @@
+/**
+ * Appends validated commands to the replicated log, waits until this node's replica has applied them, and
+ * returns their results.
+ *
+ * Once an attempt may be in the log, a failure to append or apply is reported as `Ambiguous`.
+ */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Result from "effect/Result"
@@ -22,110 +28,130 @@ import {
   ReplicatedLog
 } from "../../log/ReplicatedLog.ts"
 import type { WriteError } from "../DatabaseError.ts"
-import { limitError, type Limits, needsNoRoom } from "./limits.ts"
+import { limitError, type Limits, isExemptFromLimits } from "./limits.ts"
 import type { Pacer } from "./pacer.ts"
 import type { Replica } from "./replica.ts"
 import {
-  canGoElsewhere,
-  hopeMs,
-  inTimeMs,
-  hope,
-  isLeaderless,
-  isPostponed,
-  patience,
-  persistence
+  type Caller,
+  makePlan,
+  type RetryPlan,
+  retryRejected,
+  retryUnknown
 } from "./retryPolicy.ts"
 
-/** Puts operations into the log, and waits for what they come to on `copy`. */
-export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits, pacer: Pacer) {
-  const placed = yield* makeAppender(copy, limits)
+/** A validated command, its encoding for the log, and the id that deduplicates retries. */
+export interface Proposal {
+  readonly id: string
+  readonly command: Command
+  readonly data: Uint8Array
+}
+
+export interface Propose {
+  /** Proposes one operation. Fails with `Ambiguous` if its outcome is still unknown near the timeout. */
+  readonly one: (
+    operation: Operation,
+    sender: Sender,
+    id: string,
+    timeout: Duration.Input,
+    caller: Caller
+  ) => Effect.Effect<Written, WriteError>
+  /** Proposes a remote caller's commands together, and returns their results in the same order. */
+  readonly all: (
+    proposals: ReadonlyArray<Proposal>,
+    timeout: Duration.Input
+  ) => Effect.Effect<Results, Unavailable>
+}
+
+export const make = Effect.fnUntraced(function* (
+  replica: Replica,
+  limits: Limits,
+  pacer: Pacer
+): Effect.fn.Return<Propose, never, ReplicatedLog> {
+  const appender = makeAppender(yield* ReplicatedLog, replica, limits)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
-  /** What the entry at `index` came to, once `copy` has it. */
-  const resultOf = (state: State, at: LogIndex, proposal: Proposal, inDoubt: boolean) =>
-    answer(copy.resultAt(at) ?? recall(state, proposal.command.sender), proposal.id, inDoubt)
+  /** The result of the entry at index `at`, which the replica has applied. */
+  const resultOf = (state: State, at: LogIndex, proposal: Proposal, mayHaveRun: boolean) =>
+    toResult(
+      replica.resultAt(at) ?? recall(state, proposal.command.sender),
+      proposal.id,
+      mayHaveRun
+    )
 
   const one = Effect.fnUntraced(function* (
     operation: Operation,
     sender: Sender,
     id: string,
-    timeout: Duration.Input,
-    from: Caller
+    plan: RetryPlan
   ): Effect.fn.Return<Written, WriteError> {
-    yield* copy.running
-    const caller = inTime(from, timeout)
-    const made = yield* pacer.start(() => encoded({ language, sender, operation }, id))
-    const proposal = yield* Effect.fromResult(made)
-    const { inDoubt, place } = yield* placed.one(proposal, timeout, caller)
-    if (typeof place !== "number") return yield* Effect.fromResult(answer(place, id))
-    // It is in the log, so from here on a failure says nothing about the write.
+    yield* replica.running
+    const encoded = yield* pacer.start(() => encode({ language, sender, operation }, id))
+    const proposal = yield* Effect.fromResult(encoded)
+    const { mayHaveRun, entry } = yield* appender.one(proposal, plan)
+    if (typeof entry !== "number") return yield* Effect.fromResult(toResult(entry, id))
+    // The command is in the log, so from here on any failure means that the outcome is unknown.
     const after = yield* Effect.mapError(
-      appliedFor(copy, caller, place, timeout),
+      awaitApplied(replica, entry, plan),
       () => new Ambiguous({ id })
     )
-    return yield* Effect.fromResult(resultOf(after, place, proposal, inDoubt))
+    return yield* Effect.fromResult(resultOf(after, entry, proposal, mayHaveRun))
   })
 
   return {
-    /** Proposes on behalf of `sender`, and gives up after `timeout`. */
-    one: (...asked: Parameters<typeof one>) => {
-      const [, , id, timeout] = asked
-      return Effect.timeoutOrElse(one(...asked), {
-        duration: inTimeMs(timeout),
+    one: (operation, sender, id, timeout, caller) => {
+      const plan = makePlan(timeout, caller)
+      return Effect.timeoutOrElse(one(operation, sender, id, plan), {
+        duration: plan.giveUpMs,
         orElse: () => Effect.fail(new Ambiguous({ id }))
       })
     },
-    /** Proposes all at once, for a caller from afar, and says what each came to. */
-    all: together(copy, placed, nowMs, resultOf)
+    all: makeProposeAll(replica, appender, nowMs, resultOf)
   }
 })
 
-export type Propose = Effect.Success<ReturnType<typeof make>>
+type Results = ReadonlyArray<Result.Result<Written, WriteError>>
 
-type Outcomes = ReadonlyArray<Result.Result<Written, WriteError>>
-
-const together = (
-  copy: Replica,
-  placed: Effect.Success<ReturnType<typeof makeAppender>>,
+const makeProposeAll = (
+  replica: Replica,
+  appender: Appender,
   nowMs: () => number,
   resultOf: (
     after: State,
-    place: LogIndex,
+    entry: LogIndex,
     proposal: Proposal,
-    inDoubt: boolean
+    mayHaveRun: boolean
   ) => Result.Result<Written, WriteError>
 ) => {
-  const outcomes = (
+  const resultsOf = (
     proposals: ReadonlyArray<Proposal>,
-    places: ReadonlyArray<Result.Result<Placed, WriteError>>
-  ): Outcomes => {
-    const after = copy.current()
-    return places.map((each, at): Result.Result<Written, WriteError> => {
+    appended: ReadonlyArray<Result.Result<Appended, WriteError>>
+  ): Results => {
+    const after = replica.current()
+    return appended.map((each, at): Result.Result<Written, WriteError> => {
       if (Result.isFailure(each)) return Result.fail(each.failure)
-      const { inDoubt, place } = each.success
+      const { mayHaveRun, entry } = each.success
       const proposal = proposals[at]!
-      if (typeof place !== "number") return answer(place, proposal.id)
-      return place <= after.index
-        ? resultOf(after, place, proposal, inDoubt)
+      if (typeof entry !== "number") return toResult(entry, proposal.id)
+      return entry <= after.index
+        ? resultOf(after, entry, proposal, mayHaveRun)
         : Result.fail(new Ambiguous({ id: proposal.id }))
     })
   }
 
   const all = (
     proposals: ReadonlyArray<Proposal>,
-    timeout: Duration.Input,
-    limited: (left: Effect.Effect<Outcomes>) => Effect.Effect<Outcomes>
-  ): Effect.Effect<Outcomes> =>
-    Effect.flatMap(placed.together(proposals, inTimeMs(timeout)), (tried) => {
-      // The leader has applied them by the time that it tells their places.
-      if (tried.every(isPlaced) && lastOf(tried) <= copy.current().index)
-        return Effect.succeed(outcomes(proposals, tried))
-      const caller = inTime("afar", timeout)
-      return limited(
-        Effect.flatMap(placed.finish(proposals, tried, timeout, caller), (places) =>
-          Effect.map(Effect.ignore(appliedFor(copy, caller, lastOf(places), timeout)), () =>
-            outcomes(proposals, places)
+    plan: RetryPlan,
+    withTimeout: (left: Effect.Effect<Results>) => Effect.Effect<Results>
+  ): Effect.Effect<Results> =>
+    Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
+      // Fast path: the leader has already applied the entries when the append returns.
+      if (attempts.every(isSettled) && lastIndexOf(attempts) <= replica.current().index)
+        return Effect.succeed(resultsOf(proposals, attempts))
+      return withTimeout(
+        Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
+          Effect.map(Effect.ignore(awaitApplied(replica, lastIndexOf(appended), plan)), () =>
+            resultsOf(proposals, appended)
           )
         )
       )
@@ -134,61 +160,61 @@ const together = (
   return (
     proposals: ReadonlyArray<Proposal>,
     timeout: Duration.Input
-  ): Effect.Effect<Outcomes, Unavailable> => {
+  ): Effect.Effect<Results, Unavailable> => {
+    const plan = makePlan(timeout, "remote")
     const startMs = nowMs()
-    const limited = (wait: Effect.Effect<Outcomes>) =>
+    const withTimeout = (wait: Effect.Effect<Results>) =>
       Effect.timeoutOrElse(wait, {
-        duration: Math.max(0, inTimeMs(timeout) - (nowMs() - startMs)),
+        duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
-    const isLoose = Duration.toMillis(timeout) >= looseMinMs
+    const isCoarse = plan.timeoutMs >= coarseTimeoutMinMs
     return Effect.andThen(
-      copy.running,
-      isLoose ? all(proposals, timeout, limited) : limited(all(proposals, timeout, identity))
+      replica.running,
+      isCoarse ? all(proposals, plan, withTimeout) : withTimeout(all(proposals, plan, identity))
     )
   }
 }
 
-/** The log ends a wait to a tick. A caller with so much time needs no timer of its own. */
-const looseMinMs = 4000
+/**
+ * The log enforces a deadline to within one tick of its timer. From this timeout upwards that is precise
+ * enough, and the first attempt saves the cost of a timer.
+ */
+const coarseTimeoutMinMs = 4000
 
-const lastOf = (places: ReadonlyArray<Result.Result<Placed, WriteError>>): LogIndex =>
-  places.reduce<number>((last, each) => {
-    const place = Result.isSuccess(each) ? each.success.place : 0
-    return typeof place === "number" ? Math.max(last, place) : last
+const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
+  appended.reduce<number>((last, each) => {
+    const entry = Result.isSuccess(each) ? each.success.entry : 0
+    return typeof entry === "number" ? Math.max(last, entry) : last
   }, 0) as LogIndex
 
-type Copy = Pick<Replica, "applied" | "progress">
-
-/** The copy once it has `index`, or a failure as soon as its caller is better off elsewhere. */
-const appliedFor = (copy: Copy, caller: Caller, index: LogIndex, timeout: Duration.Input) => {
-  const applied = copy.applied(index)
-  return caller === "inside"
+/** Waits until `index` is applied. If the caller can try another node, fails when the replica stalls. */
+const awaitApplied = (replica: Replica, index: LogIndex, { redirectAfterMs }: RetryPlan) => {
+  const applied = replica.applied(index)
+  return redirectAfterMs === undefined
     ? applied
-    : Effect.raceFirst(applied, standsStill(copy, hopeMs(timeout)))
+    : Effect.raceFirst(applied, failOnStall(replica, redirectAfterMs))
 }
 
-/** Fails once the copy has not moved for so long: the disk of this node may hang. */
-const standsStill = (copy: Copy, ms: number): Effect.Effect<never, Cause.TimeoutError> =>
+/** Fails once the replica has made no progress for `ms`, for example because its disk hangs. */
+const failOnStall = (replica: Replica, ms: number): Effect.Effect<never, Cause.TimeoutError> =>
   Effect.suspend(() => {
-    const before = copy.progress()
-    const look = Effect.suspend(() =>
-      copy.progress() === before ? Effect.fail(new Cause.TimeoutError()) : standsStill(copy, ms)
+    const before = replica.progress()
+    const check = Effect.suspend(() =>
+      replica.progress() === before
+        ? Effect.fail(new Cause.TimeoutError())
+        : failOnStall(replica, ms)
     )
-    return Effect.andThen(Effect.sleep(ms), look)
+    return Effect.andThen(Effect.sleep(ms), check)
   })
 
-/** A caller without the time to go elsewhere is treated as one that cannot. */
-const inTime = (caller: Caller, timeout: Duration.Input): Caller =>
-  canGoElsewhere(timeout) ? caller : "inside"
-
-const encoded = (command: Command, id: string): Work.Work<Result.Result<Proposal, WriteError>> => {
+const encode = (command: Command, id: string): Work.Work<Result.Result<Proposal, WriteError>> => {
   const data = CommandCodec.encode(command)
-  // What no node could read back would stop all of them, for good.
+  // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
   return Work.andThen(decode(data), (read) => Result.map(read, () => ({ id, command, data })))
 }
 
-/** The command of bytes that may go into the log. */
+/** Decodes a command. Fails if the bytes are malformed or too large for the log. */
 export const decode = (data: Uint8Array): Work.Work<Result.Result<Command, WriteError>> =>
   Work.costing(data.length, () => decodeNow(data))
 
@@ -198,143 +224,121 @@ const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
   const decoded = CommandCodec.decode(data)
   return decoded._tag === "Known"
     ? Result.succeed(decoded.command)
-    : refusal({ _tag: "InvalidCommand", path: "", issue: decoded.issue })
+    : reject({ _tag: "InvalidCommand", path: "", issue: decoded.issue })
 }
 
 const toRefusal = Schema.decodeSync(Refusal)
-export const refusal = (refused: Refused) => Result.fail(toRefusal(refused))
+export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
-/** `inDoubt`: an earlier attempt may have run. */
-const answer = (
+/** Converts the store's outcome into the caller's result. `mayHaveRun` refers to an earlier attempt. */
+const toResult = (
   outcome: Outcome | undefined,
   id: string,
-  inDoubt = false
+  mayHaveRun = false
 ): Result.Result<Written, WriteError> => {
   if (outcome === undefined) return Result.fail(new Ambiguous({ id }))
-  // It says that this attempt did not run, and nothing of the one before.
-  if (inDoubt && unremembered.includes(outcome._tag)) return Result.fail(new Ambiguous({ id }))
-  return outcome._tag === "Written" ? Result.succeed(outcome) : refusal(outcome)
+  // These rejections prove that this attempt did not run, but the earlier attempt still may have.
+  if (mayHaveRun && unremembered.includes(outcome._tag)) return Result.fail(new Ambiguous({ id }))
+  return outcome._tag === "Written" ? Result.succeed(outcome) : reject(outcome)
 }
 
-/** Whether the caller of a write can ask another node in time ("afar") or only this one ("inside"). */
-export type Caller = "inside" | "afar"
-
-/** A checked command, its bytes for the log, and the id that makes repeating it safe. */
-export interface Proposal {
-  readonly id: string
-  readonly command: Command
-  readonly data: Uint8Array
-}
-
-/** Where a command is in the log, or what it came to before. */
-export interface Placed {
-  readonly place: LogIndex | Outcome
+/** A command that is in the log. `entry` is its index, or its stored result if it was applied earlier. */
+interface Appended {
+  readonly entry: LogIndex | Outcome
   /** An earlier attempt may be in the log as well. */
-  readonly inDoubt: boolean
+  readonly mayHaveRun: boolean
 }
 
-/** What a first try came to: an answer, why it failed, or nothing where there was none. */
-export type Tried = Result.Result<Placed, WriteError> | AppendError | undefined
+/** The result of a first append: final, an error that may be retried, or `undefined` if not attempted. */
+type FirstAttempt = Result.Result<Appended, WriteError> | AppendError | undefined
 
-export const isPlaced = (tried: Tried): tried is Result.Result<Placed, WriteError> =>
-  Result.isResult(tried)
+const isSettled = (attempts: FirstAttempt): attempts is Result.Result<Appended, WriteError> =>
+  Result.isResult(attempts)
 
-/** Puts commands into the log, unless they were answered before or there is no room for them. */
-const makeAppender = Effect.fnUntraced(function* (copy: Replica, limits: Limits) {
-  const log = yield* ReplicatedLog
+/** Appends commands to the log, unless they were already applied or exceed a limit. */
+interface Appender {
+  readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
+  /**
+   * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
+   * most one tick of the log's timer after the deadline.
+   */
+  readonly tryAll: (
+    proposals: ReadonlyArray<Proposal>,
+    deadlineMs: number
+  ) => Effect.Effect<ReadonlyArray<FirstAttempt>>
+  /** Appends individually the proposals that `tryAll` did not settle. */
+  readonly retryRest: (
+    proposals: ReadonlyArray<Proposal>,
+    attempts: ReadonlyArray<FirstAttempt>,
+    plan: RetryPlan
+  ) => Effect.Effect<ReadonlyArray<Result.Result<Appended, WriteError>>>
+}
 
-  /** The answer, if it does not take the log to know it. */
-  const sooner = ({ command }: Proposal): Result.Result<Placed, WriteError> | undefined => {
-    const before = copy.current()
-    // Answered before: the log need not carry it again.
+const makeAppender = (
+  log: ReplicatedLog["Service"],
+  replica: Replica,
+  limits: Limits
+): Appender => {
+  /** Returns the result if it is known without appending. */
+  const knownResult = ({ command }: Proposal): Result.Result<Appended, WriteError> | undefined => {
+    const before = replica.current()
+    // A retry of an applied command gets the stored result.
     const known = recall(before, command.sender)
-    if (known !== undefined) return Result.succeed({ place: known, inDoubt: false })
+    if (known !== undefined) return Result.succeed({ entry: known, mayHaveRun: false })
     const refused = limitError(before, command, limits)
-    if (refused !== undefined && needsNoRoom(command.operation)) return undefined
+    if (refused !== undefined && isExemptFromLimits(command.operation)) return undefined
     return refused === undefined ? undefined : Result.fail(refused)
   }
 
-  const one = (
-    proposal: Proposal,
-    timeout: Duration.Input,
-    caller: Caller
-  ): Effect.Effect<Placed, WriteError> => {
-    const known = sooner(proposal)
-    return known === undefined ? placed(log, proposal, timeout, caller) : Effect.fromResult(known)
+  const one: Appender["one"] = (proposal, plan) => {
+    const known = knownResult(proposal)
+    return known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
   }
 
-  /**
-   * The first try of each. While this node leads they enter the log together, in one wait that ends with
-   * the deadline, or a tick of the log later.
-   */
-  const together = (
-    proposals: ReadonlyArray<Proposal>,
-    deadline: Duration.Input
-  ): Effect.Effect<ReadonlyArray<Tried>> => {
-    const known = proposals.map(sooner)
-    const asked = proposals.filter((_, at) => known[at] === undefined)
-    const appended = asked.length === 0 ? undefined : log.appendAll?.(asked, deadline)
+  const tryAll: Appender["tryAll"] = (proposals, deadline) => {
+    const known = proposals.map(knownResult)
+    const toAppend = proposals.filter((_, at) => known[at] === undefined)
+    const appended = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, deadline)
     if (appended === undefined) return Effect.succeed(known)
     return Effect.map(appended, (answers) => {
       let next = 0
-      return known.map((place): Tried => {
-        if (place !== undefined) return place
+      return known.map((entry): FirstAttempt => {
+        if (entry !== undefined) return entry
         const answer = answers[next++]
         return typeof answer === "number"
-          ? Result.succeed({ place: answer, inDoubt: false })
+          ? Result.succeed({ entry: answer, mayHaveRun: false })
           : answer
       })
     })
   }
 
-  /** Goes on with those that need more than the first try, one by one. */
-  const finish = (
-    proposals: ReadonlyArray<Proposal>,
-    tried: ReadonlyArray<Tried>,
-    timeout: Duration.Input,
-    caller: Caller
-  ): Effect.Effect<ReadonlyArray<Result.Result<Placed, WriteError>>> =>
+  const retryRest: Appender["retryRest"] = (proposals, attempts, plan) =>
     Effect.forEach(
-      tried,
+      attempts,
       (first, at) =>
-        isPlaced(first)
+        isSettled(first)
           ? Effect.succeed(first)
-          : Effect.result(placed(log, proposals[at]!, timeout, caller, first)),
+          : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
       { concurrency: "unbounded" }
     )
-  return { one, together, finish }
-})
+  return { one, tryAll, retryRest }
+}
 
-/**
- * Appends the command, and goes on trying as long as that may help. `first`: how the first attempt
- * ended, if there was one.
- */
-const placed = (
+/** Appends the command, retrying as `plan` allows. `first`: the error of an attempt already made. */
+const appendWithRetries = (
   log: ReplicatedLog["Service"],
   { data, id }: Proposal,
-  timeout: Duration.Input,
-  caller: Caller,
+  plan: RetryPlan,
   first?: AppendError
-): Effect.Effect<Placed, WriteError> => {
-  const once = log.append(data, { id, deadline: timeout })
-  // Repeating it is safe: the id stays the same.
-  const append = (schedule: typeof patience, begun: typeof once = once) =>
-    Effect.catchIf(begun, isPostponed, () =>
-      Effect.retry(once, { while: isPostponed, schedule: schedule(timeout) })
-    )
-  const again = () =>
-    caller === "inside"
-      ? Effect.retry(append(patience), persistence(timeout))
-      : Effect.retry(append(hope), {
-          while: (error) => error._tag !== "Unavailable" || !isLeaderless(error),
-          schedule: persistence(timeout)
-        })
-  return append(patience, first === undefined ? once : Effect.fail(first)).pipe(
-    Effect.map((place): Placed => ({ place, inDoubt: false })),
+): Effect.Effect<Appended, WriteError> => {
+  // Retrying is safe because the id stays the same.
+  const once = log.append(data, { id, deadline: plan.timeoutMs })
+  return retryRejected(plan, once, first === undefined ? once : Effect.fail(first)).pipe(
+    Effect.map((entry): Appended => ({ entry, mayHaveRun: false })),
     Effect.catchTag("Ambiguous", () =>
-      again().pipe(
-        Effect.map((place): Placed => ({ place, inDoubt: true })),
-        // An earlier attempt may be in the log, whatever a later one is refused for.
+      retryUnknown(plan, once).pipe(
+        Effect.map((entry): Appended => ({ entry, mayHaveRun: true })),
+        // Even if the retry was rejected, the earlier attempt may be in the log.
         Effect.mapError(() => new Ambiguous({ id }))
       )
     )

@@ -1,97 +1,112 @@
+/** Makes a read wait until this node's replica is recent enough for the requested `Consistency`. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
 import type { State } from "@distri/store/state/State"
+import type { LogIndex } from "@distri/store/value/LogIndex"
 import { CurrentMutations } from "../../log/raft/Mutations.ts"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
-import { isPassing, patience } from "./retryPolicy.ts"
 import type { Replica } from "./replica.ts"
+import { isTransient, rejectionBackoff } from "./retryPolicy.ts"
 
-/** What a session or a watch stands on at this node. */
-export interface Footing {
-  /** The log that is applied here. */
+/** The minimum version that a session read or a watch must see on this node. */
+export interface SessionPosition {
+  /** The id of the log that this node follows. */
   readonly log: string
-  /** The highest version in it that the caller has seen. */
+  /** The highest version of that log that the caller has seen. */
   readonly seen: number
 }
 
-/** Makes `copy` as new as a read asks for. */
-export const make = Effect.fnUntraced(function* (copy: Copy) {
+export interface ReadConsistency {
+  /** Gets the commit index from the leader, and waits until it is applied here (Raft's ReadIndex). */
+  readonly barrier: Effect.Effect<LogIndex, Unavailable>
+  /** Verifies that this node has caught up with the cloud's current log, and returns that log's id. */
+  readonly confirmLog: Effect.Effect<string, Unavailable>
+  /** The id of the log, once it was confirmed. */
+  readonly logId: () => string | undefined
+  readonly sessionPosition: Effect.Effect<SessionPosition, Unavailable>
+  /** Waits for a state that satisfies `options`, evaluated each time the effect runs. */
+  readonly stateFor: (options: ReadOptions) => Effect.Effect<State, Unavailable>
+  /** Like `stateFor`, but returns `undefined` instead of waiting. */
+  readonly stateNow: (options: ReadOptions, request: Request) => State | undefined
+}
+
+export const make = Effect.fnUntraced(function* (
+  replica: Replica
+): Effect.fn.Return<ReadConsistency, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
   const { readLocally } = yield* CurrentMutations
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  let followed: string | undefined
-  /** What was acknowledged by then is applied here. */
-  let fresh = { nowMs: -Infinity, wallMs: -Infinity }
-  /** By the clock that says more: the monotonic one stands still while the machine is suspended. */
+  let logId: string | undefined
+  /** When the last successful barrier began. All writes acknowledged before then are applied here. */
+  let lastSync = { nowMs: -Infinity, wallMs: -Infinity }
+  /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
   const ageMs = () =>
-    Math.max(nowMs() - fresh.nowMs, clock.currentTimeMillisUnsafe() - fresh.wallMs)
+    Math.max(nowMs() - lastSync.nowMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
 
   const barrier = Effect.gen(function* () {
-    yield* copy.running
-    const asked = { nowMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
+    yield* replica.running
+    const started = { nowMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
     const index = yield* log.barrier
-    yield* copy.applied(index)
-    if (asked.nowMs > fresh.nowMs) fresh = asked
+    yield* replica.applied(index)
+    if (started.nowMs > lastSync.nowMs) lastSync = started
     return index
   })
 
-  /** Makes sure that this node has what was acknowledged in the log as it is now. */
-  const confirmed = Effect.andThen(barrier, () =>
-    followed === undefined ? log.identity : Effect.succeed(followed)
+  const confirmLog = Effect.andThen(barrier, () =>
+    logId === undefined ? log.identity : Effect.succeed(logId)
   ).pipe(
-    Effect.tap((id) => Effect.sync(() => (followed = id))),
+    Effect.tap((id) => Effect.sync(() => (logId = id))),
     Effect.timeoutOrElse({ duration: confirmMax, orElse: () => joining }),
-    // Without a leader nobody knows whether its log is still the one that is followed here.
+    // Without a leader, this node cannot verify that it follows the current log.
     Effect.catchIf(
       ({ reason }) => reason === "NoLeader",
       () => joining
     )
   )
-  // A node asks the leader, which may be gone by the time somebody reads.
-  yield* confirmed.pipe(
+  // Confirm at startup, because the leader may be gone by the time of the first session read.
+  yield* confirmLog.pipe(
     Effect.retry(Schedule.spaced("200 millis")),
     Effect.ignore,
     Effect.forkScoped
   )
 
   /**
-   * Fails on a copy that has stopped, or that never caught up: what somebody has seen elsewhere is
-   * missing there for good, or for nobody knows how long.
+   * Fails if the replica has stopped or has never caught up, because what the caller saw elsewhere may then
+   * never arrive.
    *
-   * A caller may have seen another log than the one followed here: the cloud's last life, or its
-   * next one, of which this node has not heard yet. Only the leader knows.
+   * A cloud that lost its data starts a new log with a new id. If the caller's log differs from this
+   * node's, either one may be outdated, and only the leader can decide.
    */
-  const footing: Effect.Effect<Footing, Unavailable> = Effect.gen(function* () {
-    yield* copy.running
-    const { log: theirs, seen } = yield* CurrentRequest
-    if (followed === undefined || (theirs !== "" && theirs !== followed)) {
-      const id = yield* confirmed
-      return { log: id, seen: theirs === "" || theirs === id ? seen : 0 }
+  const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
+    yield* replica.running
+    const { log: callerLog, seen } = yield* CurrentRequest
+    if (logId === undefined || (callerLog !== "" && callerLog !== logId)) {
+      const id = yield* confirmLog
+      return { log: id, seen: callerLog === "" || callerLog === id ? seen : 0 }
     }
-    return { log: followed, seen }
+    return { log: logId, seen }
   })
 
-  /** The state that a read with these options may see, if it has nothing to wait for. */
   const stateNow = (
     { consistency = "linearizable", maxLag = maxLagDefault }: ReadOptions,
-    { log: theirs, seen }: Pick<Request, "log" | "seen">
+    { log: callerLog, seen }: Pick<Request, "log" | "seen">
   ): State | undefined => {
-    const state = copy.current()
+    const state = replica.current()
     if (consistency === "local") return state
     if (consistency === "linearizable") return readLocally === true ? state : undefined
-    if (!copy.isRunning()) return undefined
+    if (!replica.isRunning()) return undefined
     if (consistency === "bounded") return ageMs() <= Duration.toMillis(maxLag) ? state : undefined
-    const isTheirs = followed !== undefined && (theirs === "" || theirs === followed)
-    return isTheirs && state.index >= seen ? state : undefined
+    const isSameLog = logId !== undefined && (callerLog === "" || callerLog === logId)
+    return isSameLog && state.index >= seen ? state : undefined
   }
 
-  /** The state that a read with these options may see, as of the moment when it is asked for. */
   const stateFor = (options: ReadOptions): Effect.Effect<State, Unavailable> =>
     Effect.withFiber(({ context }) => {
       const state = stateNow(options, Context.get(context, CurrentRequest))
@@ -99,40 +114,42 @@ export const make = Effect.fnUntraced(function* (copy: Copy) {
       const { consistency, timeout = "10 seconds" } = options
       const wait: Effect.Effect<unknown, Unavailable> =
         consistency === "session"
-          ? Effect.flatMap(footing, ({ seen }) => reached(log, copy, seen))
-          : Effect.retry(barrier, { while: isPassing, schedule: patience(timeout) })
-      return Effect.timeoutOrElse(Effect.andThen(wait, copy.state), {
+          ? Effect.flatMap(sessionPosition, ({ seen }) => awaitVersion(log, replica, seen))
+          : Effect.retry(barrier, {
+              while: isTransient,
+              schedule: rejectionBackoff(Duration.toMillis(timeout))
+            })
+      return Effect.timeoutOrElse(Effect.andThen(wait, replica.state), {
         duration: timeout,
         orElse: () => behind
       })
     })
 
-  return { barrier, confirmed, footing, followed: () => followed, stateFor, stateNow }
+  return { barrier, confirmLog, sessionPosition, logId: () => logId, stateFor, stateNow }
 })
 
-type Copy = Replica
 type Log = ReplicatedLog["Service"]
 
-/** Waits for what the caller has seen, of which it may say any number. */
-const reached = (log: Log, copy: Copy, seen: number) =>
-  copy.current().index >= seen
+/** Waits until `seen` is applied. The number comes from the caller and may be bogus. */
+const awaitVersion = (log: Log, replica: Replica, seen: number) =>
+  replica.current().index >= seen
     ? Effect.void
-    : Effect.raceFirst(copy.applied(seen), refuted(log, seen))
+    : Effect.raceFirst(replica.applied(seen), failIfBeyondLog(log, seen))
 
-/** Fails once it is known that the log has not come as far, so that no client can have seen it. */
-const refuted = (log: Log, seen: number) =>
+/** Fails if the leader reports that the log ends before `seen`. Otherwise never completes. */
+const failIfBeyondLog = (log: Log, seen: number) =>
   Effect.orElseSucceed(log.barrier, () => Infinity).pipe(
-    Effect.delay(doubtAfter),
+    Effect.delay(verifyAfter),
     Effect.flatMap((last) => (last < seen ? behind : Effect.never))
   )
 
 const maxLagDefault = "5 seconds"
 
-/** How long to ask before the request is better off at another node. */
+/** After this long without confirmation, the request should try another node. */
 const confirmMax = "1 second"
 
-/** A node that follows its log has by then what its callers have seen elsewhere. */
-const doubtAfter = "200 millis"
+/** A healthy follower catches up within this time, so the leader is rarely asked. */
+const verifyAfter = "200 millis"
 
 const behind = Effect.fail(new Unavailable({ reason: "Behind" }))
 

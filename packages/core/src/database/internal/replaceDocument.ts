@@ -1,11 +1,12 @@
 /**
- * Replaces what a schema names in a stored document, and nothing else.
+ * Implements the typed `replace`: overwrites the fields that the schema declares, and keeps all others.
  *
- * Most of it is one update that needs to know nothing of what is stored. Two things do:
+ * Usually this is one update that does not depend on the stored document. There are two exceptions:
  *
- * - An object that becomes empty: whether fields that the schema does not name keep it there.
- * - Something else where the schema has an object: no field can be set in it, so the update is
- *   refused, and a second one replaces it as a whole.
+ * - If a nested object becomes empty, the document is read first, to preserve undeclared fields in that
+ *   object.
+ * - If the schema has an object where another type is stored, setting its fields is rejected. A second
+ *   update then replaces the whole value.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -23,7 +24,7 @@ import { difference, type Difference, type Known, type Names } from "./schemaFie
 type Update = typeof UpdateDocument.Type
 type Options = UpdateOptions & WriteOptions
 
-/** An update that makes all of `names` as in `document`. */
+/** Builds the update that applies `changes`, or replaces the whole document if there are none. */
 export const operation = (
   collection: string,
   { _id: id, ...fields }: Document,
@@ -49,13 +50,13 @@ export const make = <E>(
     { idempotencyKey, timeout, ...options }: Options,
     known: Known = {}
   ): Effect.fn.Return<Written, WriteError | E> {
-    const made = operation(collection, document, changes, options)
-    const result = yield* Effect.result(execute(made, { idempotencyKey, timeout }))
+    const update = operation(collection, document, changes, options)
+    const result = yield* Effect.result(execute(update, { idempotencyKey, timeout }))
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
-    const path = failure instanceof InvalidDocument ? fieldless(failure) : undefined
+    const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined
     if (path === undefined || !changes?.inside.includes(path)) return yield* Effect.fail(failure)
-    // The refusal is remembered under the key, so a repeat comes here too and finds the next one.
+    // The rejection is stored under the first key, so a retry also gets here and derives the same key.
     const key = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
     if (key !== undefined && !Canonical.isId(key)) return yield* Effect.fail(failure)
     const more = { ...known, whole: [...(known.whole ?? []), path] }
@@ -68,7 +69,7 @@ export const make = <E>(
     if (changes === undefined || !changes.empties) return write(document, changes, options)
     const found = get(collection, document._id, { timeout: options.timeout })
     return Effect.flatMap(
-      // Nothing that only queries and cursors fail with comes of it.
+      // A `get` cannot fail with the query and cursor errors of `ReadError`.
       found as Effect.Effect<Effect.Success<typeof found>, WriteError | E>,
       (before) => {
         const known = { stored: Option.getOrUndefined(before)?.document }
@@ -78,8 +79,8 @@ export const make = <E>(
   }
 }
 
-/** Where an update found something else than an object, if that is why it was refused. */
-const fieldless = ({ issue, path }: InvalidDocument): string | undefined => {
+/** If the update was rejected because it met a non-object value, returns that value's path. */
+const nonObjectPath = ({ issue, path }: InvalidDocument): string | undefined => {
   if (issue === "a value that has no fields") return path
   if (issue !== "a name, where an array has numbers") return undefined
   return path.slice(0, path.lastIndexOf("."))

@@ -1,78 +1,94 @@
+/**
+ * Decides how long a node retries a database request. Each write gets one `RetryPlan`, made from its timeout.
+ *
+ * - An append that was rejected did not happen. It is retried for most of the timeout, and then fails with
+ *   its real error.
+ * - An append of unknown outcome is retried under the same id. If the caller can try another node, a node
+ *   without a leader gives up early. Otherwise it retries until just before the timeout.
+ */
 import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { AppendError, Unavailable } from "../../log/ReplicatedLog.ts"
 
-/** While another node takes the lead; or this one finds its cloud. */
-const passing: ReadonlyArray<Unavailable["reason"]> = [
-  "NoLeader",
-  "NoQuorum",
-  "Joining",
-  "StorageFull"
-]
+/** A `remote` caller can retry its write on another node. A `local` caller has only this node. */
+export type Caller = "local" | "remote"
 
-/** Whether the same may work in a moment. */
-export const isPassing = ({ reason }: Unavailable): boolean => passing.includes(reason)
+export interface RetryPlan {
+  readonly timeoutMs: number
+  /** When to fail with `Ambiguous`: just before the timeout, so that the error still reaches the caller. */
+  readonly giveUpMs: number
+  /**
+   * How long a write of unknown outcome waits for a leader, or for a stalled replica, before the caller
+   * should try another node. `undefined` if the caller is local or has no time for that.
+   */
+  readonly redirectAfterMs: number | undefined
+}
 
-/** Whether an append did not happen, and the same one may in a moment: a log without room soon has some. */
-export const isPostponed = (error: AppendError): boolean =>
-  error._tag === "Overloaded" || (error._tag === "Unavailable" && isPassing(error))
+/** A request with less time left is not redirected: it gets this node's error. */
+export const redirectMinMs = 1000
 
-/** Whether this node hears of nobody who writes the log. Another one may. */
-export const isLeaderless = ({ reason }: Unavailable): boolean =>
-  reason === "NoLeader" || reason === "NoQuorum" || reason === "Joining"
+/** A majority elects a leader within this time, so a node that still has none is probably partitioned. */
+const redirectAfterMaxMs = 2000
 
-/** An election may have to be repeated; by then another node may know better. */
-const patienceMaxMs = 5000
+/** Long enough for a repeated election. After that, another node is more likely to help. */
+const unavailableMaxMs = 5000
 
-/** Never so long that the time is over before it is tried for the last time. */
-const growing = (ms: number) =>
-  Schedule.min([Schedule.exponential("20 millis"), Schedule.spaced(Math.min(200, ms / 20))]).pipe(
-    Schedule.jittered
+export const makePlan = (timeout: Duration.Input, caller: Caller): RetryPlan => {
+  const timeoutMs = Duration.toMillis(timeout)
+  const waitMs = Math.min(timeoutMs * 0.2, redirectAfterMaxMs)
+  return {
+    timeoutMs,
+    giveUpMs: timeoutMs - Math.min(timeoutMs * 0.05, 500),
+    redirectAfterMs: caller === "remote" && timeoutMs - waitMs > redirectMinMs ? waitMs : undefined
+  }
+}
+
+type Append<A> = Effect.Effect<A, AppendError>
+
+/** Runs `first`, and then retries `append` while the log rejects it for a transient reason. */
+export const retryRejected = <A>(plan: RetryPlan, append: Append<A>, first = append): Append<A> =>
+  Effect.catchIf(first, isRetryable, () =>
+    Effect.retry(append, { while: isRetryable, schedule: rejectionBackoff(plan.timeoutMs) })
   )
 
-/**
- * How often to try again what certainly did not happen. It ends well before `inTimeMs`: what a caller
- * gets within its time is the true reason, and not that nobody knows.
- */
-export const patience = (timeout: Duration.Input) => {
-  const ms = Duration.toMillis(timeout)
-  return Schedule.while(
-    growing(ms),
+/** Retries `append` after an attempt whose outcome is unknown. */
+export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> => {
+  const { redirectAfterMs, timeoutMs } = plan
+  const backoffFor = (duration: number) => Schedule.upTo(backoff(timeoutMs), { duration })
+  const schedule = backoffFor(timeoutMs * 0.9)
+  if (redirectAfterMs === undefined) return Effect.retry(retryRejected(plan, append), schedule)
+  const retryBeforeRedirect = Effect.catchIf(append, isRetryable, () =>
+    Effect.retry(append, { while: isRetryable, schedule: backoffFor(redirectAfterMs) })
+  )
+  return Effect.retry(retryBeforeRedirect, { while: (error) => !isLeaderless(error), schedule })
+}
+
+/** Ends well before `giveUpMs`, so that the caller gets the real error instead of `Ambiguous`. */
+export const rejectionBackoff = (timeoutMs: number) =>
+  Schedule.while(
+    backoff(timeoutMs),
     ({ elapsed, input }: Schedule.Metadata<unknown, AppendError>) =>
-      // No other node has room in the log where the leader has none.
-      elapsed < Math.min(ms * 0.8, input._tag === "Overloaded" ? Infinity : patienceMaxMs)
+      // If the leader's log is full, another node cannot help, so keep retrying here.
+      elapsed < Math.min(timeoutMs * 0.8, input._tag === "Overloaded" ? Infinity : unavailableMaxMs)
   )
-}
 
-/** By then a majority has elected its leader, and this node does not belong to it. */
-const hopeMaxMs = 2000
+/** The delay is capped, so that the last attempt still starts before the timeout. */
+const backoff = (timeoutMs: number) =>
+  Schedule.min([
+    Schedule.exponential("20 millis"),
+    Schedule.spaced(Math.min(200, timeoutMs / 20))
+  ]).pipe(Schedule.jittered)
 
-/**
- * The same for what may have happened, where its caller can ask another node. It has waited for the
- * leader before, and leaves the caller the time to go there.
- */
-export const hope = (timeout: Duration.Input) =>
-  Schedule.upTo(growing(Duration.toMillis(timeout)), { duration: hopeMs(timeout) })
+const leaderless: ReadonlyArray<Unavailable["reason"]> = ["NoLeader", "NoQuorum", "Joining"]
 
-/** For so long the copy of this node may stand still before its caller is better off elsewhere. */
-export const hopeMs = (timeout: Duration.Input): number =>
-  Math.min(Duration.toMillis(timeout) * 0.2, hopeMaxMs)
+/** Whether the cause usually clears by itself: an election, startup, or storage that awaits compaction. */
+export const isTransient = ({ reason }: Unavailable): boolean =>
+  leaderless.includes(reason) || reason === "StorageFull"
 
-/** Who has less left gets the answer of this node, whatever it is. */
-export const elsewhereMinMs = 1000
+/** Whether the append did not happen, and may succeed soon. */
+const isRetryable = (error: AppendError): boolean =>
+  error._tag === "Overloaded" || (error._tag === "Unavailable" && isTransient(error))
 
-/** Whether a caller that gives up hope here has the time to ask another node. */
-export const canGoElsewhere = (timeout: Duration.Input): boolean =>
-  Duration.toMillis(timeout) - hopeMs(timeout) > elsewhereMinMs
-
-/** How often to try again what may have happened, as long as it may help. */
-export const persistence = (timeout: Duration.Input) => {
-  const ms = Duration.toMillis(timeout)
-  return Schedule.upTo(growing(ms), { duration: ms * 0.9 })
-}
-
-/** When to say that nobody knows: before the caller's own time is over, so that it hears why. */
-export const inTimeMs = (timeout: Duration.Input): number => {
-  const ms = Duration.toMillis(timeout)
-  return ms - Math.min(ms * 0.05, 500)
-}
+const isLeaderless = (error: AppendError): boolean =>
+  error._tag === "Unavailable" && leaderless.includes(error.reason)

@@ -1,9 +1,8 @@
 /**
- * What a schema says about the fields of a stored document.
+ * Inspects a schema to find the fields of a stored document.
  *
- * An update is checked where it changes something, so the schema of one field is looked up by its
- * path. A replacement keeps what the schema does not name, so it is turned into the fields that it
- * sets and those that it removes.
+ * An update validates only the fields that it sets, so `schemaAt` finds a field's schema by path. A
+ * replacement keeps undeclared fields, so `difference` turns it into paths to set and paths to unset.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -12,7 +11,7 @@ import { own } from "@distri/store/filter/Path"
 import { isFields } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 
-/** The schema of what stands at `path`; undefined where that cannot be told. */
+/** The schema of the field at `path`, or `undefined` if it cannot be determined. */
 export const schemaAt = (
   ast: SchemaAST.AST,
   path: string
@@ -26,7 +25,7 @@ export const schemaAt = (
 }
 
 const child = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
-  // What is stored is the last thing that decoding starts from.
+  // The stored form is the last link of the encoding chain.
   const from = ast.encoding?.at(-1)?.to
   if (from !== undefined) return child(from, name)
   switch (ast._tag) {
@@ -48,13 +47,12 @@ const child = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   }
 }
 
-/** The names of an object, each with those inside it. */
+/** The declared fields of an object. Each maps to its nested fields, or to `undefined` if set as a whole. */
 export type Names = ReadonlyMap<string, Names | undefined>
 
 /**
- * What `ast` names in a stored document; undefined if it names everything.
- *
- * A union of documents names what any of them does.
+ * The stored fields that `ast` declares, or `undefined` if they cannot be listed, as for a record. A union
+ * declares the fields of all its members.
  */
 export const namesOf = (ast: SchemaAST.AST): Names | undefined => {
   const encoded = SchemaAST.toEncoded(ast)
@@ -63,7 +61,7 @@ export const namesOf = (ast: SchemaAST.AST): Names | undefined => {
   for (const type of encoded.types) {
     const more = namesIn(type, pathMax)
     if (more === undefined) return undefined
-    // Two members may mean different things by one name, so nothing inside is told apart.
+    // Two members may give one field different types, so a shared field is set as a whole.
     for (const [name, inside] of more) names.set(name, names.has(name) ? undefined : inside)
   }
   return names
@@ -74,23 +72,23 @@ const namesIn = (ast: SchemaAST.AST, depth: number): Names | undefined => {
   const names = new Map<string, Names | undefined>()
   for (const { name, type } of ast.propertySignatures) {
     if (typeof name !== "string" || name.includes(".")) return undefined
-    names.set(name, namesIn(defined(type), depth - 1))
+    names.set(name, namesIn(withoutUndefined(type), depth - 1))
   }
   return names
 }
 
 /** `ast` without `undefined`, which is never stored. */
-const defined = (ast: SchemaAST.AST): SchemaAST.AST => {
+const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
   if (ast._tag !== "Union") return ast
   const types = ast.types.filter(({ _tag }) => _tag !== "Undefined")
   return types.length === 1 ? types[0]! : ast
 }
 
 /**
- * The changes that make all of `names` as in `fields`.
+ * The update that gives every declared field its new value.
  *
- * `inside`: paths of objects in which fields are set one by one. `empties`: some object is set to
- * an empty one, so that it loses what else is in it.
+ * `inside`: the paths of objects whose fields are set individually. `empties`: whether some object is set
+ * to an empty one, which would erase its undeclared fields.
  */
 export interface Difference {
   readonly set: Fields
@@ -99,7 +97,7 @@ export interface Difference {
   readonly empties: boolean
 }
 
-/** `stored`: the document as it is. `whole`: paths of objects that are replaced as a whole. */
+/** `stored`: the current document, if it was read. `whole`: the paths of objects to replace as a whole. */
 export interface Known {
   readonly stored?: Fields | undefined
   readonly whole?: ReadonlyArray<string>
@@ -115,8 +113,8 @@ export const difference = (
   const inside: Array<string> = []
   let empties = false
   const visit = (inNames: Names, inFields: Fields, inStored: Fields, prefix: string): boolean => {
-    let some = false
-    for (const [name, below] of inNames) {
+    let setsField = false
+    for (const [name, nested] of inNames) {
       const path = prefix + name
       const value = own(inFields, name)
       if (path === "_id") continue
@@ -124,22 +122,25 @@ export const difference = (
         unset.push(path)
         continue
       }
-      some = true
-      if (below !== undefined && isFields(value) && !whole.includes(path)) {
+      setsField = true
+      if (nested !== undefined && isFields(value) && !whole.includes(path)) {
         const before = unset.length
         const found = own(inStored, name)
-        const now = isFields(found) ? found : none
-        if (visit(below, value, now, `${path}.`) || namesMore(now, below)) {
+        const storedObject = isFields(found) ? found : none
+        if (
+          visit(nested, value, storedObject, `${path}.`) ||
+          hasUndeclaredFields(storedObject, nested)
+        ) {
           inside.push(path)
           continue
         }
-        // Of an object in which nothing is set, nothing would come to be: it is set itself.
+        // With no field to set, the update would not create the object. So set the object itself.
         unset.length = before
         empties = true
       }
       set[path] = value
     }
-    return some
+    return setsField
   }
   visit(names, fields, stored ?? none, "")
   return { set, unset, inside, empties }
@@ -147,5 +148,5 @@ export const difference = (
 
 const none: Fields = {}
 
-const namesMore = (fields: Fields, names: Names) =>
-  Object.keys(fields).some((name) => !names.has(name))
+const hasUndeclaredFields = (fields: Fields, names: Names) =>
+  Object.keys(fields).setsField((name) => !names.has(name))

@@ -1,3 +1,9 @@
+/**
+ * Encodes pagination cursors, and pins the states that snapshot cursors read.
+ *
+ * A cursor is an opaque string that identifies a query and a position in its results. A snapshot cursor
+ * also refers to an immutable state that one node keeps in memory, so that all pages show the same version.
+ */
 import * as Base64Url from "effect/encoding/Base64Url"
 import * as Schema from "effect/Schema"
 import type { Resume } from "@distri/store/query/Query"
@@ -10,129 +16,148 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 
-/** States that one node keeps for cursors. More hold more memory: each keeps old documents. */
-const rootsMax = 64
-/** Cursors of one node, however few states they share. */
+/** The most states that a node pins. Each keeps old documents in memory. */
+const statesMax = 64
+/** The most open cursors on a node, even if they share states. */
 const cursorsMax = 10_000
-/** How long a cursor may rest between two pages. */
+/** How long a cursor may be idle between two pages. */
 const idleMs = 60_000
-/** How long a cursor may last in all. */
-const lifeMs = 600_000
-/** A state that nobody read for this long makes room when another is to be kept. */
-const restMs = 5000
+/** The maximum lifetime of a cursor. */
+const lifetimeMs = 600_000
+/** A state that was not read for this long may be evicted to make room for another. */
+const evictAfterMs = 5000
 
-interface Root {
+interface PinnedState {
   readonly state: State
-  /** What `replaced` was when it was kept. */
+  /** The value of `replacedBytes` when the state was pinned. */
   readonly since: number
   readonly cursors: Set<string>
   usedMs: number
 }
 
 interface OpenCursor {
-  readonly root: Root
-  readonly bornMs: number
+  readonly pinned: PinnedState
+  readonly openedMs: number
   usedMs: number
 }
 
-/**
- * The states that snapshot cursors read. Cursors of the same state share it. A cursor in use never
- * makes room for a new one: whoever reads on would have to begin again, and push out the next.
- *
- * `heldMax`: bytes of documents that may be replaced or deleted since a state that is kept.
- */
-export const make = (heldMax: number) => {
-  const cursors = new Map<string, OpenCursor>()
-  // A map remembers the order of insertion, and a use puts a root last.
-  const roots = new Map<State, Root>()
-  /** Bytes of documents that were replaced or deleted, in all. */
-  let replaced = 0
-  /** At no less than this a root holds too much. */
-  let heavyAt = Infinity
+export interface SnapshotCursors {
+  /** Pins `state` for the cursor `id`. Returns false if there is no room. */
+  readonly open: (id: string, state: State, nowMs: number) => boolean
+  /** Returns the cursor's state and resets its idle timer, unless the cursor has expired. */
+  readonly get: (id: string, nowMs: number) => State | undefined
+  readonly close: (id: string) => void
+  /** Closes expired cursors. */
+  readonly sweep: (nowMs: number) => void
+  /** Must receive all changes. Evicts the states that retain too many old documents. */
+  readonly push: (changes: ReadonlyArray<Change | Dropped>) => void
+  /** Closes all cursors after a restore, because the pinned states share no memory with the new state. */
+  readonly clear: () => void
+}
 
-  const drop = (id: string) => {
-    const root = cursors.get(id)?.root
-    if (root === undefined) return
+/**
+ * Cursors on the same state share it. An active cursor is never evicted for a new one: its reader would
+ * restart and evict the next cursor in turn.
+ *
+ * A state is evicted once more than `staleBytesMax` of documents were replaced or deleted after it.
+ */
+export const make = (staleBytesMax: number): SnapshotCursors => {
+  const cursors = new Map<string, OpenCursor>()
+  // In LRU order: `touch` reinserts a state at the end.
+  const states = new Map<State, PinnedState>()
+  /** Total bytes of documents replaced or deleted so far. */
+  let replacedBytes = 0
+  /** No state exceeds `staleBytesMax` until `replacedBytes` passes this value. */
+  let evictAtBytes = Infinity
+
+  const close = (id: string) => {
+    const pinned = cursors.get(id)?.pinned
+    if (pinned === undefined) return
     cursors.delete(id)
-    root.cursors.delete(id)
-    if (root.cursors.size === 0) roots.delete(root.state)
+    pinned.cursors.delete(id)
+    if (pinned.cursors.size === 0) states.delete(pinned.state)
   }
-  const use = (root: Root, nowMs: number) => {
-    root.usedMs = nowMs
-    roots.delete(root.state)
-    roots.set(root.state, root)
+  const touch = (pinned: PinnedState, nowMs: number) => {
+    pinned.usedMs = nowMs
+    states.delete(pinned.state)
+    states.set(pinned.state, pinned)
   }
   const sweep = (nowMs: number) => {
-    for (const [id, cursor] of cursors) if (isOver(cursor, nowMs)) drop(id)
+    for (const [id, cursor] of cursors) if (isExpired(cursor, nowMs)) close(id)
   }
-  const dropHeavy = () => {
-    heavyAt = Infinity
-    for (const { cursors: heavy, since } of roots.values())
-      if (replaced <= since + heldMax) heavyAt = Math.min(heavyAt, since + heldMax)
-      else for (const id of heavy) drop(id)
+  const evictStale = () => {
+    evictAtBytes = Infinity
+    for (const { cursors: ids, since } of states.values())
+      if (replacedBytes <= since + staleBytesMax)
+        evictAtBytes = Math.min(evictAtBytes, since + staleBytesMax)
+      else for (const id of ids) close(id)
   }
-  /** Whether one more cursor of `state` finds room, be it that of a root that rests. */
+  /** Evicts idle states if needed. Returns whether another cursor on `state` fits. */
   const makeRoom = (state: State, nowMs: number): boolean => {
-    const isFull = () => cursors.size >= cursorsMax || (!roots.has(state) && roots.size >= rootsMax)
+    const isFull = () =>
+      cursors.size >= cursorsMax || (!states.has(state) && states.size >= statesMax)
     if (!isFull()) return true
     sweep(nowMs)
-    for (const { cursors: resting, usedMs } of roots.values()) {
+    for (const { cursors: ids, usedMs } of states.values()) {
       if (!isFull()) return true
-      if (nowMs - usedMs <= restMs) return false
-      for (const id of resting) drop(id)
+      if (nowMs - usedMs <= evictAfterMs) return false
+      for (const id of ids) close(id)
     }
     return !isFull()
   }
   return {
     sweep,
-    /** Says whether there was room. */
-    keep: (id: string, state: State, nowMs: number): boolean => {
+    open: (id: string, state: State, nowMs: number): boolean => {
       if (!makeRoom(state, nowMs)) return false
-      const root = roots.get(state) ?? { state, since: replaced, cursors: new Set(), usedMs: nowMs }
-      heavyAt = Math.min(heavyAt, root.since + heldMax)
-      root.cursors.add(id)
-      use(root, nowMs)
-      cursors.set(id, { root, bornMs: nowMs, usedMs: nowMs })
+      const pinned = states.get(state) ?? {
+        state,
+        since: replacedBytes,
+        cursors: new Set(),
+        usedMs: nowMs
+      }
+      evictAtBytes = Math.min(evictAtBytes, pinned.since + staleBytesMax)
+      pinned.cursors.add(id)
+      touch(pinned, nowMs)
+      cursors.set(id, { pinned, openedMs: nowMs, usedMs: nowMs })
       return true
     },
     get: (id: string, nowMs: number): State | undefined => {
       const cursor = cursors.get(id)
-      if (cursor === undefined || isOver(cursor, nowMs)) return undefined
+      if (cursor === undefined || isExpired(cursor, nowMs)) return undefined
       cursor.usedMs = nowMs
-      use(cursor.root, nowMs)
-      return cursor.root.state
+      touch(cursor.pinned, nowMs)
+      return cursor.pinned.state
     },
-    drop,
-    /** Hears of all changes. The roots with the most replaced since go when that is too much. */
+    close,
     push: (changes: ReadonlyArray<Change | Dropped>) => {
       for (const change of changes)
-        replaced += change.kind === "dropped" ? bytesOf(change, roots) : (change.before?.bytes ?? 0)
-      if (replaced > heavyAt) dropHeavy()
+        replacedBytes +=
+          change.kind === "dropped" ? bytesOf(change, states) : (change.before?.bytes ?? 0)
+      if (replacedBytes > evictAtBytes) evictStale()
     },
-    /** The copy begins anew: what is kept shares nothing with it. */
     clear: () => {
       cursors.clear()
-      roots.clear()
+      states.clear()
     }
   }
 }
 
-/** What a dropped collection took, as the roots know it. */
-const bytesOf = ({ collection, uid }: Dropped, roots: ReadonlyMap<State, Root>) => {
+/** The largest size that the dropped collection has in any pinned state. */
+const bytesOf = ({ collection, uid }: Dropped, states: ReadonlyMap<State, PinnedState>) => {
   let most = 0
-  for (const { collections } of roots.keys()) {
+  for (const { collections } of states.keys()) {
     const known = Tree.get(collections, collection)
     if (known?.uid === uid) most = Math.max(most, known.bytes)
   }
   return most
 }
 
-const isOver = ({ bornMs, usedMs }: OpenCursor, nowMs: number) =>
-  nowMs - usedMs > idleMs || nowMs - bornMs > lifeMs
+const isExpired = ({ openedMs, usedMs }: OpenCursor, nowMs: number) =>
+  nowMs - usedMs > idleMs || nowMs - openedMs > lifetimeMs
 
-/** A snapshot that a node keeps for a cursor. */
+/** Identifies a state that a node retains for a cursor. */
 export interface Pin {
-  /** The node that keeps it. */
+  /** The address of that node. */
   readonly home: string
   readonly id: string
 }
@@ -142,7 +167,7 @@ export interface Cursor {
   readonly pin?: Pin
 }
 
-const Stored = Schema.Struct({
+const EncodedCursor = Schema.Struct({
   check: Schema.Number,
   uid: LogIndex,
   query: Schema.Number,
@@ -151,13 +176,13 @@ const Stored = Schema.Struct({
   home: Schema.optionalKey(Schema.String),
   pin: Schema.optionalKey(Schema.String)
 })
-const decodeStored = Schema.decodeUnknownResult(Stored)
+const decodeCursor = Schema.decodeUnknownResult(EncodedCursor)
 
 /**
- * The check finds a cursor that was altered or is of another cloud. It is no seal: what a cursor
- * can do is begin a read elsewhere, which its holder may anyway.
+ * Detects a cursor that was altered or comes from another cloud. It need not be cryptographic: a forged
+ * cursor only starts the read at another position, which the caller may do anyway.
  */
-const checkOf = (cluster: string, rest: { readonly [field: string]: Value }) => {
+const checksumOf = (cluster: string, rest: { readonly [field: string]: Value }) => {
   const canonical = Canonical.of(rest)
   return Fingerprint.of(`${cluster} ${canonical._tag === "Canonical" ? canonical.text : ""}`)
 }
@@ -171,17 +196,17 @@ export const encode = (cluster: string, { pin, resume }: Cursor): string => {
     values: position.values,
     ...(pin !== undefined && { home: pin.home, pin: pin.id })
   }
-  return Base64Url.encode(Packed.encode({ ...rest, check: checkOf(cluster, rest) }))
+  return Base64Url.encode(Packed.encode({ ...rest, check: checksumOf(cluster, rest) }))
 }
 
-/** Nothing, if the text is not a cursor of this cloud. */
+/** Returns `undefined` if the string is not a cursor of this cloud. */
 export const decode = (cluster: string, text: string): Cursor | undefined => {
   const bytes = Base64Url.decode(text)
   const value = bytes._tag === "Success" ? Packed.decode(bytes.success) : undefined
-  const stored = value?._tag === "Value" ? decodeStored(value.value) : undefined
+  const stored = value?._tag === "Value" ? decodeCursor(value.value) : undefined
   if (stored?._tag !== "Success") return undefined
   const { check, ...rest } = stored.success
-  if (check !== checkOf(cluster, rest)) return undefined
+  if (check !== checksumOf(cluster, rest)) return undefined
   const { home, id, pin, query, uid, values } = rest
   return {
     resume: { uid, query, position: { values, id } },

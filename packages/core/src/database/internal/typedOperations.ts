@@ -1,9 +1,9 @@
-/** The writes of a typed collection, checked and encoded. */
+/** Builds the store operations for a typed collection's writes, validated and encoded with its schema. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { UpdateDocument } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
-import { update as updated } from "@distri/store/update/Update"
+import { update as applyUpdate } from "@distri/store/update/Update"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../Collection.ts"
 import type { Operations, UpdateOptions } from "../CollectionClient.ts"
@@ -38,12 +38,12 @@ export const make = <S extends DocumentSchema>(
       ...(set === undefined ? {} : { set }),
       ...(unset === undefined ? {} : { unset }),
       ...(inc === undefined ? {} : { inc }),
-      ...given(options)
+      ...definedOptions(options)
     }
     if (options?.upsert === true) {
-      const alone = updated({ _id: id }, operation)
-      // What is refused here is refused where it is applied, with all that belongs to it.
-      if (alone._tag === "Updated") yield* codec.check(alone.document)
+      const upserted = applyUpdate({ _id: id }, operation)
+      // If the update fails here, leave it to the store to reject it with the full error.
+      if (upserted._tag === "Updated") yield* codec.check(upserted.document)
     }
     return operation
   })
@@ -59,7 +59,7 @@ export const make = <S extends DocumentSchema>(
     update,
     replace,
     delete: (id, options) =>
-      Effect.succeed({ _tag: "DeleteDocument", collection, id, ...given(options) }),
+      Effect.succeed({ _tag: "DeleteDocument", collection, id, ...definedOptions(options) }),
     deleteAll: (filter, options) =>
       Effect.succeed({
         _tag: "DeleteDocuments",
@@ -70,7 +70,7 @@ export const make = <S extends DocumentSchema>(
   }
 }
 
-// Types of a generic schema's paths are not to be compared with anything.
+// TypeScript cannot compare the path types of a generic schema, so the cast goes through `unknown`.
 const asFields = (filter: unknown) => filter as Fields
 
 interface Untyped {
@@ -79,7 +79,7 @@ interface Untyped {
   readonly inc?: Fields
 }
 
-const given = ({ ifRev, upsert }: UpdateOptions = {}) => ({
+const definedOptions = ({ ifRev, upsert }: UpdateOptions = {}) => ({
   ...(ifRev === undefined ? {} : { ifRev }),
   ...(upsert === undefined ? {} : { upsert })
 })

@@ -1,7 +1,8 @@
-/** Watches this node's copy: as a stream for whoever is here, in rounds for who is elsewhere. */
+/** Serves watches from this node's replica: as streams for local callers, as long polls for remote ones. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { CollectionNotFound, FilterError } from "@distri/store/command/Refusal"
 import * as Filter from "@distri/store/filter/Filter"
@@ -10,10 +11,10 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
-import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import * as Token from "@distri/store/watch/Token"
 import { keysOf } from "@distri/store/watch/Waiting"
 import * as WatchFilter from "@distri/store/watch/WatchFilter"
+import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
 import {
@@ -25,41 +26,43 @@ import {
 } from "../DatabaseError.ts"
 import { ResumeToken, type ChangeEvent, type Documents, type WatchSpec } from "../Documents.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
-import type { Changes, Interest } from "./changes.ts"
-import type { Footing } from "./readConsistency.ts"
+import type { Changes, Subscription } from "./changes.ts"
+import type { SessionPosition } from "./readConsistency.ts"
+import type { AppliedState } from "./replica.ts"
 import { fromStart } from "./watchStart.ts"
-
-export type { WatchPoll as Poll, WatchReply as Polled } from "../WatchPoll.ts"
 
 export interface Options {
   readonly changes: Changes
-  readonly copy: {
-    readonly current: () => State
-    readonly running: Effect.Effect<void, Unavailable>
-    readonly applied: (index: number) => Effect.Effect<State, Unavailable>
-  }
+  readonly replica: AppliedState
   readonly read: Documents["read"]
-  /** Names this node in its answers. */
+  /** This node's address, which replies to polls carry. */
   readonly home: string
-  /** The log that is applied here, and what of it the caller has seen. */
-  readonly footing: Effect.Effect<Footing, Unavailable>
-  /** Makes sure that this log is the cloud's as it is now. */
-  readonly confirmed: Effect.Effect<unknown, Unavailable>
+  /** The log that this node follows, and the highest version of it that the caller has seen. */
+  readonly sessionPosition: Effect.Effect<SessionPosition, Unavailable>
+  /** Verifies with the leader that this node follows the cloud's current log. */
+  readonly confirmLog: Effect.Effect<unknown, Unavailable>
 }
 
-interface Watch extends Interest {
+interface Watch extends Subscription {
   readonly watcher: WatchFilter.Watcher & Matcher.Matcher
   readonly log: string
   readonly limits: WatchFilter.LookLimits
 }
 
-export const make = Effect.fnUntraced(function* (options: Options) {
-  const { changes, copy, home, read } = options
+export interface Watches {
+  readonly watch: Documents["watch"]
+  readonly poll: (request: WatchPoll) => Effect.Effect<WatchReply, WatchError>
+}
+
+export const make = Effect.fnUntraced(function* (
+  options: Options
+): Effect.fn.Return<Watches, never, Scope.Scope> {
+  const { changes, replica, home, read } = options
   const open = makeOpen(options)
-  const next = makeNext(changes, copy)
-  // It is never reached: this is how to learn that the copy has stopped.
-  yield* copy.applied(Infinity).pipe(
-    Effect.tapError((why) => Effect.sync(() => changes.stop(why))),
+  const next = makeNext(changes, replica)
+  // A wait for `Infinity` ends only when the replica stops.
+  yield* replica.applied(Infinity).pipe(
+    Effect.tapError((error) => Effect.sync(() => changes.stop(error))),
     Effect.ignore,
     Effect.forkScoped
   )
@@ -73,17 +76,19 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   ): Stream.Stream<ChangeEvent, WatchError> =>
     Stream.unwrap(
       Effect.map(open(collection, filter, after), (watch) => {
-        const given = typeof after === "string" ? watch.place : undefined
+        const resumedFrom = typeof after === "string" ? watch.place : undefined
         const events = Effect.mapError(next(watch, true), (error) =>
-          // Who has looked at something was there when the rest was forgotten.
-          error._tag === "ResumeExpired" && watch.place !== given
-            ? new SlowConsumer({ resume: at(watch) })
+          // Only the caller's own token can be expired. From any other position, the consumer fell behind.
+          error._tag === "ResumeExpired" && watch.place !== resumedFrom
+            ? new SlowConsumer({ resume: currentToken(watch) })
             : error
         )
-        const ready: ChangeEvent = { kind: "ready", token: at(watch) }
+        const ready: ChangeEvent = { kind: "ready", token: currentToken(watch) }
         return Stream.concat(
-          given === undefined ? Stream.succeed(ready) : Stream.empty,
-          Stream.paginate(again, () => Effect.map(events, (seen) => [seen, Option.some(again)]))
+          resumedFrom === undefined ? Stream.succeed(ready) : Stream.empty,
+          Stream.paginate(undefined, () =>
+            Effect.map(events, (seen) => [seen, Option.some(undefined)])
+          )
         )
       })
     )
@@ -104,50 +109,50 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       waitMs = 0
     }: WatchPoll): Effect.fn.Return<WatchReply, WatchError> {
       const watch = yield* open(collection, filter, after, limit)
-      const start = at(watch)
+      const start = currentToken(watch)
       const now = yield* next(watch, false)
       if (now.length > 0 || waitMs === 0)
-        return { node: home, start, events: now, token: at(watch) }
+        return { node: home, start, events: now, token: currentToken(watch) }
       const waited = yield* Effect.timeoutOption(next(watch, true), yield* waitFor(waitMs))
       const events = Option.getOrElse(waited, () => now)
-      return { node: home, start, events, token: at(watch) }
+      return { node: home, start, events, token: currentToken(watch) }
     })
   }
 })
 
-/** Finds the place where a watch begins, once this node has got there. */
-const makeOpen = ({ changes, confirmed, copy, footing }: Options) => {
-  const reached = (index: number) =>
-    Effect.timeoutOrElse(copy.applied(index), {
-      duration: behindMax,
+/** Opens a watch: resolves its start position, and waits until this node has applied the log that far. */
+const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) => {
+  const awaitApplied = (index: number) =>
+    Effect.timeoutOrElse(replica.applied(index), {
+      duration: catchUpTimeout,
       orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
     })
 
-  // A place in another log means nothing, unless the other one is the cloud's by now.
-  const elsewhere = Effect.andThen(confirmed, Effect.fail(new ResumeInvalid()))
+  // A position in another log is invalid, unless this node's log is the outdated one. Check that first.
+  const rejectOtherLog = Effect.andThen(confirmLog, Effect.fail(new ResumeInvalid()))
 
-  const begin = Effect.fnUntraced(function* (
+  const startPosition = Effect.fnUntraced(function* (
     collection: string,
     after: WatchPoll["after"],
-    { log, seen }: Footing
+    { log, seen }: SessionPosition
   ) {
     if (typeof after === "string") {
       const token = Token.decode(after)
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
-      if (token.log !== log) return yield* elsewhere
-      yield* reached(token.place.index - 1)
+      if (token.log !== log) return yield* rejectOtherLog
+      yield* awaitApplied(token.place.index - 1)
       return token
     }
     if (after !== undefined) {
-      const { log: theirs } = yield* CurrentRequest
-      if ((after.log ?? (theirs || log)) !== log) return yield* elsewhere
+      const { log: callerLog } = yield* CurrentRequest
+      if ((after.log ?? (callerLog || log)) !== log) return yield* rejectOtherLog
     }
-    const { collections, index } = yield* reached(Math.max(after?.version ?? 0, seen))
+    const { collections, index } = yield* awaitApplied(Math.max(after?.version ?? 0, seen))
     const version = after?.version ?? index
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
       return { uid: found.uid, place: WatchPosition.after(version) }
-    // It was there when it was read.
+    // The caller read the collection at that version, so it has been dropped since.
     if (after !== undefined) return yield* new CollectionDropped({ collection })
     return yield* new CollectionNotFound({ collection })
   })
@@ -159,56 +164,55 @@ const makeOpen = ({ changes, confirmed, copy, footing }: Options) => {
     seenMax: number = chunkMax
   ): Effect.fn.Return<Watch, WatchError> {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parse(filter)))
-    const here = yield* footing
-    const { place, uid } = yield* begin(collection, after, here)
+    const session = yield* sessionPosition
+    const { place, uid } = yield* startPosition(collection, after, session)
     const limits = { ...WatchFilter.defaultLimits, seenMax }
-    return { watcher: { collection, uid, ...matcher }, keys, log: here.log, limits, place }
+    return { watcher: { collection, uid, ...matcher }, keys, log: session.log, limits, place }
   })
 }
 
-/** What is seen from the place of a watch on; moves it. None only if it is not to wait. */
-const makeNext = ({ changed, pacer, ring }: Changes, copy: Options["copy"]) => {
+/** Returns the next events of a watch and advances it. The result is empty only if `wait` is false. */
+const makeNext = ({ changed, pacer, ring }: Changes, replica: AppliedState) => {
   /**
-   * Waits until something of the collection may be new since the state at `index`: for what was
-   * pushed since to be published, or for a push that concerns the watch.
+   * Waits for possible events after the state at `index`. If newer changes are already buffered, waits
+   * until their state is published. Otherwise waits for a matching change.
    */
-  const more = (watch: Watch, index: LogIndex) =>
+  const awaitChanges = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
       const pushed = ring.end.index - 1
-      return pushed > index ? copy.applied(pushed) : changed(watch)
+      return pushed > index ? replica.applied(pushed) : changed(watch)
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
     const { limits, watcher } = watch
     for (;;) {
       let state!: State
-      const looked = yield* pacer.run(() => {
-        state = copy.current()
+      const scan = yield* pacer.run(() => {
+        state = replica.current()
         return WatchFilter.lookInSteps(ring, state, watcher, watch.place, limits)
       })
-      if (looked._tag === "Forgotten")
-        return yield* new ResumeExpired({ oldest: oldest(ring.oldest) })
-      const last = looked.seen.at(-1)
-      if (looked._tag === "Seen") watch.place = looked.next
+      if (scan._tag === "Forgotten")
+        return yield* new ResumeExpired({ oldest: oldestIndex(ring.oldest) })
+      const last = scan.seen.at(-1)
+      if (scan._tag === "Seen") watch.place = scan.next
       else if (last !== undefined) watch.place = last.next
       else return yield* new CollectionDropped({ collection: watcher.collection })
-      if (last !== undefined) return looked.seen.map((seen) => toEvent(watch, seen))
-      if (looked._tag === "Seen" && !looked.done) yield* Effect.yieldNow
-      else if (wait) yield* more(watch, state.index)
+      if (last !== undefined) return scan.seen.map((seen) => toEvent(watch, seen))
+      if (scan._tag === "Seen" && !scan.done) yield* Effect.yieldNow
+      else if (wait) yield* awaitChanges(watch, state.index)
       else return []
     }
   })
 }
 
-/** The first entry of which everything is remembered. */
-const oldest = ({ index, op }: WatchPosition.WatchPosition) => (op === 0 ? index : index + 1)
+/** The index of the first entry whose changes are all still buffered. */
+const oldestIndex = ({ index, op }: WatchPosition.WatchPosition) => (op === 0 ? index : index + 1)
 
-const again = undefined
-/** How long a watch waits for a node to get to where it begins. */
-const behindMax = "5 seconds"
-/** Events that a local watcher is handed at once. */
+/** How long a watch waits for this node to reach its start position. */
+const catchUpTimeout = "5 seconds"
+/** The most events in one chunk of a local watch. */
 const chunkMax = 100
-/** An answer must leave before the caller's time is over. */
+/** Time reserved for sending the reply before the caller's deadline. */
 const marginMs = 500
 
 const waitFor = (waitMs: number) =>
@@ -218,7 +222,10 @@ const waitFor = (waitMs: number) =>
 
 const parse = (
   filter: Fields | undefined
-): Effect.Effect<Pick<Interest, "keys"> & { readonly matcher: Matcher.Matcher }, FilterError> => {
+): Effect.Effect<
+  Pick<Subscription, "keys"> & { readonly matcher: Matcher.Matcher },
+  FilterError
+> => {
   if (filter === undefined) return Effect.succeed({ matcher: Matcher.always, keys: [] })
   const parsed = Filter.parse(filter)
   return parsed._tag === "Filter"
@@ -231,8 +238,7 @@ const tokenOf = (
   place: WatchPosition.WatchPosition
 ) => ResumeToken.make(Token.encode({ log, collection, uid, place }))
 
-/** Where a watch stands. */
-const at = (watch: Watch) => tokenOf(watch, watch.place)
+const currentToken = (watch: Watch) => tokenOf(watch, watch.place)
 
 const toEvent = (watch: Watch, { change, kind, next }: WatchFilter.Seen): WatchedChange => ({
   kind,

@@ -1,3 +1,4 @@
+/** Implements `watch({ from: "start" })` for nodes and clients: a snapshot read, followed by changes. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
@@ -6,7 +7,7 @@ import { CursorExpired, type ReadError, type WatchError } from "../DatabaseError
 import type { ChangeEvent, Documents, Page, ResumeToken, WatchSpec } from "../Documents.ts"
 import type { WatchPoll } from "../WatchPoll.ts"
 
-/** A page that says which log its version counts in. Only a page of a snapshot does. */
+/** In snapshot mode, a page also has the id of the log that its version refers to. */
 export interface SnapshotPage extends Page {
   readonly log?: string
 }
@@ -19,11 +20,10 @@ type Read<E> = (
 type Version = Exclude<WatchPoll["after"], ResumeToken | undefined>
 
 /**
- * The documents as they are, and then whatever `follow` gives from their version on.
+ * Emits the current documents, then the events of `follow` from their version on.
  *
- * All pages are of one snapshot, so that nothing can happen between two pages, or between the last
- * page and the first change. Whoever keeps the snapshot may end it: a watcher that stands still
- * must not hold on to an old state.
+ * All pages come from one snapshot, so no change is missed between two pages or after the last. The node
+ * may expire the snapshot, so that a stalled watcher cannot pin an old state.
  */
 export const fromStart = <E>(
   read: Read<E>,
@@ -47,13 +47,13 @@ export const fromStart = <E>(
     Effect.map(page(), (first) =>
       Stream.fromArray(initial(first)).pipe(
         Stream.concat(first.next === undefined ? Stream.empty : rest(first.next)),
-        Stream.concat(follow(placeOf(first)))
+        Stream.concat(follow(versionOf(first)))
       )
     )
   )
 }
 
-const placeOf = ({ log, version }: SnapshotPage): Version => ({
+const versionOf = ({ log, version }: SnapshotPage): Version => ({
   version,
   ...(log !== undefined && { log })
 })
@@ -66,13 +66,13 @@ const initial = ({ found }: Page): ReadonlyArray<ChangeEvent> =>
     rev
   }))
 
-/** The other errors are about sorts, projections and cursors that are not of this read. */
+/** A watch has no sort, projection or cursor of its own, so errors about those become `CursorExpired`. */
 const asWatchError = <E>(error: ReadError | E): WatchError | E =>
-  foreign.has((error as { readonly _tag?: string })._tag ?? "")
+  queryErrorTags.has((error as { readonly _tag?: string })._tag ?? "")
     ? new CursorExpired()
     : (error as WatchError | E)
 
-const foreign: ReadonlySet<string> = new Set<ReadError["_tag"]>([
+const queryErrorTags: ReadonlySet<string> = new Set<ReadError["_tag"]>([
   "InvalidQuery",
   "SortTooLarge",
   "CursorInvalid",

@@ -1,40 +1,61 @@
+/**
+ * The entry point for writes on a node. Validates each write, and passes it to `propose.ts`.
+ *
+ * Every write carries an idempotency key or a sequence number in a session, so that retries take effect
+ * once. A remote caller can use only its own keys and sessions, and cannot write to system collections.
+ */
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { keep } from "@distri/raft/wire/keep"
-import * as Validate from "@distri/store/command/validate"
 import { isUserOperation, type Sender, type UserOperation } from "@distri/store/command/Command"
 import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
+import * as Validate from "@distri/store/command/validate"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
+import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { WriteError } from "../DatabaseError.ts"
-import type { WriteOptions } from "../Documents.ts"
+import type { WriteOptions, Documents } from "../Documents.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "./pacer.ts"
 import * as Propose from "./propose.ts"
 import type { Replica } from "./replica.ts"
+import type { Caller } from "./retryPolicy.ts"
 import { systemWriteError } from "./systemCollections.ts"
 import * as WriteSession from "./writeSession.ts"
 
 const system = { _tag: "System" } as const
 
-/** Writes in sessions and under keys, so that each takes effect once. */
-export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits) {
+/** `Database` documents these methods. */
+export interface Writes {
+  readonly execute: Documents["execute"]
+  readonly executeRemote: Documents["execute"]
+  readonly executeAll: (
+    commands: ReadonlyArray<Uint8Array>,
+    timeout: Duration.Input
+  ) => Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError>
+  readonly openSession: (id?: string, timeout?: Duration.Input) => Effect.Effect<string, WriteError>
+}
+
+export const make = Effect.fnUntraced(function* (
+  replica: Replica,
+  limits: Limits
+): Effect.fn.Return<Writes, never, ReplicatedLog | SecureRandom.SecureRandom> {
   const random = yield* SecureRandom.SecureRandom
 
   const pacer = yield* Pacer.make
-  const propose = yield* Propose.make(copy, limits, pacer)
+  const propose = yield* Propose.make(replica, limits, pacer)
 
   /** A repeated request has the same id, and opens the same session. */
   const open = Effect.fnUntraced(function* (
     id: string | undefined,
     timeout: Duration.Input,
-    caller: Propose.Caller
+    caller: Caller
   ) {
     const owner = yield* ownerFor(caller)
     const session = id ?? (yield* random.ulid)
@@ -47,72 +68,73 @@ export const make = Effect.fnUntraced(function* (copy: Replica, limits: Limits) 
 
   const write = makeWrite(random, propose, pacer)
 
-  const inSession = WriteSession.make((timeout) => open(undefined, timeout, "inside"))
-  // It has no name yet under which another node could be asked.
-  const writeUnnamed = (operation: UserOperation, timeout: Duration.Input) =>
+  const inSession = WriteSession.make((timeout) => open(undefined, timeout, "local"))
+  // The caller has no key with which to retry on another node, so the write is treated as local.
+  const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
     inSession(timeout, (ticket, left) =>
       ticket === undefined
-        ? Effect.flatMap(random.ulid, (key) => write(operation, key, left, "inside"))
-        : write(operation, ticket, left, "inside")
+        ? Effect.flatMap(random.ulid, (key) => write(operation, key, left, "local"))
+        : write(operation, ticket, left, "local")
     )
   const executeFor =
-    (caller: Propose.Caller) =>
+    (caller: Caller) =>
     (
       operation: UserOperation,
       { idempotencyKey: key, timeout = "10 seconds" }: WriteOptions = {}
     ): Effect.Effect<Written, WriteError> => {
-      const refused = caller === "afar" ? systemWriteError(operation) : undefined
+      const refused = caller === "remote" ? systemWriteError(operation) : undefined
       if (refused !== undefined) return refuse(refused)
-      if (key === undefined) return writeUnnamed(operation, timeout)
+      if (key === undefined) return writeWithoutKey(operation, timeout)
       const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
       return Effect.flatMap(CurrentRequest, (request) =>
-        caller === "inside" || owns(copy.current(), ownerOf(request), ticket.session)
+        caller === "local" || owns(replica.current(), ownerOf(request), ticket.session)
           ? write(operation, ticket, timeout, caller)
-          : refuse(expired(ticket.session))
+          : refuse(sessionExpired(ticket.session))
       )
     }
 
   return {
-    execute: executeFor("inside"),
-    executeFromAfar: executeFor("afar"),
-    executeAll: makeExecuteAll(copy, propose, pacer),
-    openSession: (id?: string, timeout: Duration.Input = "10 seconds") => open(id, timeout, "afar")
+    execute: executeFor("local"),
+    executeRemote: executeFor("remote"),
+    executeAll: makeExecuteAll(replica, propose, pacer),
+    openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
+      open(id, timeout, "remote")
   }
 })
 
-type Read = Result.Result<Propose.Proposal, WriteError>
+type Parsed = Result.Result<Propose.Proposal, WriteError>
 
-/** Writes as their caller encoded them, proposed together. */
+/** Validates commands that the client encoded, and proposes the valid ones together. */
 const makeExecuteAll =
-  (copy: Replica, propose: Propose.Propose, pacer: Pacer.Pacer) =>
+  (replica: Replica, propose: Propose.Propose, pacer: Pacer.Pacer) =>
   (
     commands: ReadonlyArray<Uint8Array>,
     timeout: Duration.Input
   ): Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError> =>
     Effect.withFiber(({ context }) => {
       const owner = ownerOf(Context.get(context, CurrentRequest))
-      const read: Array<Read> = []
-      const note = (command: Read) => read.push(command)
-      const reading = pacer.start(() =>
-        // The log keeps copies, which do not hold on to the whole request.
+      const parsed: Array<Parsed> = []
+      const collect = (command: Parsed) => parsed.push(command)
+      const parsing = pacer.start(() =>
+        // `keep` copies the bytes, so that the log does not retain the whole request buffer.
         Work.reduce(commands, 0, (_, data) =>
-          Work.andThen(readCommand(keep(data), copy.current(), owner), note)
+          Work.andThen(parseCommand(keep(data), replica.current(), owner), collect)
         )
       )
-      return Effect.flatMap(reading, () => {
-        const proposals = read.filter(Result.isSuccess).map(({ success }) => success)
-        for (const { command, data } of proposals) copy.expect(data, command)
+      return Effect.flatMap(parsing, () => {
+        const proposals = parsed.filter(Result.isSuccess).map(({ success }) => success)
+        for (const { command, data } of proposals) replica.cacheDecoded(data, command)
         return Effect.map(propose.all(proposals, timeout), (results) => {
           let next = 0
-          return read.map((command) =>
+          return parsed.map((command) =>
             Result.isSuccess(command) ? results[next++]! : Result.fail(command.failure)
           )
         })
       })
     })
 
-/** One write, under a key or with a number in a session. */
+/** Validates and proposes one write, identified by an idempotency key or a session ticket. */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
   propose: Propose.Propose,
@@ -120,80 +142,80 @@ const makeWrite = (
 ) =>
   Effect.fnUntraced(function* (
     operation: UserOperation,
-    by: WriteSession.Ticket | string,
+    keyOrTicket: WriteSession.Ticket | string,
     timeout: Duration.Input,
-    caller: Propose.Caller
+    caller: Caller
   ) {
-    const named = yield* withIds(random, operation)
+    const prepared = yield* withIds(random, operation)
     const owner = yield* ownerFor(caller)
     const checked = yield* pacer.start(() =>
-      Work.andThen(Validate.checkInSteps(named), (refused): Result.Result<Sender, WriteError> =>
+      Work.andThen(Validate.checkInSteps(prepared), (refused): Result.Result<Sender, WriteError> =>
         refused === undefined
-          ? Result.succeed(senderOf(named, by, owner))
-          : Propose.refusal(refused)
+          ? Result.succeed(senderOf(prepared, keyOrTicket, owner))
+          : Propose.reject(refused)
       )
     )
     const sender = yield* Effect.fromResult(checked)
-    const unknown = Validate.checkSender(sender)
-    if (unknown !== undefined) return yield* refuse(unknown)
-    const id = typeof by === "string" ? by : WriteSession.keyOf(by)
-    return yield* propose.one(named, sender, id, timeout, caller)
+    const invalidSender = Validate.checkSender(sender)
+    if (invalidSender !== undefined) return yield* refuse(invalidSender)
+    const id = typeof keyOrTicket === "string" ? keyOrTicket : WriteSession.keyOf(keyOrTicket)
+    return yield* propose.one(prepared, sender, id, timeout, caller)
   })
 
 const senderOf = (
   operation: UserOperation,
-  by: WriteSession.Ticket | string,
+  keyOrTicket: WriteSession.Ticket | string,
   owner: string
 ): Sender =>
-  typeof by === "string"
-    ? { _tag: "Key", owner, key: by, fingerprint: Validate.fingerprint(operation) }
-    : { _tag: "Session", ...by }
+  typeof keyOrTicket === "string"
+    ? { _tag: "Key", owner, key: keyOrTicket, fingerprint: Validate.fingerprint(operation) }
+    : { _tag: "Session", ...keyOrTicket }
 
-/** What a handler writes is the program's own, whoever calls: two callers may ask for the same payment. */
-const ownerFor = (caller: Propose.Caller): Effect.Effect<string> =>
-  caller === "afar" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(anyone)
+/** Writes of handlers share one owner, so that two callers requesting the same payment are deduplicated. */
+const ownerFor = (caller: Caller): Effect.Effect<string> =>
+  caller === "remote" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(sharedOwner)
 
-const refuse = (refused: Refused) => Effect.fromResult(Propose.refusal(refused))
+const refuse = (refused: Refused) => Effect.fromResult(Propose.reject(refused))
 
-/** A command as its caller encoded it: a user's, and in a session of the caller's own. */
-const readCommand = (data: Uint8Array, state: State, owner: string): Work.Work<Read> =>
-  Work.andThen(Propose.decode(data), (decoded): Work.Work<Read> => {
+/** Decodes a client's command. It must be a valid user operation in a session that the client owns. */
+const parseCommand = (data: Uint8Array, state: State, owner: string): Work.Work<Parsed> =>
+  Work.andThen(Propose.decode(data), (decoded): Work.Work<Parsed> => {
     if (Result.isFailure(decoded)) return Result.fail(decoded.failure)
     const command = decoded.success
     const { operation, sender } = command
     if (sender._tag !== "Session" || !isUserOperation(operation))
-      return Propose.refusal({
+      return Propose.reject({
         _tag: "InvalidCommand",
         path: sender._tag === "Session" ? "operation" : "sender",
-        issue: "this is how users write in their sessions, and nothing else is written so"
+        issue: "only user operations in a session are accepted"
       })
-    return Work.andThen(Validate.checkInSteps(operation), (invalid): Read => {
+    return Work.andThen(Validate.checkInSteps(operation), (invalid): Parsed => {
       const refused =
         invalid ??
         Validate.checkSender(sender) ??
         systemWriteError(operation) ??
-        (owns(state, owner, sender.session) ? undefined : expired(sender.session))
+        (owns(state, owner, sender.session) ? undefined : sessionExpired(sender.session))
       return refused === undefined
         ? Result.succeed({ id: WriteSession.keyOf(sender), command, data })
-        : Propose.refusal(refused)
+        : Propose.reject(refused)
     })
   })
 
-/** Owns the keys and sessions of the program itself, and of all callers where they are not told apart. */
-const anyone = "anyone"
+/** Owns the keys and sessions of local writes, and of remote callers that have no identity. */
+const sharedOwner = "anyone"
 
-/** A caller has keys and sessions of its own, so a guessed key reaches no other caller's write. */
-const ownerOf = ({ sent }: Request): string => sent?.owner ?? anyone
+/** Keys and sessions are scoped to their caller, so guessing a key cannot reach another caller's write. */
+const ownerOf = ({ sent }: Request): string => sent?.owner ?? sharedOwner
 
-/** Whether `owner` has opened the session. One that is not known here is the log's to judge. */
+/** Whether `owner` opened the session. A session unknown here passes, and is checked when applied. */
 const owns = ({ sessions }: State, owner: string, session: string): boolean => {
   const known = Tree.get(sessions, session)
   return known === undefined || known.owner === owner
 }
 
-const expired = (session: string): Refused => ({ _tag: "SessionExpired", session })
+const sessionExpired = (session: string): Refused => ({ _tag: "SessionExpired", session })
 
-/** Gives an id to each document that is added without one: applying may not draw any. */
+/** Generates ids for added documents that lack one. Applying must be deterministic, so it cannot do this. */
 export const withIds = (
   random: SecureRandom.SecureRandom["Service"],
   operation: UserOperation
@@ -203,11 +225,11 @@ export const withIds = (
       Effect.forEach(operation.operations, (single) => withIds(random, single)),
       (operations) => ({ ...operation, operations: operations as typeof operation.operations })
     )
-  const unnamed =
+  const needsId =
     operation._tag === "AddDocument" &&
     operation.newId === undefined &&
     operation.document["_id"] === undefined
-  return unnamed
+  return needsId
     ? Effect.map(random.ulid, (newId) => ({ ...operation, newId }))
     : Effect.succeed(operation)
 }
