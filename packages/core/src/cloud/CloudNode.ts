@@ -34,7 +34,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import type * as Collection from "../database/Collection.ts"
-import { Database } from "../database/Database.ts"
+import { Database, type Options as DatabaseOptions } from "../database/Database.ts"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
 import { Halt } from "../Halt.ts"
 import { LogServices } from "../log/LogServices.ts"
@@ -119,6 +119,10 @@ export interface CloudNodeOptions {
    * services.
    */
   readonly database?: Callers | undefined
+  /** Limits of the database. Each node checks the writes that it receives, so give all nodes the same. */
+  readonly databaseLimits?:
+    | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
+    | undefined
   /** Limits of admission; each says its unit and default. */
   readonly limits?: Partial<Admission.Limits>
 }
@@ -239,7 +243,9 @@ const assemble = Effect.fnUntraced(function* (
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(Router),
     Layer.provide(Handlers),
-    Layer.provideMerge(Database.layer({ home: address, compactAfterBytes, memory })),
+    Layer.provideMerge(
+      Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory })
+    ),
     Layer.provide(NodeReport.StatsSource.layer),
     Layer.provide(Log),
     Layer.provide(Peers),

@@ -62,12 +62,22 @@ const Name = Schema.String.check(
   )
 )
 
+const Limit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
+
 /** What no type checks at run time, and would end the node later, without a name. */
 const Options = Schema.Struct({
   cluster: Schema.optional(Schema.NullOr(ClusterId)),
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
   data: Schema.optional(Schema.NonEmptyString),
   name: Schema.optional(Schema.NullOr(Name)),
+  databaseLimits: Schema.optional(
+    Schema.Struct({
+      maxBytes: Limit,
+      maxDocuments: Limit,
+      maxResultBytes: Limit,
+      changesMax: Limit
+    })
+  ),
   database: Schema.Unknown.check(
     Schema.makeFilter(
       (callers) => isCallers(callers) || `write "anyone", "clients", "nodes", or a function`

@@ -1,0 +1,29 @@
+/** Tests the `databaseLimits` option of `CloudNode`. */
+import { assert } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { simulated } from "../simulated.ts"
+
+const collection = "a"
+const add = { _tag: "AddDocument", collection, document: { text: "x".repeat(1000) } } as const
+
+for (const databaseLimits of [{ maxDocuments: 2 }, { maxBytes: 2000 }])
+  simulated(`a node with ${JSON.stringify(databaseLimits)} rejects the third document`, () =>
+    Effect.gen(function* () {
+      yield* startNode(7401, [], { databaseLimits })
+      const { execute } = (yield* startClient([7401])).documents
+      yield* execute({ _tag: "CreateCollection", collection })
+      yield* execute(add)
+      yield* execute(add)
+      assert.strictEqual((yield* Effect.flip(execute(add)))._tag, "DatabaseFull")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+simulated("a node does not start with a limit that is not a positive integer", () =>
+  Effect.gen(function* () {
+    const start = startNode(7401, [], { databaseLimits: { maxBytes: Number.NaN } })
+    const cause = yield* Effect.flip(Effect.sandbox(start))
+    assert.include(Cause.pretty(cause), '["databaseLimits"]["maxBytes"]')
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
