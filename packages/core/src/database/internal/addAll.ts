@@ -40,7 +40,7 @@ const keyOf = (key: string, number: number) => `${key}/${number}`
 const keyTooLong = (count: number) =>
   new InvalidCommand({
     path: "idempotencyKey",
-    issue: `with "/${count - 1}", for the last of ${count} toBatches, the key must be a string of at most 128 bytes`
+    issue: `with "/${count - 1}", for the last of ${count} batches, the key must be a string of at most 128 bytes`
   })
 
 const toBatches = Effect.fnUntraced(function* <D>(

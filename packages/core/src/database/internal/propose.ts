@@ -252,8 +252,8 @@ interface Appended {
 /** The result of a first append: final, an error that may be retried, or `undefined` if not attempted. */
 type FirstAttempt = Result.Result<Appended, WriteError> | AppendError | undefined
 
-const isSettled = (attempts: FirstAttempt): attempts is Result.Result<Appended, WriteError> =>
-  Result.isResult(attempts)
+const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appended, WriteError> =>
+  Result.isResult(attempt)
 
 /** Appends commands to the log, unless they were already applied or exceed a limit. */
 interface Appender {

@@ -12,7 +12,7 @@ import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
 import type { Replica } from "./replica.ts"
-import { isTransient, rejectionBackoff } from "./retryPolicy.ts"
+import { retryTransient } from "./retryPolicy.ts"
 
 /** The minimum version that a session read or a watch must see on this node. */
 export interface SessionPosition {
@@ -65,10 +65,7 @@ export const make = Effect.fnUntraced(function* (
     Effect.tap((id) => Effect.sync(() => (logId = id))),
     Effect.timeoutOrElse({ duration: confirmMax, orElse: () => joining }),
     // Without a leader, this node cannot verify that it follows the current log.
-    Effect.catchIf(
-      ({ reason }) => reason === "NoLeader",
-      () => joining
-    )
+    Effect.catch((error) => (error.reason === "NoLeader" ? joining : Effect.fail(error)))
   )
   // Confirm at startup, because the leader may be gone by the time of the first session read.
   yield* confirmLog.pipe(
@@ -115,10 +112,7 @@ export const make = Effect.fnUntraced(function* (
       const wait: Effect.Effect<unknown, Unavailable> =
         consistency === "session"
           ? Effect.flatMap(sessionPosition, ({ seen }) => awaitVersion(log, replica, seen))
-          : Effect.retry(barrier, {
-              while: isTransient,
-              schedule: rejectionBackoff(Duration.toMillis(timeout))
-            })
+          : retryTransient(barrier, timeout)
       return Effect.timeoutOrElse(Effect.andThen(wait, replica.state), {
         duration: timeout,
         orElse: () => behind

@@ -39,7 +39,7 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
     return yield* redirect(message, { started })
   }
   if (reason === "LogRegressed" || reason === "WrongCluster" || reason === "Unsupported")
-    return yield* redirect(`its replica of the database has stopped (${reason})`, { started })
+    return yield* redirect(`its database replica has stopped (${reason})`, { started })
   const left = yield* timeLeft
   if (transientReasons.includes(reason) && Duration.isGreaterThan(left, timeLeftMin))
     return yield* redirect(`its replicated log is unavailable (${reason})`, { started })

@@ -64,8 +64,12 @@ export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> =
   return Effect.retry(retryBeforeRedirect, { while: (error) => !isLeaderless(error), schedule })
 }
 
+/** Retries a read while the log is unavailable for a transient reason. */
+export const retryTransient = <A>(read: Effect.Effect<A, Unavailable>, timeout: Duration.Input) =>
+  Effect.retry(read, { while: isTransient, schedule: rejectionBackoff(Duration.toMillis(timeout)) })
+
 /** Ends well before `giveUpMs`, so that the caller gets the real error instead of `Ambiguous`. */
-export const rejectionBackoff = (timeoutMs: number) =>
+const rejectionBackoff = (timeoutMs: number) =>
   Schedule.while(
     backoff(timeoutMs),
     ({ elapsed, input }: Schedule.Metadata<unknown, AppendError>) =>
@@ -83,7 +87,7 @@ const backoff = (timeoutMs: number) =>
 const leaderless: ReadonlyArray<Unavailable["reason"]> = ["NoLeader", "NoQuorum", "Joining"]
 
 /** Whether the cause usually clears by itself: an election, startup, or storage that awaits compaction. */
-export const isTransient = ({ reason }: Unavailable): boolean =>
+const isTransient = ({ reason }: Unavailable): boolean =>
   leaderless.includes(reason) || reason === "StorageFull"
 
 /** Whether the append did not happen, and may succeed soon. */

@@ -149,4 +149,4 @@ export const difference = (
 const none: Fields = {}
 
 const hasUndeclaredFields = (fields: Fields, names: Names) =>
-  Object.keys(fields).setsField((name) => !names.has(name))
+  Object.keys(fields).some((name) => !names.has(name))

@@ -109,12 +109,7 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
     sweep,
     open: (id: string, state: State, nowMs: number): boolean => {
       if (!makeRoom(state, nowMs)) return false
-      const pinned = states.get(state) ?? {
-        state,
-        since: replacedBytes,
-        cursors: new Set(),
-        usedMs: nowMs
-      }
+      const pinned = states.get(state) ?? pinState(state, replacedBytes, nowMs)
       evictAtBytes = Math.min(evictAtBytes, pinned.since + staleBytesMax)
       pinned.cursors.add(id)
       touch(pinned, nowMs)
@@ -141,6 +136,13 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
     }
   }
 }
+
+const pinState = (state: State, since: number, usedMs: number): PinnedState => ({
+  state,
+  since,
+  cursors: new Set(),
+  usedMs
+})
 
 /** The largest size that the dropped collection has in any pinned state. */
 const bytesOf = ({ collection, uid }: Dropped, states: ReadonlyMap<State, PinnedState>) => {

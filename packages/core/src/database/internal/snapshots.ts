@@ -70,9 +70,7 @@ export const make = Effect.fnUntraced(function* (
   let checkpoint = start
 
   const countFrom = (index: LogIndex): void => {
-    appliedBytes = 0
-    loggedBytes = 0
-    diskBytes = 0
+    appliedBytes = loggedBytes = diskBytes = 0
     checkpoint = index
   }
 
@@ -100,10 +98,8 @@ export const make = Effect.fnUntraced(function* (
 
   /** Compacts the old entries, or else all applied entries. If neither is possible, writes a snapshot. */
   const makeRoom = (state: State) => {
-    const through = Math.min(
-      checkpoint > freedThrough ? checkpoint : state.index,
-      writingIndex ?? Infinity
-    )
+    const target = checkpoint > freedThrough ? checkpoint : state.index
+    const through = Math.min(target, writingIndex ?? Infinity)
     const canCompact = through > freedThrough && (writingIndex !== undefined || !isSnapshotNeeded)
     if (log.forget === undefined || !canCompact) return takeSnapshot(state, state.index)
     freedThrough = through as LogIndex
@@ -116,10 +112,9 @@ export const make = Effect.fnUntraced(function* (
     applied: (state: State, bytes: number, pauses = 0) => {
       appliedBytes += bytes
       loggedBytes += Math.max(bytes, (pauses - 1) * sliceBytes)
-      diskBytes += Math.max(bytes, pageBytes)
-      const isLong = loggedBytes >= jitter * Math.max(twiceTheSize(state, 24, 128), state.bytes / 2)
       // An unbatched write occupies a whole page, however small it is.
-      if (isOnDisk && (isLong || diskBytes >= twiceTheSize(state, 128, 512)))
+      diskBytes += Math.max(bytes, pageBytes)
+      if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes, jitter))
         return takeSnapshot(state, checkpoint)
       if (appliedBytes < Math.min(afterBytes, twiceTheSize(state, 8, 24))) return undefined
       if (log.forget === undefined) return takeSnapshot(state, checkpoint)
@@ -136,6 +131,10 @@ export const make = Effect.fnUntraced(function* (
       )
   }
 })
+
+const isSnapshotDue = (state: State, loggedBytes: number, diskBytes: number, jitter: number) =>
+  loggedBytes >= jitter * Math.max(twiceTheSize(state, 24, 128), state.bytes / 2) ||
+  diskBytes >= twiceTheSize(state, 128, 512)
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const write = Effect.fnUntraced(function* (
