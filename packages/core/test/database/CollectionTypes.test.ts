@@ -114,9 +114,9 @@ const filters = () => {
   void users.read({ filter: { age: "3" } })
   // @ts-expect-error -- so are the operands of its operators
   void users.count({ age: { $gt: "3" } })
-  // @ts-expect-error -- no role is called so
+  // @ts-expect-error -- unknown role
   void users.count({ role: "owner" })
-  // @ts-expect-error -- what is stored is a date, not what the schema makes of it
+  // @ts-expect-error -- filters use the encoded Date, not the decoded type
   void users.count({ seen: { $gt: written.seen } })
   // @ts-expect-error -- there is no such operator
   void users.deleteAll({ age: { $greater: 3 } })
@@ -152,15 +152,15 @@ const updates = () => {
   )
   // @ts-expect-error -- no field has this name
   void users.update(id, { set: { nmae: "Ada" } })
-  // @ts-expect-error -- a name is text
+  // @ts-expect-error -- a name is a string
   void users.update(id, { set: { name: 3 } })
   // @ts-expect-error -- inside an object too
   void users.update(id, { set: { "address.city": 3 } })
   // @ts-expect-error -- and in a list
   void users.update(id, { set: { "lines.0.amount": "3" } })
-  // @ts-expect-error -- an update names one place
+  // @ts-expect-error -- an update needs an array position
   void users.update(id, { set: { "lines.amount": 3 } })
-  // @ts-expect-error -- to set nothing is to unset
+  // @ts-expect-error -- set does not accept undefined; use unset
   void users.update(id, { set: { nickname: undefined } })
   // @ts-expect-error -- nor in a record
   void users.update(id, { set: { "counts.visits": undefined } })
@@ -173,11 +173,11 @@ const updates = () => {
   void users.update(id, { set: { _id: id } })
   // @ts-expect-error -- every user has a name
   void users.update(id, { unset: ["name"] })
-  // @ts-expect-error -- a name is not counted
+  // @ts-expect-error -- a string cannot be incremented
   void users.update(id, { inc: { name: 1 } })
-  // @ts-expect-error -- nor is a date that may be null
+  // @ts-expect-error -- a nullable date cannot be incremented
   void users.update(id, { inc: { ends: 1 } })
-  // @ts-expect-error -- a revision is not any number
+  // @ts-expect-error -- a revision is a branded number
   void users.delete(id, { ifRev: 3 })
 }
 
@@ -194,7 +194,7 @@ const additions = () => {
   void users.add({ ...fields, name: undefined })
   // @ts-expect-error -- an age is a number
   void users.add({ ...fields, age: "3" })
-  // @ts-expect-error -- what is replaced has an _id
+  // @ts-expect-error -- replace requires an _id
   void users.replace(fields)
 }
 
@@ -207,11 +207,11 @@ const definitions = () => {
   void Collection.make("a", { document, indexes: [{ name: "n", keys: [] }] })
   // @ts-expect-error -- and at most four
   void Collection.make("a", { document, indexes: [{ name: "n", keys: ["n", "n", "n", "n", "n"] }] })
-  // @ts-expect-error -- a number does not say when a document expires
+  // @ts-expect-error -- expires must be a date field
   void Collection.make("a", { document, expires: "n" })
   // @ts-expect-error -- every document has an _id
   void Collection.make("a", { document: Schema.Struct({ n: Schema.Number }) })
-  // @ts-expect-error -- which is text
+  // @ts-expect-error -- an _id is a string
   void Collection.make("a", { document: Schema.Struct({ _id: Schema.Number }) })
   const storable = { _id: Schema.String, json: Schema.Json, bytes: Schema.Uint8Array }
   class Loose extends Collection.make("a", { document: Schema.Struct(storable) }) {}

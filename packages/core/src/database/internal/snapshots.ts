@@ -1,5 +1,5 @@
 /**
- * Decides when to compact the log and when to write a snapshot. Does nothing on a node that stores no log.
+ * Decides when to compact the log and when to write a snapshot. Only members of the log do either.
  *
  * Each compaction discards the entries before the previous compaction, so a follower that lags a little can
  * still catch up from the log. A small database keeps fewer entries: its snapshot is cheap, and small
