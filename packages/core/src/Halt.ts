@@ -1,9 +1,9 @@
 /**
- * Stops the node when one of its rules is broken.
+ * Stops the node when an invariant is violated.
  *
- * A defect ends only the fiber it happens in: a forked loop dies unseen, and a request handler
- * answers its caller and goes on. A node with a broken rule must not go on, so a shell wraps
- * `step` in `guard`, and the program races `stopped`.
+ * A defect ends only its own fiber: a forked loop dies unnoticed, and a server reports the defect to the
+ * caller and continues. A node with a violated invariant must not continue. Code that steps a state machine
+ * therefore runs inside `guard`, and the main program races against `stopped`.
  */
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -17,7 +17,7 @@ import * as Layer from "effect/Layer"
 export class Halt extends Context.Service<
   Halt,
   {
-    /** Runs `self` as it is. A defect in it also ends `stopped`. */
+    /** Runs `self` unchanged. If `self` dies, `stopped` dies with the same defect. */
     readonly guard: <A, E, R>(self: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 
     /** Never succeeds. Dies with the first defect that `guard` saw. */

@@ -1,8 +1,9 @@
+/** Lets the platform supply a clock that keeps running while the machine is suspended. */
 import * as Context from "effect/Context"
 
 /**
- * Milliseconds since the machine was started, with those in which it was suspended: the monotonic clock of
- * Linux leaves them out. Undefined where the system does not tell.
+ * Milliseconds since the machine booted, including time spent suspended, which Linux's monotonic clock omits.
+ * Undefined if the platform does not provide it.
  *
  * @category references
  * @since 0.1.0

@@ -1,4 +1,4 @@
-/** The two pure parts of the Web platform that every runtime has and TypeScript's ES library lacks. */
+/** Declares two Web APIs that every supported runtime has, but that TypeScript's ES library lacks. */
 declare global {
   class TextEncoder {
     encode(text: string): Uint8Array<ArrayBuffer>

@@ -1,3 +1,4 @@
+/** The public API of `@distri/core`. */
 export * from "./client/CallError.ts"
 export { type CallOptions, Client } from "./client/Client.ts"
 export { CloudNode, type CloudNodeOptions } from "./cloud/CloudNode.ts"

@@ -1,4 +1,7 @@
-/** SHA-256 by Node.js where that runs, ten times as fast. Web Crypto wants all bytes at once. */
+/**
+ * Incremental SHA-256. Uses `node:crypto` if available, which is ten times faster than the portable fallback.
+ * Web Crypto cannot hash incrementally.
+ */
 import * as Sha256 from "@distri/store/value/Sha256"
 
 interface NodeCrypto {
@@ -14,6 +17,6 @@ const native = (
 export const make = (): Sha256.Sha256 => {
   if (native === undefined) return Sha256.make()
   const hash = native.createHash("sha256")
-  // It gives a `Buffer`, which is not equal to an array of the same bytes.
+  // `digest` returns a `Buffer`, which does not compare equal to a `Uint8Array` with the same bytes.
   return { update: (bytes) => hash.update(bytes), digest: () => new Uint8Array(hash.digest()) }
 }

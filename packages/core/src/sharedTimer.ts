@@ -1,58 +1,58 @@
 /**
- * One timer for all who wait until something is due. A timer and a fiber's waking cost much more than a
- * look, and a process may have thousands of connections that do nothing.
+ * A coarse timing wheel that all waiting fibers share. A process may have thousands of idle connections, and
+ * checking a due time is much cheaper than setting a timer and waking a fiber for each.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
-/** So late may anybody be. */
-const everyMs = 500
-/** Who is due later than after so many looks is asked again by then. */
-const looksMax = 5
+/** The tick interval, which is also how late a waiter can wake. */
+const tickMs = 500
+/** Every waiter's due time is checked again after at most this many ticks. */
+const ticksMax = 5
 
-interface Waiting {
+interface Waiter {
   readonly dueAtMs: () => number
-  readonly goOn: () => void
-  /** Those who are asked at the same look. */
-  among: Set<Waiting>
+  readonly wake: () => void
+  /** The slot of the wheel that holds this waiter. */
+  slot: Set<Waiter>
 }
 
 class Timer {
   size = 0
-  /** By look; the place of the last one is empty. */
-  readonly #looks = Array.from({ length: looksMax + 1 }, () => new Set<Waiting>())
+  /** A ring with one slot per tick. The slot of the last tick is empty. */
+  readonly #slots = Array.from({ length: ticksMax + 1 }, () => new Set<Waiter>())
   #last = 0
 
-  add(waiting: Waiting, looks: number): void {
-    waiting.among = this.#looks[(this.#last + looks) % this.#looks.length]!
-    waiting.among.add(waiting)
+  add(waiter: Waiter, ticks: number): void {
+    waiter.slot = this.#slots[(this.#last + ticks) % this.#slots.length]!
+    waiter.slot.add(waiter)
     this.size++
   }
 
-  delete(waiting: Waiting): void {
-    if (waiting.among.delete(waiting)) this.size--
+  delete(waiter: Waiter): void {
+    if (waiter.slot.delete(waiter)) this.size--
   }
 
-  look(nowMs: number): void {
-    this.#last = (this.#last + 1) % this.#looks.length
-    for (const waiting of this.#looks[this.#last]!) {
-      this.delete(waiting)
-      const looks = Math.ceil((waiting.dueAtMs() - nowMs) / everyMs)
-      if (looks <= 0) waiting.goOn()
-      else this.add(waiting, Math.min(looks, looksMax))
+  tick(nowMs: number): void {
+    this.#last = (this.#last + 1) % this.#slots.length
+    for (const waiter of this.#slots[this.#last]!) {
+      this.delete(waiter)
+      const ticks = Math.ceil((waiter.dueAtMs() - nowMs) / tickMs)
+      if (ticks <= 0) waiter.wake()
+      else this.add(waiter, Math.min(ticks, ticksMax))
     }
   }
 }
 
-const nobody = new Set<Waiting>()
+const noSlot = new Set<Waiter>()
 
-/** By clock: each simulated process has its own. */
+/** One timer per clock, because each simulated process has its own clock. */
 const timers = new WeakMap<Clock.Clock, Timer>()
 
 /**
- * Ends up to half a second after `dueAtMs`, by the monotonic clock. That may move: later as it likes, and
- * nearer if 2.5 s or more are left then.
+ * Completes up to 500 ms after the monotonic time `dueAtMs()`. The due time may move later at any time. It
+ * may move earlier only if at least 2.5 s remain.
  */
 export const until = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>
@@ -60,18 +60,18 @@ export const until = (dueAtMs: () => number): Effect.Effect<void> =>
       const clock = Context.get(context, Clock.Clock)
       const known = timers.get(clock)
       const timer = known ?? new Timer()
-      const waiting = { dueAtMs, goOn: () => resume(Effect.void), among: nobody }
-      timer.add(waiting, 1)
+      const waiter = { dueAtMs, wake: () => resume(Effect.void), slot: noSlot }
+      timer.add(waiter, 1)
       if (known === undefined) {
         timers.set(clock, timer)
         const end = Effect.sync(() => timers.delete(clock))
         Effect.runForkWith(context)(Effect.ensuring(run(timer, clock), end))
       }
-      return Effect.sync(() => timer.delete(waiting))
+      return Effect.sync(() => timer.delete(waiter))
     })
   )
 
-/** Sleeps for `ms`, or up to half a second longer: for what comes again and again and is in no hurry. */
+/** Sleeps for `ms`, or up to 500 ms longer. For periodic work that needs no precision. */
 export const pause = (ms: number): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
     const dueAtMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + ms
@@ -80,7 +80,7 @@ export const pause = (ms: number): Effect.Effect<void> =>
 
 const run = Effect.fnUntraced(function* (timer: Timer, clock: Clock.Clock) {
   while (timer.size > 0) {
-    yield* Effect.sleep(everyMs)
-    timer.look(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+    yield* Effect.sleep(tickMs)
+    timer.tick(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
   }
 })

@@ -1,17 +1,20 @@
 /**
- * Says who may call a service.
+ * Defines caller identities, and the rules that authorize a caller to use a service.
  *
- * The identity of a caller follows from what the transport has proved of its connection, and from its
- * hello; handlers read it as `PeerIdentity`. Each service has a rule that is checked before its handler
- * runs.
+ * A caller's identity comes from what the transport authenticated (`Proof`) and from the caller's hello
+ * frame. Handlers read it as `PeerIdentity`. The server checks a service's rule before it runs the handler.
  */
 import * as Context from "effect/Context"
 import type { PeerId } from "../transport/PeerId.ts"
 import type { Proof } from "../transport/Proof.ts"
 
 /**
- * The words of the first release for `callers`: `internal` is `nodes`, and the other two are the default.
- * `database` marks the services that a node still takes when its memory is nearly full.
+ * The category of a service. To restrict access, use `callers` instead.
+ *
+ * - `public`: the default.
+ * - `internal`: sets the defaults `callers: "nodes"` and `always: true`.
+ * - `database`: for the built-in database services. Authorized like `public`, but still admitted when the
+ *   heap is nearly full, because the database limits its own memory.
  *
  * @category models
  * @since 0.1.0
@@ -19,12 +22,11 @@ import type { Proof } from "../transport/Proof.ts"
 export type AccessKind = "internal" | "public" | "database"
 
 /**
- * How a service may be repeated when nobody knows whether it ran.
+ * Whether the client may retry a call whose outcome is unknown.
  *
- * - `read`: has no effect.
- * - `pure`: computes only, so a second answer is as good as the first.
- * - `keyed`: writes through the database; the idempotency key makes it take effect once.
- * - `once`: touches the outside world. An unknown outcome is reported, never repeated.
+ * - `read` or `pure`: the handler has no side effects, so a retry is safe. The client treats both alike.
+ * - `keyed`: the handler writes to the database, and the idempotency key makes the write take effect once.
+ * - `once`: the handler has external side effects. The client reports an unknown outcome and does not retry.
  *
  * @category models
  * @since 0.1.0
@@ -41,14 +43,14 @@ export type Repeat = "read" | "pure" | "keyed" | "once"
 export type Concurrency = "cores" | number
 
 /**
- * Who is at the other end of a connection.
+ * The identity of the process at the other end of a connection.
  *
- * - `Anonymous`: a client that has shown no key. Without a cloud key all clients are.
- * - `Client`: the holder of a client key. `name` is the one that the key was made for.
- * - `Cloud`: the holder of the cloud key that is no node: the command line, or a `Client` inside a
- *   handler. A client key can have any name, but never this tag.
- * - `Node`: a node of the cloud. Without a cloud key only this machine can connect, and this is a claim
- *   that nobody has proved.
+ * - `Anonymous`: a client without a key. In a cloud without a cloud key, every client is anonymous.
+ * - `Client`: a process with a client key. `name` is the name that the key was issued for.
+ * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or a `Client` inside a handler. A
+ *   client key never gets this tag, whatever its name.
+ * - `Node`: a node of the cloud. Without a cloud key this is an unverified claim, and only processes on the
+ *   same machine can connect.
  *
  * @category models
  * @since 0.1.0
@@ -60,12 +62,13 @@ export type Identity =
   | { readonly _tag: "Node"; readonly node: string }
 
 /**
- * Who may call a service.
+ * Which callers may use a service.
  *
- * - `anyone`: also a client without a key.
- * - `clients`: a caller with a client key or the cloud key. The default.
+ * - `anyone`: every caller, including clients without a key.
+ * - `clients`: callers with a client key or the cloud key. The default.
  * - `nodes`: only the nodes of the cloud.
- * - a function: returns why the caller may not, or `undefined`. One that throws refuses.
+ * - a function: returns `undefined` to allow the call, or a reason to reject it. If the function throws, the
+ *   call is rejected.
  *
  * Without a cloud key only `nodes` is checked, since there are no identities to tell apart.
  *
@@ -74,7 +77,7 @@ export type Identity =
  */
 export type Callers = "anyone" | "clients" | "nodes" | ((caller: Identity) => string | undefined)
 
-/** Without types anything may be given. @category predicates */
+/** Validates the `callers` option, which JavaScript code can set to any value. @category predicates */
 export const isCallers = (callers: unknown): boolean =>
   callers === undefined ||
   callers === "anyone" ||
@@ -92,16 +95,16 @@ export const PeerIdentity = Context.Reference<Identity>("@distri/core/service/Pe
   defaultValue: () => ({ _tag: "Anonymous" })
 })
 
-/** What decides whether a caller may call a service. @category models */
+/** The facts about a caller that authorization uses. @category models */
 export interface Principal {
   readonly identity: Identity
-  /** There is no cloud key, so that nothing is proved of any caller. */
+  /** True if the cloud has no key, so callers are not authenticated. */
   readonly isLocal?: boolean
 }
 
 /**
- * Who a caller is, by what is `proved` of it and the `node` that its hello names. A text says why its
- * hello is refused.
+ * Derives a caller's identity from the transport's proof and the node name in the caller's hello. If the two
+ * conflict, returns the reason for rejecting the connection.
  *
  * @category constructors
  */
@@ -114,22 +117,23 @@ export const identify = (proved: Proof, node: string | undefined): Identity | st
     case "Nothing":
       return node === undefined
         ? { _tag: "Anonymous" }
-        : `it says that it is the node ${node}, and has no key; give it the key of the cloud`
+        : `the caller claims to be the node ${node}, but has no key; give it the key of the cloud`
     case "Client": {
       const { id, name } = proved
       return node === undefined
         ? { _tag: "Client", id, name }
-        : `it says that it is the node ${node}, and has the key of the client ${name}; give it the key of the cloud`
+        : `the caller claims to be the node ${node}, but has the key of the client ${name}; give it the key of the cloud`
     }
   }
 }
 
 /**
- * Why the caller may not call a service with this rule, or nothing. Throws what the rule throws.
+ * Applies the rule `callers`. Returns the reason for rejecting the caller, or `undefined` to allow the call.
+ * Exceptions from a custom rule propagate.
  *
  * @category predicates
  */
-export const refusalOf = (
+export const denialReason = (
   callers: Callers,
   { identity, isLocal = false }: Principal
 ): string | undefined => {
@@ -142,6 +146,8 @@ export const refusalOf = (
       : undefined
   const why: unknown = callers(identity)
   if (why === undefined || typeof why === "string") return why
-  // Without types a rule may return a promise, or true for "yes". It must not let in by accident.
-  throw new TypeError("a rule for callers returns a text that says why not, or undefined")
+  // A JavaScript rule may return a promise or a boolean. Neither must grant access by accident.
+  throw new TypeError(
+    "a `callers` function must return a string (the reason to reject) or undefined"
+  )
 }

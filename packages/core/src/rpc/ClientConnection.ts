@@ -1,9 +1,9 @@
 /**
  * The client's end of a connection to a node.
  *
- * All requests share the connection and are told apart by number. Sending one is a plain call, and so
- * is hearing how it ended: no fiber waits for an answer. A request that nobody waits for any more tells
- * the node, which interrupts the handler.
+ * Requests are multiplexed over the connection by id. Sending is a synchronous call and the result arrives in
+ * a callback, so a request needs no fiber. Cancelling a request notifies the node, which interrupts the
+ * handler.
  */
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
@@ -32,8 +32,8 @@ import { CurrentRefusedNames, nodeName, refusalOfName } from "./RefusedNames.ts"
 import * as Wire from "./Wire.ts"
 
 /**
- * The connection broke before the answer came, or the node stands still and the request may be made
- * again. `started: false`: the request never left, so it may go elsewhere at once.
+ * The connection closed before the reply arrived, or the node stopped responding and the request can be
+ * retried. If `started` is false, the request was never sent and is safe to send to another node.
  *
  * @category errors
  * @since 0.1.0
@@ -43,36 +43,39 @@ export class RequestLost extends Schema.TaggedError<RequestLost>()("RequestLost"
   started: Schema.Boolean
 }) {
   override get message() {
-    return `${this.node} was lost ${this.started ? "while it worked" : "before it got the request"}`
+    return `connection to ${this.node} lost ${this.started ? "after" : "before"} the request was sent`
   }
 }
 
-/** A node's answer. `head.outcome` says what `body` is. @category models */
+/** A node's reply. `head.outcome` determines what `body` contains. @category models */
 export interface Reply {
   readonly head: Wire.ReplyHead
   readonly body: Uint8Array
 }
 
 /**
- * A request, and who hears how it ends: one of `answered` and `failed` is called, once, unless the
- * request is cancelled first.
+ * A request with its callbacks. Unless the request is cancelled first, the connection calls either `answered`
+ * or `failed`, once.
  *
  * @category models
  */
 export interface Request {
   readonly body: Uint8Array
-  /** Whether the node counts it as load. If so, it waits here while the node has no room for it. */
+  /** Whether the request counts toward the node's per-connection limits. If so, it is queued at the limit. */
   readonly isLoad: boolean
   /**
-   * Asked once the node was silent for 3 s: whether the request is better made again elsewhere.
-   * Undefined: it waits as long as the connection lasts.
+   * Called after the node has been silent for 3 s. If it returns true, the request fails so that it can be
+   * retried on another node. If undefined, the request waits as long as the connection is open.
    */
   readonly canRetryElsewhere: (() => boolean) | undefined
-  /** Called when the request leaves. `size` is the body's. */
+  /** Builds the head at the moment the request is sent. */
   readonly head: () => Wire.RequestHead
   readonly answered: (reply: Reply) => void
   readonly failed: (lost: RequestLost) => void
-  /** Of a call that streams: the node has opened it. `answered` hears of this reply and of the last one. */
+  /**
+   * Streaming calls only: called when the node opens the stream. `answered` is then called twice, for the
+   * opening reply and for the final reply.
+   */
   readonly opened?: ((stream: OpenStream) => void) | undefined
 }
 
@@ -80,7 +83,7 @@ export interface Request {
 export interface OpenStream {
   readonly node: NodeId
   readonly duplex: Duplex<unknown>
-  /** The reply that ends it. `undefined`: the connection broke. */
+  /** The final reply, or `undefined` if the connection closed first. */
   readonly last: Deferred.Deferred<Reply | undefined>
   readonly cancel: () => void
 }
@@ -90,29 +93,32 @@ export interface OpenStream {
  * @since 0.1.0
  */
 export interface ClientConnection {
-  /** The node at the other end, as it names itself. */
+  /** The id that the node sent in its hello. */
   readonly node: NodeId
-  /** The protocol that both sides speak. */
+  /** The negotiated protocol version. */
   readonly protocol: number
-  /** The node tells this process only of the services that it may call. */
+  /** True if the node's reports list only the services that this process may call. */
   readonly tellsPart: boolean
-  /** Sends a request, and returns its number. `undefined`: the connection is over, and it hears nothing. */
+  /**
+   * Sends a request and returns its id. If the connection is closed, returns `undefined` and calls no
+   * callback.
+   */
   readonly send: (request: Request) => number | undefined
-  /** Nobody waits for the answer any more: the node hears of it. */
+  /** Abandons a request, and notifies the node if the request was already sent. */
   readonly cancel: (id: number) => void
-  /** Hands messages of the log to the node. Nobody says whether they arrived. */
+  /** Sends Raft messages to the node. Delivery is not acknowledged. */
   readonly post: (messages: Uint8Array) => Effect.Effect<void, RequestLost>
-  /** As `post`, at once and without an effect. `false`: there is no room, or the connection is over. */
+  /** Synchronous `post`. Returns false if the send buffer is full or the connection is closed. */
   readonly offer: (messages: Uint8Array) => boolean
-  /** Hands it what this node reports about itself. Nobody says whether it arrived. */
+  /** Sends the local node's status report. Delivery is not acknowledged. */
   readonly tell: (report: UpdateInfo) => Effect.Effect<void, RequestLost>
-  /** Tells it that the last report of this node still holds. */
+  /** Sends a heartbeat, which means that the last report is still current. */
   readonly alive: Effect.Effect<void, RequestLost>
-  /** Asks for the node's load; the connection answers, no handler runs. */
+  /** Requests the node's load. The node replies without running a handler. */
   readonly probe: (service: string) => Effect.Effect<Wire.LoadHead, RequestLost>
-  /** Ends when no request waits for an answer. */
+  /** Completes when no request is pending. */
   readonly settled: Effect.Effect<void>
-  /** Ends when the connection has ended, for whatever reason. */
+  /** Completes when the connection closes, for any reason. */
   readonly lost: Effect.Effect<void>
 }
 
@@ -126,10 +132,10 @@ export type OpenError =
   | FrameTooLarge
 
 /**
- * Dials `address`, greets, and serves the connection until the scope closes or it breaks.
+ * Dials `address`, performs the handshake, and reads frames until the scope or the connection closes.
  *
- * `ours.node` is set by nodes. `onNode` gets what the node, `from`, reports about itself and the others,
- * `onAlive` that its last report about itself still holds.
+ * Only nodes set `ours.node`. `onNode` receives the reports that the remote node sends about itself and other
+ * nodes. `onAlive` receives the remote node's heartbeats.
  *
  * @category constructors
  * @since 0.1.0
@@ -144,36 +150,36 @@ export const open = Effect.fnUntraced(function* (
   const connection = yield* transport.dial(address)
   const names = yield* CurrentRefusedNames
   const ownSeen = ours.node === undefined ? undefined : names.seenBy(ours.node)
-  const greeting = yield* Handshake.exchange(connection, {
+  const negotiated = yield* Handshake.exchange(connection, {
     ...ours,
     ...(ownSeen !== undefined && { seen: ownSeen })
   })
   const { remote } = connection
-  const { node, seen } = greeting.theirs
+  const { node, seen } = negotiated.theirs
   if (node === undefined) {
-    const issue = "it says that it is a client"
+    const issue = "expected a node, but reached a client"
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeName(node)
   if (names.has(name, seen))
     return yield* new Handshake.HelloRefused({ remote, reason: refusalOfName(name) })
-  // A client has no list of its own.
+  // Only nodes have a deny list to watch.
   if (ours.node !== undefined)
     yield* Effect.forkScoped(
       Effect.andThen(names.until(name, seen), connection.cut ?? connection.close)
     )
-  return yield* serve(connection, node, greeting, { onNode, onAlive })
+  return yield* serve(connection, node, negotiated, { onNode, onAlive })
 })
 
 /**
- * Greets the peer `name` on a connection that is open, and serves it until the scope closes or it breaks.
- * A peer is not trusted as a node is: a reply above `replyMaxBytes` ends the connection.
+ * Like `open`, but over an existing connection to the peer `name`. Peers are less trusted than nodes: a reply
+ * larger than `replyMaxBytes` closes the connection.
  *
  * @category constructors
  */
 export const toPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
-  Effect.flatMap(Handshake.exchange(connection, {}), (greeting) =>
-    serve(connection, name as NodeId, greeting, {
+  Effect.flatMap(Handshake.exchange(connection, {}), (negotiated) =>
+    serve(connection, name as NodeId, negotiated, {
       onNode: () => connection.close,
       onAlive: () => undefined,
       replyMaxBytes
@@ -187,14 +193,14 @@ interface Options {
 }
 type OnNode = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
 type OnAlive = (node: NodeId) => Effect.Effect<void> | undefined
-/** Sends a frame, now or later. Who does not read must not hold up who sends. */
+/** Sends a frame without blocking. If the send buffer is full, a forked fiber sends the frame later. */
 type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
 
-/** Takes frames in until the scope closes or the connection breaks. */
+/** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
 const serve = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
-  { limits, protocol, rest, theirs }: Handshake.Greeting,
+  { limits, protocol, rest, theirs }: Handshake.Negotiated,
   { onAlive, onNode, replyMaxBytes = Infinity }: Options
 ) {
   const clock = yield* Clock.Clock
@@ -212,8 +218,8 @@ const serve = Effect.fnUntraced(function* (
     onNode: (info, ageMs) => onNode(info, ageMs, node),
     onAlive: () => onAlive(node),
     lost: (started) => new RequestLost({ node, started }),
-    later: (goOn) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(goOn))),
-    leave: (id, request) => {
+    later: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
+    send: (id, request) => {
       const { body } = request
       const length = Wire.writeRequest(heads, id, request.head())
       push(Wire.written, body.length <= Wire.inlineMaxBytes ? body : nothing, length)
@@ -229,10 +235,10 @@ const serve = Effect.fnUntraced(function* (
   connection.placeLarge?.((first, bytes) => pending.place(Wire.chunkOf(first), bytes))
 
   const lost = yield* Deferred.make<void>()
-  let heardMs = nowMs()
+  let lastReceivedMs = nowMs()
   const takeAll = Wire.inOrder((frame) => pending.take(frame))
   const take: Take<Wire.MalformedFrame> = (frames) => {
-    heardMs = nowMs()
+    lastReceivedMs = nowMs()
     return takeAll(frames)
   }
   yield* Effect.suspend(() => takeAll(rest) ?? Effect.void).pipe(
@@ -250,11 +256,11 @@ const serve = Effect.fnUntraced(function* (
 
   const tellsPart = theirs.tellsPart === true
   const client = make({ connection, lost, node, pending, protocol, push, tellsPart })
-  // No request has the number 0: it only says that somebody is here.
-  const speak = () => push(Wire.encodeInterrupt(0))
+  // No request has id 0, so this frame only resets the node's idle timeout.
+  const sendKeepalive = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
-    Keepalive.end(client, speak, () => heardMs, nowMs, connection.close),
-    Keepalive.release(client, pending, () => nowMs() - heardMs),
+    Keepalive.closeWhenSilent(client, sendKeepalive, () => lastReceivedMs, nowMs, connection.close),
+    Keepalive.failOverWhenSilent(client, pending, () => nowMs() - lastReceivedMs),
     client.lost
   ]).pipe(Effect.forkScoped)
   return client
@@ -369,7 +375,7 @@ const upload = (
 ): Effect.Effect<void, ConnectionLost> =>
   Effect.gen(function* () {
     for (const part of Wire.chunks(body, 0)) {
-      // The answer may come before the last part: a refusal, or a node that is leaving.
+      // The reply can arrive before the last chunk is sent, for example if the node starts draining.
       if (!isWanted()) return
       yield* connection.send(Wire.encodeChunk(id), part)
     }

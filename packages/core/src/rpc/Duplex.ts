@@ -1,12 +1,12 @@
 /**
- * One end of a call that streams: writes items as far as the window allows, and reads those of the other end.
- * Client and node use the same.
+ * One end of a streaming call, on the client or on the node. Writes items as far as the flow control window
+ * allows, and reads the items from the other end.
  *
  * ```
  *   writer                          reader
  *   Items (count, batch) ...  -->
- *                             <--   Credit (items, bytes)   when it comes back for more
- *   End                       -->                           of a caller; a node ends with its Reply
+ *                             <--   Credit (items, bytes)   when the reader pulls again
+ *   End                       -->                           from the caller; a node ends with a Reply
  * ```
  *
  * The connection never waits for a reader, so a slow stream holds up no other call.
@@ -22,7 +22,7 @@ import type { Connection } from "../transport/Transport.ts"
 import * as Window from "./pure/Window.ts"
 import * as Wire from "./Wire.ts"
 
-/** Makes a batch of up to `itemsMax` items. @category models */
+/** Encodes up to `itemsMax` items as one batch. @category models */
 export interface Encoder<E> {
   readonly itemsMax: number
   readonly encode: (items: ReadonlyArray<unknown>) => Effect.Effect<Uint8Array, E>
@@ -33,7 +33,7 @@ export interface Decoder<E> {
   readonly decode: (batch: Uint8Array) => Effect.Effect<ReadonlyArray<unknown>, E>
 }
 
-/** Each item is a batch of its own. @category constructors */
+/** Adapts an item codec so that each batch holds one item. @category constructors */
 export const singly = <E, E2>(codec: {
   readonly encode: (item: unknown) => Effect.Effect<Uint8Array, E>
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
@@ -48,24 +48,24 @@ interface Batch extends Window.Amount {
   readonly body: Uint8Array
 }
 
-/** `E`: what the reader may fail with. @category models */
+/** `E` is the error type of the incoming stream. @category models */
 export class Duplex<E = never> {
   readonly #connection: Connection
   readonly #id: number
 
   #outgoing = Window.none
-  readonly #room = Latch.makeUnsafe(true)
-  /** Items that the other end has confirmed. */
+  readonly #writable = Latch.makeUnsafe(true)
+  /** The number of sent items that the other end has acknowledged. */
   confirmed = 0
 
   #incoming = Window.none
   #batches: Array<Batch> = []
-  /** The next items of the reader. Their bytes are confirmed with the last of them. */
+  /** Decoded items that the reader has not pulled. Their bytes are acknowledged with the last item. */
   #decoded: Array<unknown> = []
   #decodedBytes = 0
   #end: Effect.Effect<never, E | Cause.Done> | undefined
-  readonly #news = Latch.makeUnsafe(false)
-  /** Items that the reader was handed. */
+  readonly #wakeReader = Latch.makeUnsafe(false)
+  /** The number of items delivered to the reader. */
   received = 0
 
   constructor(connection: Connection, id: number) {
@@ -73,38 +73,43 @@ export class Duplex<E = never> {
     this.#id = id
   }
 
-  /** Takes a frame of the other end. Returns why it breaks the protocol, if it does. */
+  /** Handles a frame from the other end. If the frame violates the protocol, returns the reason. */
   take(message: Wire.StreamMessage): string | undefined {
     if (message._tag === "End") return void this.end(Cause.done())
     if (message._tag === "Credit") {
       if (!Window.includes(this.#outgoing, message)) return "credit for items that were not sent"
       this.#outgoing = Window.minus(this.#outgoing, message)
       this.confirmed += message.items
-      if (Window.hasRoom(this.#outgoing)) this.#room.openUnsafe()
+      if (Window.hasRoom(this.#outgoing)) this.#writable.openUnsafe()
     } else if (this.#end === undefined) {
       if (!Window.allows(this.#incoming, message.items)) return "items without credit"
-      const batch = { items: message.items, bytes: message.body.length, body: kept(message.body) }
+      const batch = {
+        items: message.items,
+        bytes: message.body.length,
+        body: copyIfSmallView(message.body)
+      }
       this.#incoming = Window.plus(this.#incoming, batch)
       this.#batches.push(batch)
     }
-    this.#news.openUnsafe()
+    this.#wakeReader.openUnsafe()
   }
 
-  /** After the items that have arrived, the reader gets `end`. The first end counts. */
+  /** Ends the incoming stream with `end`, after the buffered items. Later calls have no effect. */
   end(end: Effect.Effect<never, E | Cause.Done>): void {
     this.#end ??= end
-    this.#news.openUnsafe()
+    this.#wakeReader.openUnsafe()
   }
 
-  /** As `end`, but drops the items that wait, unless the stream has arrived whole. */
+  /** Like `end`, but discards the buffered items, unless the stream has already ended. */
   cut(end: Effect.Effect<never, E>): void {
     if (this.#end === undefined) [this.#batches, this.#decoded] = [[], []]
     this.end(end)
   }
 
   /**
-   * The items of the other end. They are confirmed once the reader asks for more, so with a `chunkSize` of 1
-   * the writer learns exactly how far the reader is. `limit` is put around each wait for a frame.
+   * The incoming items. An item is acknowledged only after the reader pulls again, so with a `chunkSize` of 1
+   * the writer learns exactly which items were processed. `limit` wraps each wait for a frame, to add a
+   * timeout.
    */
   read(
     decoder: Decoder<E>,
@@ -120,9 +125,9 @@ export class Duplex<E = never> {
       if (items > 0) yield* this.#confirm(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
-          this.#news.closeUnsafe()
-          yield* this.#end ?? limit(this.#news.await)
-          // The connection first takes in the other frames of its read.
+          this.#wakeReader.closeUnsafe()
+          yield* this.#end ?? limit(this.#wakeReader.await)
+          // Let the connection handle the remaining frames of the same socket read first.
           yield* Effect.yieldNow
         }
         yield* decode
@@ -142,20 +147,20 @@ export class Duplex<E = never> {
     return Stream.fromPull(Effect.succeed(pull))
   }
 
-  /** Sends the items of `stream`, up to one that cannot be encoded or is too large. */
+  /** Sends the items of `stream`. Fails at the first item that cannot be encoded or is too large. */
   write<E1, R, E2>(
     stream: Stream.Stream<unknown, E1, R>,
     { encode, itemsMax }: Encoder<E2>,
     tooLarge: (error: BodyTooLarge) => E2
   ): Effect.Effect<void, E1 | E2, R> {
     const maxBytes = Window.batchBytesMax
-    // How large an item is shows only when it is encoded.
+    // Item sizes are unknown before encoding, so start with a batch of one.
     let count = 1
     return Stream.runForEachArray(
       stream,
       Effect.fnUntraced(function* (this: Duplex<E>, items: ReadonlyArray<unknown>) {
         for (let at = 0; at < items.length;) {
-          yield* this.#room.await
+          yield* this.#writable.await
           const batch = items.slice(at, at + count)
           const encoded = yield* Effect.exit(encode(batch))
           if (encoded._tag === "Success" && encoded.value.length <= maxBytes) {
@@ -163,7 +168,7 @@ export class Duplex<E = never> {
             at += batch.length
             count = Math.min(itemsMax, Window.nextBatchItems(amount))
             this.#outgoing = Window.plus(this.#outgoing, amount)
-            if (!Window.hasRoom(this.#outgoing)) this.#room.closeUnsafe()
+            if (!Window.hasRoom(this.#outgoing)) this.#writable.closeUnsafe()
             yield* this.#send(Wire.encodeItems(this.#id, batch.length), encoded.value)
           } else if (batch.length > 1) count = batch.length >>> 1
           else {
@@ -175,10 +180,10 @@ export class Duplex<E = never> {
     )
   }
 
-  /** Tells the node that the caller has written all of its items. */
+  /** Signals to the node that the caller has no more items. */
   readonly close = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#id)))
 
-  /** Decodes the next batch, or several small ones. One that cannot be read ends the stream. */
+  /** Decodes the next batch, or several small batches. A decoding error ends the stream. */
   #decode({ decode }: Decoder<E>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       for (let batch; (batch = this.#batches.shift());) {
@@ -204,7 +209,7 @@ export class Duplex<E = never> {
     return this.#send(Wire.encodeCredit(this.#id, credit))
   }
 
-  /** A lost connection ends the call by itself. */
+  /** Ignores send errors, because a lost connection ends the call anyway. */
   #send(head: Uint8Array, body: Uint8Array = nothing): Effect.Effect<void> {
     return this.#connection.offer?.(head, head.length, body) === true
       ? Effect.void
@@ -212,10 +217,11 @@ export class Duplex<E = never> {
   }
 }
 
-/** A slow reader confirms within a batch, so that the writer sees it progress. */
+/** A slow reader also acknowledges mid-batch at this interval, so that the writer sees progress. */
 const confirmEveryNanos = 100_000_000n
 
 const nothing = new Uint8Array()
 
-/** A small view would keep the whole read of the socket in memory while it waits. */
-const kept = (body: Uint8Array) => (body.length * 4 < body.buffer.byteLength ? body.slice() : body)
+/** A small view would keep the socket's whole read buffer in memory while the batch is queued. */
+const copyIfSmallView = (body: Uint8Array) =>
+  body.length * 4 < body.buffer.byteLength ? body.slice() : body

@@ -1,8 +1,8 @@
 /**
- * One service as a node runs it: bytes in, bytes out.
+ * Wraps the handler of a service in its codecs: request bytes in, reply bytes out.
  *
- * It puts the service's codecs around its handler, for each form of a body. Whatever the handler does
- * ends as an `Answer`: a result, a typed error or a refusal. Only interruption passes through.
+ * Unless the handler is interrupted, every outcome becomes an `Answer`: a result, the service's typed error,
+ * or an `RpcError`.
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -22,7 +22,7 @@ import { type Check, checkOf, nothingLost } from "./codec/jsonLoss.ts"
 import type { Target } from "./Wire.ts"
 import { type Identity, PeerIdentity } from "./Access.ts"
 import * as Fingerprint from "./codec/Fingerprint.ts"
-import { type Form, formsOf, reasonMaxLength, Refused } from "./internal/forms.ts"
+import { type BodyCodec, bodyCodecsOf, reasonMaxLength, Refused } from "./internal/serverCodecs.ts"
 import * as StreamHandler from "./internal/streamHandler.ts"
 import * as Parts from "./codec/Parts.ts"
 import { NotReady, type RpcError, ServiceFailed } from "./RpcError.ts"
@@ -45,11 +45,11 @@ export interface Endpoint {
   readonly options: ServiceOptions
   readonly fingerprint: string
   readonly flow: Parts.Flow | undefined
-  /** Encoded, for a caller whose fingerprint differs. */
+  /** The encoded `Shape` of the service, which is sent to a caller whose fingerprint differs. */
   readonly shape: () => Uint8Array
   /**
-   * Runs the handler now, and tells `ended` its answer, perhaps before this returns; `undefined` when it
-   * was interrupted. Returns the fiber to interrupt, if something has to be waited for.
+   * Runs the handler and calls `ended` with the answer, or with `undefined` if the handler was interrupted.
+   * `ended` may be called before `start` returns. If the handler needs a fiber, returns the fiber.
    */
   readonly start: (
     target: Target,
@@ -79,34 +79,34 @@ export const make = (
       `${service._tag} has no handler: provide ${service._tag}.toLayer((payload) => Effect.succeed(...)) to the layer of the node`
     )
   const base = Context.merge(context, bound.context)
-  const formOf = formsOf(service)
-  const handle = handling(service, bound)
-  const { answerTo, checked } = answering(service, node, random)
+  const codecFor = bodyCodecsOf(service)
+  const handle = makeInvoke(service, bound)
+  const { answerTo, checked } = makeEncoders(service, node, random)
   const begin = (
-    form: Form,
+    codec: BodyCodec,
     payload: unknown,
     request: Request,
     streams?: StreamHandler.Streams
   ) => {
     if (streams === undefined) return handle(payload, request)
-    const items = { input: form.input, output: form.output && checked(form.output) }
+    const items = { input: codec.input, output: codec.output && checked(codec.output) }
     return StreamHandler.run(service, streams, items, payload, (whole) => handle(whole, request))
   }
 
   const start: Endpoint["start"] = ({ mode, params }, body, request, identity, ended, streams) => {
-    const form = formOf(mode)
-    const payload = form.decode(body, params ?? none)
+    const codec = codecFor(mode)
+    const payload = codec.decode(body, params ?? none)
     const handled = isDone(payload)
-      ? begin(form, payload.value, request, streams)
-      : Effect.flatMap(payload, (payload) => begin(form, payload, request, streams))
-    // A handler that waits for nothing costs no fiber.
+      ? begin(codec, payload.value, request, streams)
+      : Effect.flatMap(payload, (payload) => begin(codec, payload, request, streams))
+    // Fast path: a handler that returns a finished result needs no fiber.
     if (Exit.isExit(handled)) {
-      const answer = answerTo(form, handled)
+      const answer = answerTo(codec, handled)
       if (isDone(answer)) return void ended(answer.value)
     }
-    // What it acquires is its own: the scope of its layer lasts as long as the node.
+    // Each request gets its own scope. The layer's scope would hold resources until the node stops.
     const scope = Scope.makeUnsafe()
-    const own = base.pipe(
+    const requestContext = base.pipe(
       Context.add(Scope.Scope, scope),
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
@@ -114,9 +114,9 @@ export const make = (
     const answer = handled.pipe(
       Effect.onExit((exit) => Scope.closeUnsafe(scope, exit) ?? Effect.void),
       Effect.exit,
-      Effect.flatMap((exit) => answerTo(form, exit))
+      Effect.flatMap((exit) => answerTo(codec, exit))
     )
-    return run(own, answer, (stray) => answerTo(form, stray), ended)
+    return run(requestContext, answer, (uncaught) => answerTo(codec, uncaught), ended)
   }
 
   return {
@@ -129,12 +129,12 @@ export const make = (
   }
 }
 
-/** Calls the handler. A stream that it returns is the result of the effect. */
-const handling = (service: Service.Any, bound: Rpc.Handler<string>) => {
-  const givesStream = Parts.of(service).output !== undefined
+/** Returns a function that calls the handler. A returned stream becomes the success value of the effect. */
+const makeInvoke = (service: Service.Any, bound: Rpc.Handler<string>) => {
+  const returnsStream = Parts.of(service).output !== undefined
   return (payload: unknown, request: Request): Effect.Effect<unknown, unknown> => {
     const options = {
-      // For a handler that needs no fiber to answer, and so has no context to look into.
+      // A handler on the fast path has no fiber context, so it reads the request from here.
       client: new Rpc.ServerClient(0).annotate(CurrentRequest, request),
       requestId: RequestId("0"),
       headers: Headers.empty,
@@ -146,20 +146,20 @@ const handling = (service: Service.Any, bound: Rpc.Handler<string>) => {
       const isObject = typeof returned === "object" && returned !== null
       const handled = isObject ? Rpc.unwrap(returned as Effect.Effect<unknown, unknown>) : returned
       if (Effect.isEffect(handled)) return handled as Effect.Effect<unknown, unknown>
-      return givesStream
+      return returnsStream
         ? Effect.succeed(handled)
-        : Effect.die(new Error(noEffect(service, handled)))
+        : Effect.die(new Error(notAnEffectMessage(service, handled)))
     } catch (defect) {
       return Effect.die(defect)
     }
   }
 }
 
-/** Without types a handler may return anything. */
-const noEffect = ({ _tag }: Service.Any, handled: unknown): string => {
+/** Explains the mistake of a JavaScript handler that does not return an Effect. */
+const notAnEffectMessage = ({ _tag }: Service.Any, handled: unknown): string => {
   const handler = `the handler of ${_tag}`
   if (handled instanceof Promise)
-    return `${handler} is async, and has to return an Effect: write Effect.promise(() => ...) around what it waits for, or Effect.fn(function* () { ... }) in the place of async`
+    return `${handler} is async, and has to return an Effect: write Effect.promise(() => ...) around the promise, or Effect.fn(function* () { ... }) instead of async`
   if (Stream.isStream(handled))
     return `${handler} returned a Stream: give the service the option stream: true`
   if (handled === undefined)
@@ -170,35 +170,35 @@ const noEffect = ({ _tag }: Service.Any, handled: unknown): string => {
 }
 
 /**
- * Runs a handler up to its answer. An error that escapes it, in a promise that it does not wait for,
- * interrupts it, and the answer is `failed` of that error.
+ * Runs a handler in a new fiber. If the handler causes an uncaught error, such as an unhandled promise
+ * rejection, the fiber is interrupted and `failed` turns that error into the answer.
  */
 const run = (
   context: Context.Context<never>,
   answer: Effect.Effect<Answer>,
-  failed: (stray: Exit.Exit<never>) => Effect.Effect<Answer>,
+  failed: (uncaught: Exit.Exit<never>) => Effect.Effect<Answer>,
   ended: (answer: Answer | undefined) => void
 ): Fiber.Fiber<Answer> => {
   const fork = Effect.runForkWith(context)
   const owned = Context.get(context, HandlerOwner)
-  let stray: Exit.Exit<never> | undefined
+  let uncaught: Exit.Exit<never> | undefined
   const fiber = owned(
     () => fork(answer),
     (error) => {
-      stray ??= Exit.die(error)
+      uncaught ??= Exit.die(error)
       fiber.interruptUnsafe()
     }
   )
   const end = (exit: Exit.Exit<Answer>) => ended(Exit.isSuccess(exit) ? exit.value : undefined)
   fiber.addObserver((exit) => {
-    if (stray === undefined || Exit.isSuccess(exit)) end(exit)
-    else fork(failed(stray)).addObserver(end)
+    if (uncaught === undefined || Exit.isSuccess(exit)) end(exit)
+    else fork(failed(uncaught)).addObserver(end)
   })
   return fiber
 }
 
-/** Makes what the end of a handler is to the caller: a value at once where no encoder has to wait. */
-const answering = (
+/** Builds the functions that encode a handler's exit and its stream items, synchronously where possible. */
+const makeEncoders = (
   definition: Service.Any,
   node: string,
   random: SecureRandom.SecureRandom["Service"]
@@ -209,60 +209,66 @@ const answering = (
     yield* Effect.logError(`${service} failed (${reference})`, cause)
     return refused(new ServiceFailed({ service: service, node, reference }))
   })
-  const broken = (cause: Cause.Cause<unknown>): Effect.Effect<Answer> => {
+  const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Answer> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
-    const back = handedBack(cause, node)
-    return back === undefined ? failed(cause) : Effect.succeed(refused(back))
+    const redirected = redirectOf(cause, node)
+    return redirected === undefined ? failed(cause) : Effect.succeed(refused(redirected))
   }
 
-  const unfit = (schema: "success" | "error", ended: unknown) => (why: unknown) => {
+  const schemaViolation = (schema: "success" | "error", ended: unknown) => (why: unknown) => {
     const what =
       schema === "error"
-        ? // No caller gets this error, so the log has to tell it.
+        ? // The caller never receives this error, so include it in the log.
           `has to catch or declare "${String(ended)}", which`
-        : `ended with ${ended === undefined ? "undefined, which" : "what"}`
+        : `ended with ${ended === undefined ? "undefined, which" : "a value that"}`
     return new Error(
       `the handler of ${service} ${what} its \`${schema}\` schema does not allow: ${why instanceof Error ? why.message : String(why)}`
     )
   }
 
-  const warned = warning(service, Parts.of(definition).success)
-  const warnedOfItems = warning(service, Schema.Array(Parts.of(definition).output ?? Schema.Never))
+  const warnOfLoss = makeLossWarning(service, Parts.of(definition).success)
+  const warnOfItemLoss = makeLossWarning(
+    service,
+    Schema.Array(Parts.of(definition).output ?? Schema.Never)
+  )
   const checked = ({ encode, itemsMax }: Encoder<unknown>): Encoder<never> => ({
     itemsMax,
     encode: (items) =>
-      Effect.flatMapEager(warnedOfItems(items), () => encode(items)).pipe(
-        Effect.catchEager((why) => Effect.die(unfit("success", items[0])(why)))
+      Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
+        Effect.catchEager((why) => Effect.die(schemaViolation("success", items[0])(why)))
       )
   })
 
-  const answerTo = (form: Form, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Answer> => {
+  const answerTo = (codec: BodyCodec, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Answer> => {
     if (Exit.isSuccess(exit)) {
       const { value } = exit
-      const body = form.success(value)
-      const said = warned(value)
-      if (isDone(body) && isDone(said))
+      const body = codec.success(value)
+      const warning = warnOfLoss(value)
+      if (isDone(body) && isDone(warning))
         return Exit.succeed({ outcome: "success", body: body.value })
-      const sent = Effect.mapError(Effect.andThen(said, body), unfit("success", value))
+      const sent = Effect.mapError(Effect.andThen(warning, body), schemaViolation("success", value))
       return Effect.matchCauseEffect(sent, {
         onSuccess: (body) => Effect.succeed<Answer>({ outcome: "success", body }),
-        onFailure: broken
+        onFailure: onDefect
       })
     }
     const typed = exit.cause.reasons.find(Cause.isFailReason)
-    if (typed === undefined) return broken(exit.cause)
+    if (typed === undefined) return onDefect(exit.cause)
     const { error } = typed
     if (error instanceof Refused) return Exit.succeed(refused(error.refusal))
-    return Effect.matchCauseEffect(Effect.mapError(form.failure(error), unfit("error", error)), {
-      onSuccess: (body) => Effect.succeed<Answer>({ outcome: "failure", body }),
-      onFailure: broken
-    })
+    return Effect.matchCauseEffect(
+      Effect.mapError(codec.failure(error), schemaViolation("error", error)),
+      {
+        onSuccess: (body) => Effect.succeed<Answer>({ outcome: "failure", body }),
+        onFailure: onDefect
+      }
+    )
   }
   return { answerTo, checked }
 }
 
-/** A result of which JSON loses a part is sent all the same, as it always was. The log says so once. */
-const warning = (service: string, schema: Schema.Top) => {
+/** Logs one warning if JSON encoding drops part of a result. For compatibility, the result is still sent. */
+const makeLossWarning = (service: string, schema: Schema.Top) => {
   let check: Check | undefined
   return (value: unknown): Effect.Effect<unknown> => {
     check ??= checkOf(schema)
@@ -271,13 +277,13 @@ const warning = (service: string, schema: Schema.Top) => {
     return checked.pipe(
       Effect.catch(({ message }) => {
         check = nothingLost
-        return Effect.logWarning(`a part of what ${service} answers does not arrive: ${message}`)
+        return Effect.logWarning(`part of the result of ${service} is lost in encoding: ${message}`)
       })
     )
   }
 }
 
-const handedBack = (cause: Cause.Cause<unknown>, node: string): NotReady | undefined => {
+const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undefined => {
   const defect = Cause.squash(cause)
   if (!(defect instanceof Redirect)) return undefined
   const { started, why } = defect

@@ -1,8 +1,9 @@
 /**
- * The first frame in each direction: who speaks, and in which versions.
+ * Exchanges the first frame in each direction, the hello, which identifies the sender and its protocol
+ * versions.
  *
- * Its form is frozen: JSON, at most 4 KiB, within 5 seconds. So any two releases can at least tell
- * each other that they do not fit (CL20).
+ * The format is frozen: JSON, at most 4 KiB, sent within 5 seconds. Any two releases can therefore at least
+ * report that they are incompatible (CL20).
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -11,16 +12,16 @@ import type { Connection } from "../transport/Transport.ts"
 import { VersionMismatch } from "./RpcError.ts"
 
 /**
- * The protocols this release speaks. A connection uses the newest that both sides know. The first
- * release knows only 1, which differs in the heads of requests and in the form of typed bodies.
+ * The protocol versions that this release supports. A connection uses the newest version that both sides
+ * support. The first release supports only version 1, which encodes heads and typed bodies differently.
  */
 export const protocol = { min: 1, max: 2 }
-/** This release, for people: it is shown, never compared. */
+/** The version of this release. It is only displayed, never compared. */
 export const release = "0.0.0"
 
 const helloMaxBytes = 4096
 
-/** What a node takes at once from one connection: requests, and the bytes of their bodies. */
+/** How many requests, and how many body bytes, one connection may have in flight on a node. */
 const ConnectionLimits = Schema.Struct({
   requests: Schema.Number.check(Schema.isGreaterThan(0)),
   bytes: Schema.Number.check(Schema.isGreaterThan(0))
@@ -28,14 +29,19 @@ const ConnectionLimits = Schema.Struct({
 /** @category models */
 export type ConnectionLimits = typeof ConnectionLimits.Type
 
-/** Of a node that does not say: what the first release takes. */
-const limitsUnsaid: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
+/** The limits of the first release, whose hello does not include them. */
+const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
 
 /**
- * `cluster`: the name of the cloud. A caller without one takes any; a node always has one. `node`:
- * present when the caller is itself a node. `limits`: what a node takes; a client waits with more.
- * `tellsPart`: the node tells this caller only of the services that it may call. `seen`: see
- * `RefusedNames`. `relay`: the caller is a peer, and wants its frames passed to the other peer of this session.
+ * The first frame that each side sends.
+ *
+ * - `cluster`: the name of the cloud. Nodes always send it. A client that omits it accepts any cloud.
+ * - `node`: the sender's id, if the sender is a node.
+ * - `limits`: the node's per-connection limits. The client queues requests beyond them.
+ * - `tellsPart`: the node's reports will list only the services that this caller may call.
+ * - `seen`: the database version at which the sending node was not on the deny list. See `RefusedNames`.
+ * - `relay`: a relay session. The sender is a peer, and asks the node to forward its frames to the other
+ *   peer.
  *
  * @category schemas
  * @since 0.1.0
@@ -55,7 +61,7 @@ export const Hello = Schema.Struct({
 export type Hello = typeof Hello.Type
 
 /**
- * The other side does not speak this protocol at all, or said nothing for 5 seconds.
+ * The other side sent an invalid hello, or no hello within 5 seconds.
  *
  * @category errors
  * @since 0.1.0
@@ -65,39 +71,39 @@ export class HandshakeFailed extends Schema.TaggedError<HandshakeFailed>()("Hand
   issue: Schema.String
 }) {
   override get message() {
-    return `${this.remote} is no node of a cloud, or no client: ${this.issue}`
+    return `handshake with ${this.remote} failed: ${this.issue}`
   }
 }
 
 /**
- * Why a node takes no connection of a caller. `name`: the cloud refuses this name. `passes`: it may take
- * one later.
+ * Why a node rejects a connection. `name` is set if that name is on the deny list. `passes` is true if the
+ * rejection is temporary.
  */
-const Why = Schema.Struct({
+const Rejection = Schema.Struct({
   reason: Schema.String,
   name: Schema.optionalKey(Schema.String),
   passes: Schema.optionalKey(Schema.Boolean)
 })
 /** @category models */
-export type Why = typeof Why.Type
+export type Rejection = typeof Rejection.Type
 
 /**
- * The node takes no connection of this process: of its name, of its key, or now.
+ * The node rejected the connection because of this process's name or key, or because the node is full.
  *
  * @category errors
  * @since 0.1.0
  */
 export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefused", {
   remote: Schema.String,
-  ...Why.fields
+  ...Rejection.fields
 }) {
   override get message() {
-    return `${this.remote} takes no connection of this process: ${this.reason}`
+    return `${this.remote} rejected the connection: ${this.reason}`
   }
 }
 
 /** The first release knows only `refused`. */
-const Refused = Schema.Struct({ refused: VersionMismatch, why: Schema.optionalKey(Why) })
+const Refused = Schema.Struct({ refused: VersionMismatch, why: Schema.optionalKey(Rejection) })
 const FirstFrame = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Refused, Hello])))
 const encode = Schema.encodeSync(FirstFrame as unknown as Schema.Codec<unknown, string>)
 const decode = Schema.decodeEffect(FirstFrame)
@@ -106,11 +112,11 @@ const send = (connection: Connection, value: typeof FirstFrame.Type) =>
   connection.send(new TextEncoder().encode(encode(value)))
 
 /**
- * Says why the caller is not served, in the place of a hello.
+ * Sends a rejection instead of a hello.
  *
  * @category combinators
  */
-export const refuse = (connection: Connection, why: Why): Effect.Effect<void> => {
+export const refuse = (connection: Connection, why: Rejection): Effect.Effect<void> => {
   const refused = new VersionMismatch({
     what: "access",
     ours: `refused it: ${why.reason}`,
@@ -119,8 +125,8 @@ export const refuse = (connection: Connection, why: Why): Effect.Effect<void> =>
   return Effect.ignore(send(connection, { refused, why }))
 }
 
-/** What came of a greeting. @category models */
-export interface Greeting {
+/** The result of a handshake. `rest` holds the frames that arrived together with the hello. @category models */
+export interface Negotiated {
   readonly theirs: Hello
   readonly limits: ConnectionLimits
   readonly protocol: number
@@ -132,10 +138,9 @@ type Ours = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tell
 const helloOf = (ours: Ours): Hello => ({ distri: 1, protocol, release, ...ours })
 
 /**
- * Sends our hello and reads that of the node. Frames that came with it are returned, undecoded.
+ * The client's side of the handshake: sends our hello, then reads the node's hello.
  *
- * `protocol` is the one that both use from now on. Fails with `VersionMismatch` when the two cannot
- * talk; the other side is told why first.
+ * If the two sides are incompatible, sends the reason to the node and fails with `VersionMismatch`.
  */
 export const exchange = Effect.fnUntraced(
   function* (connection: Connection, ours: Ours) {
@@ -143,33 +148,37 @@ export const exchange = Effect.fnUntraced(
     yield* send(connection, hello)
     return yield* receive(connection, hello)
   },
-  (effect, connection) => inTime(effect, connection)
+  (effect, connection) => withTimeout(effect, connection)
 )
 
 /**
- * The node's side: reads the hello of a caller, and answers with ours, or with why there is none.
+ * The node's side of the handshake: reads the caller's hello, then sends our hello or a rejection.
  *
- * `refusal` says that of a caller with which we can talk.
+ * If the caller is compatible, `refusal` decides whether to reject it for another reason.
  */
 export const answer = Effect.fnUntraced(
-  function* (connection: Connection, ours: Ours, refusal: (theirs: Hello) => Why | undefined) {
+  function* (
+    connection: Connection,
+    ours: Ours,
+    refusal: (theirs: Hello) => Rejection | undefined
+  ) {
     const hello = helloOf(ours)
-    const greeting = yield* receive(connection, hello)
-    const why = refusal(greeting.theirs)
+    const negotiated = yield* receive(connection, hello)
+    const why = refusal(negotiated.theirs)
     if (why !== undefined) {
       yield* refuse(connection, why)
       return yield* new HelloRefused({ remote: connection.remote, ...why })
     }
     yield* send(connection, hello)
-    return greeting
+    return negotiated
   },
   (effect, connection) =>
-    Effect.tapErrorTag(inTime(effect, connection), "HandshakeFailed", ({ issue }) =>
+    Effect.tapErrorTag(withTimeout(effect, connection), "HandshakeFailed", ({ issue }) =>
       refuse(connection, { reason: issue })
     )
 )
 
-/** Reads the other hello. The other side is told why if the two cannot talk. */
+/** Reads the other side's hello. If the two sides are incompatible, sends the reason and fails. */
 const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
   connection.limitNext?.(helloMaxBytes)
   const [first, ...rest] = yield* connection.receive
@@ -180,14 +189,14 @@ const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello
     yield* Effect.ignore(send(connection, { refused: mismatch }))
     return yield* mismatch
   }
-  const { limits = limitsUnsaid } = theirs
-  const greeting: Greeting = {
+  const { limits = defaultLimits } = theirs
+  const negotiated: Negotiated = {
     theirs,
     limits,
     protocol: Math.min(protocol.max, theirs.protocol.max),
     rest
   }
-  return greeting
+  return negotiated
 })
 
 const refusedBy = (
@@ -200,24 +209,31 @@ const refusedBy = (
       : new HelloRefused({ remote, ...why })
   )
 
-const inTime = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) =>
+const withTimeout = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) =>
   Effect.timeoutOrElse(effect, {
     duration: "5 seconds",
-    orElse: () => Effect.fail(new HandshakeFailed({ remote, issue: "it said nothing for 5 s" }))
+    orElse: () =>
+      Effect.fail(new HandshakeFailed({ remote, issue: "no hello received within 5 s" }))
   })
 
 const read = (remote: string, frame: Uint8Array) =>
   frame.length > helloMaxBytes
     ? Effect.fail(
-        new HandshakeFailed({ remote, issue: `its first frame has ${frame.length} bytes` })
+        new HandshakeFailed({ remote, issue: `the first frame has ${frame.length} bytes` })
       )
     : decode(new TextDecoder().decode(frame)).pipe(
-        Effect.mapError(() => new HandshakeFailed({ remote, issue: "its first frame is no hello" }))
+        Effect.mapError(
+          () => new HandshakeFailed({ remote, issue: "the first frame is not a valid hello" })
+        )
       )
 
 const compare = (ours: Hello, theirs: Hello): VersionMismatch | undefined => {
   if (ours.protocol.max < theirs.protocol.min || theirs.protocol.max < ours.protocol.min) {
-    return new VersionMismatch({ what: "protocol", ours: spoken(ours), theirs: spoken(theirs) })
+    return new VersionMismatch({
+      what: "protocol",
+      ours: describeVersions(ours),
+      theirs: describeVersions(theirs)
+    })
   }
   if (
     ours.cluster !== undefined &&
@@ -229,5 +245,5 @@ const compare = (ours: Hello, theirs: Hello): VersionMismatch | undefined => {
   return undefined
 }
 
-const spoken = ({ protocol: { max, min }, release }: Hello) =>
+const describeVersions = ({ protocol: { max, min }, release }: Hello) =>
   `${min === max ? min : `${min} to ${max}`} (release ${release})`

@@ -1,5 +1,16 @@
 /**
- * What a request and its answer say beside their bodies.
+ * Defines and encodes the head (the metadata before the body) of a request and of a reply.
+ *
+ * ```
+ *   protocol 1   SchemaBinary of the head's schema
+ *   protocol 2   request   target | size | remainingMs | seen | log | has key u8 | key
+ *                target    length u16be | mode and flags u8 | service | fingerprint | params
+ *                reply     outcome u8 | size | load | refusal: length u16be, SchemaBinary
+ *                load      inFlight | queued | meanMs | version | log
+ * ```
+ *
+ * Both protocols ignore unknown trailing fields, so a later release can add fields. All requests to a service
+ * share one target: the writer encodes it once, and the reader caches recently decoded targets.
  */
 import { RpcError } from "./RpcError.ts"
 import * as Result from "effect/Result"
@@ -8,9 +19,9 @@ import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import { invariant } from "../invariant.ts"
 import * as Bytes from "./internal/headBytes.ts"
 
-/** Names and keys: a refusal repeats them, and must fit into a head itself. */
+/** Limits service names and idempotency keys. Errors quote them, and an error must fit in a head. */
 export const nameMaxLength = 256
-/** The parameters of one request, in UTF-16 units. What is larger belongs into the data. */
+/** Limits the total length of a request's parameters, in UTF-16 units. Larger values belong in the body. */
 export const paramsMaxLength = 16_384
 
 const Name = Schema.String.check(Schema.isMaxLength(nameMaxLength))
@@ -19,15 +30,18 @@ const Count = Schema.Number.check(
 )
 
 /**
- * What all requests to a service have in common. Keep one for each service: it remembers how it is
- * written.
+ * The part of the head that all requests to a service share. Reuse one object per service, because it caches
+ * its encoding in `written`.
  *
- * `mode`: the form of the body. `bytes`: the caller's own. `typed`: the schema's in `SchemaBinary`,
- * which every release reads. `compact`: the schema's in `CompactCodec`. `tolerant`: in `TolerantCodec`, for a
- * node with other schemas. The answer has the same form.
+ * `mode` is the encoding of both the request body and the reply body:
+ * - `bytes`: the caller's raw bytes.
+ * - `typed`: `SchemaBinary`, which every release reads.
+ * - `compact`: `CompactCodec`.
+ * - `tolerant`: `TolerantCodec`, for a node whose schemas differ from the caller's.
  *
- * `fingerprint`: of the schemas. In the modes `bytes` and `tolerant` only the `Flow`, if the call streams. So a
- * node of an earlier release refuses every stream, and gets no frame that it does not know.
+ * `fingerprint` identifies the service's schemas. In the modes `bytes` and `tolerant`, only streaming calls
+ * set it, to their `Flow`. A node of a release without streams therefore rejects every streaming call, and
+ * never receives an unknown frame.
  *
  * @category schemas
  */
@@ -41,8 +55,9 @@ export const Target = Schema.Struct({
 export type Target = typeof Target.Type & { written?: Uint8Array }
 
 /**
- * - `size`: length of the body. `remainingMs`: time left, since clocks differ.
- * - `seen`: the highest version of the database's `log` that the caller knows of.
+ * - `size`: the length of the body.
+ * - `remainingMs`: the time until the deadline. It is relative because clocks differ between machines.
+ * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's log.
  *
  * @category schemas
  */
@@ -60,9 +75,9 @@ export interface RequestHead extends Omit<typeof RequestHead.Type, "target"> {
 }
 
 /**
- * A node's load when it answered: requests that run and wait, mean handler time of the service
- * asked for (0: unknown), and the version of which log its database has. Versions of two logs do
- * not compare: a cloud that was started anew begins with another log.
+ * A node's load at the time of a reply: running and queued requests, the mean handler time of the requested
+ * service (0 if unknown), and the node's log id and database version. Versions from different logs are not
+ * comparable. A cloud that restarts from scratch has a new log.
  *
  * @category schemas
  */
@@ -77,9 +92,10 @@ export const LoadHead = Schema.Struct({
 export type LoadHead = typeof LoadHead.Type
 
 /**
- * `outcome`: `success` and `failure` have a body, the encoded result or typed error; `refused` has
- * a `refusal`, and the `Shape` of the service as its body if the fingerprint differs. `open`: the handler of a
- * stream starts, and another reply will end it.
+ * The meaning of `outcome`:
+ * - `success`, `failure`: the body is the encoded result or typed error.
+ * - `refused`: `refusal` is the error. After a fingerprint mismatch, the body is the service's `Shape`.
+ * - `open`: the handler of a streaming call is starting. A second reply ends the call.
  *
  * @category schemas
  */
@@ -93,8 +109,8 @@ export const ReplyHead = Schema.Struct({
 export type ReplyHead = typeof ReplyHead.Type
 
 /**
- * How one protocol writes and reads heads. They are put into `Bytes.room` from `at`, and the result is
- * where they end. They are taken from `Bytes.open`; what is none throws `Bytes.malformed`.
+ * The head codec of one protocol version. `put` functions write to `Bytes.buffer` at `at` and return the end
+ * offset. `take` functions read the range passed to `Bytes.open`, and throw if the head is malformed.
  */
 export interface Heads {
   readonly putRequest: (at: number, head: RequestHead) => number
@@ -102,8 +118,8 @@ export interface Heads {
   readonly putReply: (at: number, head: ReplyHead) => number
   readonly takeReply: () => ReplyHead
   /**
-   * How much of a large body comes with the head of its reply. None since protocol 2: parts of their own are
-   * written where they belong as they come.
+   * Whether the Reply frame carries the first chunk of a large body. False since protocol 2, because the
+   * transport can read separate Chunk frames directly into the body's buffer.
    */
   readonly hasFirstChunkInReply: boolean
 }
@@ -116,11 +132,11 @@ export const codec = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
   }
 }
 
-const known = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
+const orMalformed = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
   Result.isSuccess(decoded) ? decoded.success : Bytes.malformed(decoded.failure.message)
 
 const { idempotencyKey: Key, target: _, ...counts } = RequestHead.fields
-const oldRequest = codec(
+const requestV1 = codec(
   Schema.Struct({
     ...Target.fields,
     ...counts,
@@ -128,15 +144,15 @@ const oldRequest = codec(
     idempotencyKey: Schema.optionalKey(Key.members[0])
   })
 )
-const oldReply = codec(ReplyHead)
+const replyV1 = codec(ReplyHead)
 
-const first: Heads = {
+const protocol1: Heads = {
   putRequest: (at, { idempotencyKey, target, ...rest }) => {
     const { fingerprint, mode, params, service } = target
     invariant(mode === "typed" || mode === "bytes", "WI5: protocol 1 has two forms of bodies")
     return Bytes.put(
       at,
-      oldRequest.encode({
+      requestV1.encode({
         service,
         mode,
         ...(params !== undefined && { params }),
@@ -147,12 +163,12 @@ const first: Heads = {
     )
   },
   takeRequest: () => {
-    const head = known(oldRequest.decode(Bytes.rest()))
+    const head = orMalformed(requestV1.decode(Bytes.rest()))
     const { idempotencyKey, log, remainingMs, seen, size, ...target } = head
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
-  putReply: (at, head) => Bytes.put(at, oldReply.encode(head)),
-  takeReply: () => known(oldReply.decode(Bytes.rest())),
+  putReply: (at, head) => Bytes.put(at, replyV1.encode(head)),
+  takeReply: () => orMalformed(replyV1.decode(Bytes.rest())),
   hasFirstChunkInReply: true
 }
 
@@ -161,8 +177,8 @@ const hasFingerprint = 4
 const hasParams = 8
 
 const targetBytes = ({ fingerprint, mode, params, service }: Target): Uint8Array => {
-  const { room } = Bytes
-  room[0] =
+  const { buffer } = Bytes
+  buffer[0] =
     modes.indexOf(mode) |
     (fingerprint === undefined ? 0 : hasFingerprint) |
     (params === undefined ? 0 : hasParams)
@@ -172,17 +188,17 @@ const targetBytes = ({ fingerprint, mode, params, service }: Target): Uint8Array
     at = Bytes.putLength(at, params.length)
     for (const param of params) at = Bytes.putText(at, param)
   }
-  return room.slice(0, at)
+  return buffer.slice(0, at)
 }
 
-/** Both sides see the same few targets again and again. */
-const targets = new Bytes.Repeated((): Target => {
-  const has = Bytes.takeByte()
-  const mode = modes[has & 3]!
+/** Cached, because the same few targets recur. */
+const targets = new Bytes.DecodeCache((): Target => {
+  const flags = Bytes.takeByte()
+  const mode = modes[flags & 3]!
   const service = Bytes.takeText(nameMaxLength)
-  const fingerprint = (has & hasFingerprint) === 0 ? undefined : Bytes.takeText(nameMaxLength)
+  const fingerprint = (flags & hasFingerprint) === 0 ? undefined : Bytes.takeText(nameMaxLength)
   const params =
-    (has & hasParams) === 0
+    (flags & hasParams) === 0
       ? undefined
       : Array.from({ length: Bytes.takeLength() }, () => Bytes.takeText(Infinity))
   return {
@@ -193,23 +209,23 @@ const targets = new Bytes.Repeated((): Target => {
   }
 })
 
-const logs = new Bytes.Repeated(() => Bytes.takeText(nameMaxLength))
-/** A node has one log for long. */
+const logs = new Bytes.DecodeCache(() => Bytes.takeText(nameMaxLength))
+/** Cached, because the log id rarely changes. */
 const takeLog = () => logs.take(Bytes.peekLength() + 2)
 
 const refusals = codec(RpcError)
 const none = new Uint8Array()
 const outcomes = ["success", "failure", "refused", "open"] as const
 
-const second: Heads = {
+const protocol2: Heads = {
   putRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {
     target.written ??= targetBytes(target)
-    let at = Bytes.putPiece(start, target.written)
+    let at = Bytes.putPrefixed(start, target.written)
     at = Bytes.putNumber(at, size)
     at = Bytes.putNumber(at, remainingMs)
     at = Bytes.putNumber(at, seen)
     at = Bytes.putText(at, log)
-    Bytes.room[at++] = idempotencyKey === undefined ? 0 : 1
+    Bytes.buffer[at++] = idempotencyKey === undefined ? 0 : 1
     return idempotencyKey === undefined ? at : Bytes.putText(at, idempotencyKey)
   },
   takeRequest: () => {
@@ -222,14 +238,14 @@ const second: Heads = {
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
   putReply: (start, { load, outcome, refusal, size }) => {
-    Bytes.room[start] = outcomes.indexOf(outcome)
+    Bytes.buffer[start] = outcomes.indexOf(outcome)
     let at = Bytes.putNumber(start + 1, size)
     at = Bytes.putNumber(at, load.inFlight)
     at = Bytes.putNumber(at, load.queued)
     at = Bytes.putNumber(at, load.meanMs)
     at = Bytes.putNumber(at, load.version)
     at = Bytes.putText(at, load.log)
-    return Bytes.putPiece(at, refusal === undefined ? none : refusals.encode(refusal))
+    return Bytes.putPrefixed(at, refusal === undefined ? none : refusals.encode(refusal))
   },
   takeReply: () => {
     const outcome = outcomes[Bytes.takeByte()] ?? Bytes.malformed("unknown outcome")
@@ -239,13 +255,13 @@ const second: Heads = {
     const meanMs = Bytes.takeNumber()
     const version = Bytes.takeNumber()
     const load = { inFlight, queued, meanMs, log: takeLog(), version }
-    const refusal = Bytes.takePiece()
+    const refusal = Bytes.takePrefixed()
     return refusal.length === 0
       ? { outcome, size, load }
-      : { outcome, size, load, refusal: known(refusals.decode(refusal)) }
+      : { outcome, size, load, refusal: orMalformed(refusals.decode(refusal)) }
   },
   hasFirstChunkInReply: false
 }
 
-/** The heads of a connection, by the protocol that its two sides agreed upon. */
-export const headsOf = (protocol: number): Heads => (protocol === 1 ? first : second)
+/** The head codec for a connection's negotiated protocol version. */
+export const headsOf = (protocol: number): Heads => (protocol === 1 ? protocol1 : protocol2)

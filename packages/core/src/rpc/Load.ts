@@ -1,8 +1,8 @@
 /**
  * Measures how busy this process is.
  *
- * The platform knows: the delay of its event loop and the size of its heap. What runs and waits in
- * the node is counted by the node itself.
+ * The platform layer supplies the event loop delay and the heap size. `Server` counts running and queued
+ * requests separately.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -15,11 +15,14 @@ import * as Layer from "effect/Layer"
  * @since 0.1.0
  */
 export interface Memory {
-  /** What its heap may grow to. At least as much again is there outside the heap. */
+  /** The heap limit. At least the same amount of memory is available outside the heap. */
   readonly heapBytes: number
-  /** How much more it could safely keep, as of the last full garbage collection. Each gives a new object. */
+  /**
+   * How many more bytes the process can safely retain, measured at the last full garbage collection. Returns
+   * a new object after each collection.
+   */
   readonly spare: () => { readonly bytes: number }
-  /** Asks for such a collection, unless one was recent. */
+  /** Requests a full garbage collection, unless one ran recently. */
   readonly collect: () => void
 }
 
@@ -39,11 +42,11 @@ export class Load extends Context.Service<
     /** How many processors this process may use; the default capacity of a node. */
     readonly cores: number
 
-    /** Absent: the limits of a node are not fitted to its memory. */
+    /** If absent, the node does not scale its limits to the available memory. */
     readonly memory?: Memory
   }
 >()("@distri/core/rpc/Load") {
-  /** An idle machine with one core: for tests, and for platforms that cannot tell. */
+  /** An idle machine with one core, for tests and for platforms that cannot measure load. */
   static readonly layerNoop = Layer.succeed(
     Load,
     Load.of({ sample: Effect.succeed({ eventLoopP99Ms: 0, heapRatio: 0 }), cores: 1 })

@@ -1,40 +1,40 @@
 /**
- * The names that a cloud refuses, as this node knows them: `client/web`, `node/b`.
+ * The cloud's deny list, with names such as `client/web` and `node/b`.
  *
- * They come from this node's copy of the database. Both ends of a connection look here before they serve
- * it, and hear of a name that is refused while it is open (SE4).
+ * The list comes from this node's database replica. Both ends check it during the handshake, and close an
+ * open connection when the other end's name is added (SE4).
  *
  * **Gotchas**
  *
- * The copy may be old: a node that was away would refuse one that was allowed meanwhile, perhaps the very
- * one that leads the log and could tell it. So a node says in its hello up to where it has applied the log
- * without being refused, and a refusal before that does not count. A node that was refused cannot say so.
+ * The replica may be stale. After downtime, this node could reject a node that has since been allowed again,
+ * possibly the leader that would deliver the update. Each node's hello therefore includes its applied
+ * version, unless its own replica lists it as refused. Deny list entries up to that version are ignored.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Identity } from "./Access.ts"
 
-/** A version of the database, in its log. @category models */
+/** A database version, and the id of the log that it belongs to. @category models */
 export interface Seen {
   readonly log: string
   readonly version: number
 }
 
-interface Waiting {
+interface Waiter {
   readonly seen: Seen | undefined
-  readonly cut: () => void
+  readonly notify: () => void
 }
 
 export class RefusedNames {
   #versions: ReadonlyMap<string, number> = new Map()
-  readonly #waiting = new Map<string, Set<Waiting>>()
+  readonly #waiting = new Map<string, Set<Waiter>>()
   /** The version that this node has applied. */
   own: () => Seen | undefined = () => undefined
-  /** Open once another node has refused this one by its name. */
+  /** Opens when another node rejects this node because of the deny list. */
   readonly selfRefused = Latch.makeUnsafe(false)
 
-  /** Whether `name` is refused. `seen`: up to where a node of this name says that it is not. */
+  /** Whether `name` is refused. `seen` comes from that node's hello, and overrides entries up to its version. */
   has(name: string, seen?: Seen): boolean {
     const version = this.#versions.get(name)
     if (version === undefined || seen === undefined) return version !== undefined
@@ -42,40 +42,40 @@ export class RefusedNames {
     return own?.log !== seen.log || seen.version < version
   }
 
-  /** What the node `node` says in its hello: up to where its copy does not refuse it. */
+  /** The `seen` field for the hello of the local node, `node`. Undefined if the local list refuses the node. */
   seenBy(node: string): Seen | undefined {
     const own = this.own()
     return own === undefined || own.log === "" || this.has(nodeName(node)) ? undefined : own
   }
 
-  /** All names that are refused, each with the version of its refusal. */
+  /** Replaces the list. `versions` maps each name to the database version at which it was refused. */
   set(versions: ReadonlyMap<string, number>): void {
     this.#versions = versions
     for (const [name, all] of this.#waiting)
-      if (versions.has(name)) for (const { cut, seen } of all) if (this.has(name, seen)) cut()
+      if (versions.has(name)) for (const { notify, seen } of all) if (this.has(name, seen)) notify()
   }
 
-  /** Ends when `name` is refused. `seen`: see `has`. */
+  /** Completes when `has(name, seen)` becomes true. */
   until(name: string, seen?: Seen): Effect.Effect<void> {
     return Effect.callback((resume) => {
       if (this.has(name, seen)) return resume(Effect.void)
       const all = this.#waiting.get(name) ?? new Set()
-      const leave = () => {
+      const unsubscribe = () => {
         all.delete(waiting)
         if (all.size === 0 && this.#waiting.get(name) === all) this.#waiting.delete(name)
       }
-      const cut = () => {
-        leave()
+      const notify = () => {
+        unsubscribe()
         resume(Effect.void)
       }
-      const waiting = { seen, cut }
+      const waiting = { seen, notify }
       this.#waiting.set(name, all.add(waiting))
-      return Effect.sync(leave)
+      return Effect.sync(unsubscribe)
     })
   }
 }
 
-/** What the connections of this process go by. Default: no name is refused. @category references */
+/** The deny list for this process's connections. Empty by default. @category references */
 export const CurrentRefusedNames = Context.Reference<RefusedNames>(
   "@distri/core/rpc/RefusedNames",
   { defaultValue: () => new RefusedNames() }
@@ -90,6 +90,6 @@ export const nameOf = (identity: Identity): string | undefined => {
 /** The name by which a node can be refused. @category getters */
 export const nodeName = (node: string): string => `node/${node}`
 
-/** What a refused caller hears. @category getters */
+/** The error message for a refused caller. @category getters */
 export const refusalOfName = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`

@@ -1,8 +1,9 @@
 /**
- * What a handler can know about the request it answers, besides its payload.
+ * Gives a handler access to its request's metadata (deadline, idempotency key), and lets it redirect the
+ * request.
  *
- * Each fact is a `Context.Reference` with a safe default, so a handler runs the same in a test
- * without a node, and asking for one adds no requirement.
+ * The values are `Context.Reference`s with safe defaults, so reading one adds no Effect requirement, and a
+ * handler can be tested without a node.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -18,24 +19,21 @@ import type { Principal } from "./Access.ts"
  */
 export interface Request {
   /**
-   * Repeats of one call carry the same key. Where the cloud has a key, it begins with the caller, as in
-   * `client/web/KEY`, and a KEY of more than 64 bytes is its hash. Absent: the caller did not ask for
-   * exactly-once.
+   * The same for all retries of a call. If the cloud has a cloud key, the value is prefixed with the caller's
+   * name, as in `client/web/KEY`, and a KEY longer than 64 bytes is replaced by its hash. Undefined if the
+   * caller did not ask for exactly-once.
    */
   readonly idempotencyKey: string | undefined
   /**
-   * The key as the caller sent it, and whose it is: the database, which callers use directly, goes by these.
-   * Absent: callers are not told apart, and `idempotencyKey` is as it was sent.
+   * The original key and the caller's name, which the database services use for deduplication. Absent if keys
+   * are not scoped by caller; `idempotencyKey` is then the original key.
    */
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */
   readonly seen: number
-  /** The log that `seen` counts in: versions of two do not compare. `""`: of this node's. */
+  /** The id of the log that `seen` refers to. `""` means this node's log. */
   readonly log: string
-  /**
-   * When the caller's time ends, in ms of this process's monotonic clock. A nested call never gets
-   * more time than this leaves it (CL12).
-   */
+  /** The caller's deadline, in ms on this process's monotonic clock. Nested calls inherit it (CL12). */
   readonly deadlineMs: number
 }
 
@@ -50,7 +48,7 @@ export const CurrentRequest = Context.Reference<Request>("@distri/core/service/C
 })
 
 /**
- * What is left of the caller's time, at most 10 minutes. Give it to what the handler waits for.
+ * The time until the caller's deadline, at most 10 minutes. Use it as the timeout for the handler's own work.
  *
  * @category getters
  * @since 0.1.0
@@ -62,7 +60,7 @@ export const timeLeft: Effect.Effect<Duration.Duration> = Effect.gen(function* (
 })
 
 /**
- * What a handler dies with when it hands its request back.
+ * The defect that `redirect` raises. `Endpoint` converts it to `NotReady`.
  *
  * @category models
  * @since 0.1.0
@@ -77,10 +75,11 @@ export class Redirect {
 }
 
 /**
- * Hands the request back: this node cannot serve it. The client takes it to another node, and tells
- * its caller `why`, of which 2,000 characters travel, if none takes it. `started`: the handler may have
- * done something, so only a service that may be repeated is taken elsewhere, and its outcome is unknown
- * until another node has answered.
+ * Ends the handler and makes the client retry the request on another node. If no node serves the request, the
+ * caller's error includes the first 2,000 characters of `why`.
+ *
+ * Set `started` if the handler may have had side effects. The client then retries only if the service's
+ * `repeat` option allows it, and treats the outcome as unknown until another node replies.
  *
  * @category constructors
  * @since 0.1.0
@@ -94,9 +93,9 @@ export const redirect = (
 export const handBack = redirect
 
 /**
- * Runs the start of a handler so that the platform knows whose work it is. An error that nobody waits for,
- * as of a promise without an `await`, is then given to `fail`, and ends this request instead of the node.
- * Default: just runs it.
+ * A platform hook that attributes asynchronous work to the handler that started it. The platform passes an
+ * uncaught error, such as an unhandled promise rejection, to `fail`, so the error fails one request instead
+ * of crashing the node. The default only calls `start`.
  *
  * @category references
  * @since 0.1.0
@@ -105,7 +104,11 @@ export const HandlerOwner = Context.Reference<
   <A>(start: () => A, fail: (error: unknown) => void) => A
 >("@distri/core/service/HandlerOwner", { defaultValue: () => (start) => start() })
 
-/** The keys of a request that was sent with `key`. */
+/**
+ * Scopes an idempotency key to its authenticated caller. A handler's writes share one key space, whichever
+ * client called. The prefix prevents a caller from using up the key of another caller or of the application,
+ * and from naming a write session.
+ */
 export const keysOf = (
   caller: Principal,
   key: string | undefined
@@ -116,14 +119,14 @@ export const keysOf = (
   return { idempotencyKey, sent: { key, owner } }
 }
 
-/** `undefined`: one of many that share their keys, as all did in the first release. */
+/** Returns `undefined` for nodes and in a cloud without a key. Those callers share one key space. */
 const ownerOf = ({ identity, isLocal = false }: Principal): string | undefined => {
   if (isLocal || identity._tag === "Node") return undefined
   if (identity._tag === "Client") return `client/${identity.name}`
   return identity._tag === "Cloud" ? "cloud" : "anonymous"
 }
 
-/** As long as its hash at most: with its owner before it, a handler still has room to add to it. */
+/** Hashes a long key, so that the prefix and a handler's own suffix still fit within the key length limit. */
 const shortened = (key: string): string => {
   if (utf8Bytes(key) <= 64) return key
   const hash = Sha256.make()

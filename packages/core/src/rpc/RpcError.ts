@@ -1,15 +1,15 @@
 /**
- * The typed refusals of a node, and what a caller may conclude from each.
+ * The errors that a node can return for any service, and what a caller can conclude from each.
  *
- * A refusal means that no handler code ran (CL9), so the request may go elsewhere at once. Only
- * `DeadlineExceeded`, `ServiceFailed`, `NotReady` and `VersionMismatch` can come after the start, and say so.
- * A stream that was opened has started, whatever ends it.
+ * Most of them mean that no handler code ran (CL9), so the request is safe to send to another node. The
+ * exceptions are `ServiceFailed` and errors with `started: true`. Once a stream is open, its handler has
+ * started, whichever error ends the stream.
  */
 import * as Schema from "effect/Schema"
 import { InvalidPayload } from "./codec/JsonCodec.ts"
 
 /**
- * The node has no room for this request now. It did not start.
+ * The node has no capacity for this request now. The handler did not start.
  *
  * `retryAfterMs`: when to try this node again, 50 ms to 5 s. `reason`: which limit was reached.
  *
@@ -24,7 +24,7 @@ export class Overloaded extends Schema.TaggedError<Overloaded>()("Overloaded", {
     const { reason, retryAfterMs } = this
     const again = `try again in ${Math.round(retryAfterMs)} ms`
     return reason === "connection"
-      ? `this connection has as many requests (calls, watches or bytes of them) in flight as a node takes of one; end some, spread them over more clients, or ${again}`
+      ? `this connection has reached the node's limit for requests in flight (calls, watches or their bytes); end some, spread them over more clients, or ${again}`
       : `the node is overloaded (${reason}); ${again}`
   }
 }
@@ -44,8 +44,8 @@ export class Draining extends Schema.TaggedError<Draining>()("Draining", {
 }
 
 /**
- * The node is starting and takes no requests yet, or has handed this one back. `started`: some of it
- * may have taken effect; a client then goes on as after an answer that was lost.
+ * The node is still starting, or the handler redirected the request. If `started` is true, the request may
+ * have taken effect, and the client treats it like a lost reply.
  *
  * @category errors
  * @since 0.1.0
@@ -91,8 +91,9 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 }
 
 /**
- * The two sides cannot talk: `what` differs (protocol, cloud, or a path in the schemas of a service).
- * `started`: the handler ran, and its result, its error or an item did not fit.
+ * The two sides are incompatible. `what` names the difference: the protocol, the cloud name, or a path in a
+ * service's schemas. If `started` is true, the handler ran, and a result, error or stream item did not match
+ * the reader's schema.
  *
  * @category errors
  * @since 0.1.0
@@ -106,21 +107,21 @@ export class VersionMismatch extends Schema.TaggedError<VersionMismatch>()("Vers
   override get message() {
     const { ours, started, theirs, what } = this
     const ran = started === true ? " (the handler has run)" : ""
-    return `${what} differs: we have ${ours}, the other side has ${theirs}${ran}; ${cureOf(what)}`
+    return `${what} differs: we have ${ours}, the other side has ${theirs}${ran}; ${adviceFor(what)}`
   }
 }
 
-const cureOf = (what: string): string => {
-  if (what === "cloud") return "give both sides the same name of the cloud (cluster)"
+const adviceFor = (what: string): string => {
+  if (what === "cloud") return "give both sides the same cloud name (cluster)"
   if (what.startsWith("the kind"))
-    return "call it as the other side defines it: by name, a stream goes in as the data, and comes out of streamData"
+    return "call it as the other side defines it: when calling by name, pass an input stream as the data, and read an output stream with streamData"
   return /^(payload|input|result|error)/.test(what)
     ? "upgrade the older side, or change the schema so that both fit (distri compat compares two releases)"
     : "run the same release on both sides"
 }
 
 /**
- * The body is larger than a node takes. Nothing was sent or held.
+ * The body exceeds the size limit of the node or the service, and was not stored.
  *
  * @category errors
  * @since 0.1.0
@@ -135,8 +136,8 @@ export class BodyTooLarge extends Schema.TaggedError<BodyTooLarge>()("BodyTooLar
 }
 
 /**
- * The time of the call is over. `started: false`: no handler ran. `idempotencyKey`, when the call
- * had one, may be used to ask for the result again.
+ * The call timed out. If `started` is false, no handler ran. If the call had an `idempotencyKey`, retry with
+ * that key to get the result.
  *
  * @category errors
  * @since 0.1.0
@@ -152,7 +153,8 @@ export class DeadlineExceeded extends Schema.TaggedError<DeadlineExceeded>()("De
 }
 
 /**
- * The handler broke. `reference` finds the cause in the node's log; nothing of it travels.
+ * The handler failed unexpectedly. The cause is not sent to the caller: search the node's log for
+ * `reference`.
  *
  * @category errors
  * @since 0.1.0
@@ -168,7 +170,7 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
 }
 
 /**
- * Everything a node may answer instead of a result.
+ * Every error that a node can return, apart from a service's own typed errors.
  *
  * @category schemas
  * @since 0.1.0

@@ -1,9 +1,8 @@
 /**
  * Serves all services of a node: admits, runs and answers requests.
  *
- * The rules are in `pure/Admission.ts`. This module is its shell: it turns frames, clock ticks and
- * ends of handlers into events, and carries out what the machine decides. A handler that has to wait
- * for something runs in a fiber of its own.
+ * The state machine in `pure/Admission.ts` makes the decisions. This module feeds it requests and clock
+ * ticks, and `internal/requestTable.ts` executes its commands. An asynchronous handler runs in its own fiber.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -30,15 +29,15 @@ import * as Service from "./Service.ts"
 import type { ConnectionLimits } from "./Handshake.ts"
 import type { LoadHead } from "./Wire.ts"
 
-/** Who asks, how an answer goes back, and how a request is taken. @category models */
+/** The types with which a connection submits a request and receives the reply. @category models */
 export type { Arrive, Caller, Open, Respond } from "./internal/requestTable.ts"
 
-/** Where requests stand, for Stats. @category models */
+/** Request counts and handler latencies, for Stats. @category models */
 export interface RequestStats {
   readonly counters: Readonly<Admission.Counters>
   readonly queued: number
   readonly running: number
-  /** Those of `running` that only wait for something to happen: they are no load. */
+  /** How many of `running` are long polls or streams, which do not count as load. */
   readonly waiting: number
   readonly services: ReadonlyArray<{
     readonly name: string
@@ -49,7 +48,7 @@ export interface RequestStats {
 }
 
 /**
- * Limits of admission. Each field of `Admission.Limits` says its unit and default.
+ * The limits of admission control. See `Admission.Limits` for units and defaults.
  *
  * @category configuration
  * @since 0.1.0
@@ -60,9 +59,9 @@ export const ServiceLimits = Context.Reference<Admission.Limits>(
 )
 
 /**
- * Which version of which log this node's database has. A reply tells its caller, so that the
- * caller's next read, on any node, waits until that node has it too. It is asked for each reply, so what
- * it returns should be an `Exit`.
+ * Returns this node's log id and database version. Every reply includes them, so that the caller's next read,
+ * on any node, can wait for that version. The function is called for every reply, so it should return an
+ * `Exit`.
  *
  * @category references
  * @since 0.1.0
@@ -85,37 +84,37 @@ export class Server extends Context.Service<
   Server,
   {
     /**
-     * Takes or refuses a request by its head. A taken one holds its bytes until it is answered;
-     * `start` runs it once its body is here.
+     * Accepts or rejects a request from its head alone. An accepted request reserves memory for its body
+     * until the reply is sent. Call `start` when the body has arrived.
      */
     readonly arrive: Arrive
-    /** `wholeMs`: when the body was whole, if not now. */
-    readonly start: (id: number, body: Uint8Array, wholeMs?: number) => void
-    /** A part of the body has come, or of the answer has left. A transfer that stands still is ended. */
+    /** Runs or queues an accepted request. `receivedMs` is when the body was complete, by default now. */
+    readonly start: (id: number, body: Uint8Array, receivedMs?: number) => void
+    /** Records that a chunk was received or sent, so that the transfer is not aborted as stalled. */
     readonly progress: (id: number) => void
-    /** The caller has gone. Nothing it caused goes on running (CL13). */
+    /** Removes a queued request, or interrupts its handler (CL13). */
     readonly cancel: (id: number) => void
     readonly load: (service: string) => Effect.Effect<LoadHead>
-    /** What it takes at once from one connection. */
+    /** How much one connection may have in flight. */
     readonly connectionLimits: ConnectionLimits
     readonly services: () => ReadonlyArray<ServiceInfo>
     /** Whether `caller` may call the service of that name. */
     readonly mayCall: (service: string, caller: Principal) => boolean
     readonly requestStats: () => RequestStats
-    /** From now on requests are taken. */
+    /** Starts accepting requests. */
     readonly open: Effect.Effect<void>
-    /** Takes no more requests, and hands back those that wait. */
+    /** Stops accepting requests, and fails queued requests and long polls with `Draining`. */
     readonly drain: Effect.Effect<void>
-    /** Ends when no request runs and every answer has left. */
+    /** Completes when no request is running and every reply has been sent. */
     readonly idle: Effect.Effect<void>
-    /** Interrupts what still runs. */
+    /** Interrupts the handlers that are still running. */
     readonly stop: Effect.Effect<void>
   }
 >()("@distri/core/rpc/Server") {
   /**
-   * Serves the services of `group`. `node` names this node in refusals. Requires a handler for
-   * each service: `TheService.toLayer(handler)`, or the group's `toLayer`. `callers`: another rule than that
-   * of the service itself, for the services that have one there.
+   * Serves the services of `group`. Requires a handler for each service: `TheService.toLayer(handler)`, or
+   * the group's `toLayer`. `node` is this node's name in errors. `callers` overrides the authorization rules,
+   * by service name.
    */
   static readonly layer = <Rpcs extends Rpc.Any>(
     group: RpcGroup.RpcGroup<Rpcs>,
@@ -159,15 +158,15 @@ const make = Effect.fnUntraced(function* (
   })
   yield* Effect.addFinalizer(() => table.interruptAll)
 
-  const hasRequests = yield* endOverdue(state, table, nowMs)
+  const hasRequests = yield* enforceDeadlines(state, table, nowMs)
   const pressure = yield* sampled(loadOfNode.sample, state)
   const { arrive, mayCall } = makeArrive({
     node,
     state,
     endpoints,
     callers: ({ name, options }) => callers.get(name) ?? Service.callersOf(options),
-    broken: (service, defect) =>
-      fork(Effect.logError(`the rule for the callers of ${service} is broken`, defect)),
+    onRuleDefect: (service, defect) =>
+      fork(Effect.logError(`the callers function of ${service} failed`, defect)),
     table,
     nowMs,
     pressure
@@ -179,7 +178,7 @@ const make = Effect.fnUntraced(function* (
       return arrive(...request)
     },
     progress: (id) => Admission.progressed(state, id, nowMs()),
-    start: (id, body, wholeMs) => table.start(id, body, wholeMs),
+    start: (id, body, receivedMs) => table.start(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
     load,
     connectionLimits: {
@@ -192,11 +191,11 @@ const make = Effect.fnUntraced(function* (
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
     idle: idle(state),
-    stop: Effect.sync(() => table.obey(Admission.stop(state)))
+    stop: Effect.sync(() => table.execute(Admission.stop(state)))
   })
 })
 
-/** What `version` gives without waiting. */
+/** Evaluates `version` synchronously. Returns `unknownVersion` if the effect suspends. */
 const versionNow = (
   version: Effect.Effect<LogVersion>,
   fork: (version: Effect.Effect<LogVersion>) => Fiber.Fiber<LogVersion>
@@ -212,12 +211,12 @@ const infosOf = (endpoints: ReadonlyMap<string, Endpoint.Endpoint>, { lanes }: A
     name,
     fingerprint,
     repeat,
-    // Each digit stands in every report, for each service.
+    // Rounded to keep reports small.
     meanMs: Number((lanes.get(name)?.meanMs ?? 0).toPrecision(3))
   }))
 
-/** Ends requests whose time is over. Returns what is to be opened when one has come. */
-const endOverdue = Effect.fnUntraced(function* (
+/** Forks the loop that enforces deadlines. The loop sleeps while idle: open the returned latch to wake it. */
+const enforceDeadlines = Effect.fnUntraced(function* (
   state: Admission.State,
   table: RequestTable,
   nowMs: () => number
@@ -225,20 +224,20 @@ const endOverdue = Effect.fnUntraced(function* (
   const { guard } = yield* Halt
   const hasRequests = Latch.makeUnsafe(false)
   yield* Effect.andThen(hasRequests.await, () => {
-    table.obey(Admission.tick(state, nowMs()))
+    table.execute(Admission.tick(state, nowMs()))
     if (state.tickets.size === 0) hasRequests.closeUnsafe()
     return Effect.sleep(deadlineCheckEveryMs)
   }).pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
   return hasRequests
 })
 
-/** The load of the node, as it was a moment ago. */
+/** Runs `sample` periodically, and returns a getter for the latest value. */
 const sampled = Effect.fnUntraced(function* <A>(
   sample: Effect.Effect<A>,
   { tickets }: Admission.State
 ) {
   let last = yield* sample
-  // Without requests the shared timer is soon enough, and the process wakes less often.
+  // While idle, use the coarser shared timer so that the process wakes less often.
   yield* Effect.suspend(() => (tickets.size > 0 ? Effect.sleep : pause)(pressureCheckEveryMs)).pipe(
     Effect.andThen(sample),
     Effect.map((now) => (last = now)),

@@ -1,8 +1,8 @@
 /**
- * Serves one connection: greets, takes frames in, and sends answers back.
+ * The node's end of a connection: performs the handshake, reads requests, and sends replies.
  *
- * Reading never waits for a handler: a request is given to the `Server`, which responds when it
- * has ended. When the connection ends, everything it asked for is cancelled (CL13).
+ * Reading never waits for a handler: `Server` runs each request and delivers the reply in a callback. When
+ * the connection closes, all of its requests are cancelled (CL13).
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -14,19 +14,24 @@ import type { Caller, Server } from "./Server.ts"
 import { local, type Proof } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
-import { malformed, replyMax, ServedRequests, type FollowUp } from "./internal/servedRequests.ts"
+import {
+  malformed,
+  replyTimeout,
+  ServedRequests,
+  type FollowUp
+} from "./internal/servedRequests.ts"
 import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
 /**
- * The answer to a frame of messages: `issue` says why the connection should be closed.
+ * The result of handling a frame of Raft messages. An `issue` closes the connection.
  *
  * @category models
  */
 export type Received = undefined | { readonly issue: string }
 
 /**
- * A connection of a node to this one. `heardMs`: when it last said something, by the monotonic clock.
+ * A connection from another node. `heardMs` returns the monotonic time of the last frame received.
  *
  * @category models
  */
@@ -35,24 +40,24 @@ export interface InboundConnection {
   readonly heardMs: () => number
 }
 
-/** What the sessions of a node share. @category models */
+/** The dependencies that all inbound connections of a node share. @category models */
 export interface ServerContext {
   readonly node: NodeId
   readonly cluster: string
   readonly server: Server["Service"]
-  /** Absent: there is room for all that the transport takes. */
+  /** If absent, only the transport limits the number of connections. */
   readonly quota?: ConnectionQuota
-  /** Counts the session of a client while it runs. */
+  /** Wraps a client's connection, to count the client while it is connected. */
   readonly counted: <A, E>(session: Effect.Effect<A, E>) => Effect.Effect<A, E>
-  /** Takes messages of the log from a node; an issue ends the connection. */
+  /** Handles Raft messages from another node. */
   readonly onLog: (from: NodeId, messages: Uint8Array) => Received
-  /** Takes what a node says of itself on `way`. */
-  readonly onReport: (from: NodeId, report: UpdateInfo, way: InboundConnection) => FollowUp
-  /** The connection of a node has ended. */
-  readonly onEnd: (way: InboundConnection) => void
-  /** The last report of a node still holds. Returns what is to do for that, if anything. */
+  /** Handles another node's status report. */
+  readonly onReport: (from: NodeId, report: UpdateInfo, inbound: InboundConnection) => FollowUp
+  /** Called when a connection from another node closes. */
+  readonly onEnd: (inbound: InboundConnection) => void
+  /** Handles another node's heartbeat. Returns an effect if there is more work to do. */
   readonly onAlive: (from: NodeId) => Effect.Effect<void> | undefined
-  /** Tells the caller what it may know of the cloud, now and after changes, until interrupted. */
+  /** Sends the caller the node reports that it may see, initially and after changes, until interrupted. */
   readonly announce: (
     connection: Connection,
     protocol: number,
@@ -73,10 +78,10 @@ export const Relay = Context.Reference<
 const idleMaxMs = 60_000
 
 /**
- * Runs the session until the connection ends. Fails with what ended it: a lost connection is the
- * usual case, a malformed frame closes it.
+ * Serves the connection until it closes. Fails with the cause: usually a lost connection, otherwise a
+ * malformed frame or a failed handshake.
  *
- * `number` names the connection in this process.
+ * `number` identifies the connection within this process.
  *
  * @category constructors
  * @since 0.1.0
@@ -90,13 +95,13 @@ export const serve = Effect.fnUntraced(function* (
   const full = context.quota?.enter(proof)
   if (full !== undefined) return yield* Handshake.refuse(connection, { reason: full, passes: true })
   return yield* Effect.ensuring(
-    greet(context, connection, number),
+    handshakeAndRun(context, connection, number),
     Effect.sync(() => context.quota?.leave(proof))
   )
 })
 
-/** Serves the caller, if its hello fits to what is proved of it, and its name is not refused. */
-const greet = Effect.fnUntraced(function* (
+/** Performs the handshake. Serves the caller if its hello matches its key and it is not on the deny list. */
+const handshakeAndRun = Effect.fnUntraced(function* (
   context: ServerContext,
   connection: Connection,
   number: number
@@ -105,7 +110,7 @@ const greet = Effect.fnUntraced(function* (
   const { proof = local } = connection
   const names = yield* CurrentRefusedNames
   const seen = names.seenBy(node)
-  const greeting = yield* Handshake.answer(
+  const negotiated = yield* Handshake.answer(
     connection,
     {
       cluster,
@@ -123,36 +128,36 @@ const greet = Effect.fnUntraced(function* (
         : undefined
     }
   )
-  const identity = identify(proof, greeting.theirs.node)
+  const identity = identify(proof, negotiated.theirs.node)
   if (typeof identity === "string") return
   const name = nameOf(identity)
   const disconnect = connection.cut ?? connection.close
   const caller = { connection: number, disconnect, identity, isLocal: proof._tag === "Local" }
-  const { relay } = greeting.theirs
+  const { relay } = negotiated.theirs
   const session =
     relay !== undefined && identity._tag === "Client"
       ? (yield* Relay)(connection, identity.id, relay)
-      : run(context, connection, greeting, caller)
+      : run(context, connection, negotiated, caller)
   if (name === undefined) return yield* session
-  const refused = names.until(name, seenOf(identity, greeting.theirs.seen))
+  const refused = names.until(name, seenOf(identity, negotiated.theirs.seen))
   yield* Effect.raceFirst(session, Effect.andThen(refused, disconnect))
 })
 
-/** Only a node has a copy of the database. */
+/** Ignores a client's `seen`, because only nodes have a database replica. */
 const seenOf = ({ _tag }: Identity, seen: Seen | undefined) => (_tag === "Node" ? seen : undefined)
 
-/** Takes frames in until the connection ends. */
+/** Reads and dispatches frames until the connection closes. */
 const run = Effect.fnUntraced(function* (
   { announce, counted, onAlive, onEnd, onLog, onReport, server }: ServerContext,
   connection: Connection,
-  { protocol, rest }: Handshake.Greeting,
+  { protocol, rest }: Handshake.Negotiated,
   caller: Caller
 ) {
-  const way: InboundConnection = { connection, heardMs: () => heardMs }
+  const inbound: InboundConnection = { connection, heardMs: () => heardMs }
   const requests = new ServedRequests(connection, Wire.headsOf(protocol), server, caller, {
     onAlive,
     onLog,
-    onReport: (from, report) => onReport(from, report, way)
+    onReport: (from, report) => onReport(from, report, inbound)
   })
 
   connection.placeLarge?.((first, bytes) => requests.place(Wire.chunkOf(first), bytes))
@@ -165,47 +170,49 @@ const run = Effect.fnUntraced(function* (
     return more === undefined
       ? undefined
       : Effect.timeoutOrElse(more, {
-          duration: replyMax,
-          orElse: () => malformed("it does not read what it asked for")
+          duration: replyTimeout,
+          orElse: () => malformed("the caller does not read its replies")
         })
   })
-  const endGivenUp = Effect.sync(() => requests.endGivenUp())
+  const flushCancelled = Effect.sync(() => requests.flushCancelled())
   const takeRead = (frames: ReadonlyArray<Uint8Array>) => {
     const more = takeAll(frames)
-    requests.endGivenUp()
-    return more === undefined ? undefined : Effect.andThen(more, endGivenUp)
+    requests.flushCancelled()
+    return more === undefined ? undefined : Effect.andThen(more, flushCancelled)
   }
   const take: Take<Wire.MalformedFrame | ConnectionLost> = (frames) => {
     heardMs = nowMs()
     return takeRead(frames)
   }
-  const silent = Effect.suspend(() => {
+  const idleTimeout = Effect.suspend(() => {
     const leftMs = heardMs + idleMaxMs - nowMs()
-    return leftMs > 0 ? Effect.sleep(leftMs) : malformed("it was silent for 60 s")
+    return leftMs > 0 ? Effect.sleep(leftMs) : malformed("the caller was silent for 60 s")
   }).pipe(Effect.forever)
   const read = Effect.andThen(
     Effect.suspend(() => takeRead(rest) ?? Effect.void),
     consume(connection, take)
   )
-  const session = Effect.raceAllFirst([read, announce(connection, protocol, caller), silent]).pipe(
-    Effect.ensuring(Effect.sync(() => requests.cancelAll()))
-  )
+  const session = Effect.raceAllFirst([
+    read,
+    announce(connection, protocol, caller),
+    idleTimeout
+  ]).pipe(Effect.ensuring(Effect.sync(() => requests.cancelAll())))
   yield* caller.identity._tag === "Node"
     ? Effect.ensuring(
         session,
-        Effect.sync(() => onEnd(way))
+        Effect.sync(() => onEnd(inbound))
       )
     : counted(session)
 })
 
-/** Clients without a key that are connected at once. */
+/** The maximum number of connected clients without a key. */
 const anonymousMax = 256
-/** Connections that only nodes get. */
-const keptForNodes = 64
+/** Connection slots reserved for nodes. */
+const reservedForNodes = 64
 
 /**
- * Counts the connections of a node that has a key, so that callers without a key leave room for
- * the others, and clients for nodes. Without a key all are `Local`, and alike.
+ * Limits connections by kind of caller, so that anonymous clients cannot crowd out authenticated clients, and
+ * clients cannot crowd out nodes. Without a cloud key every caller is `Local`, and no quota applies.
  */
 export class ConnectionQuota {
   readonly #connectionsMax: number
@@ -216,13 +223,13 @@ export class ConnectionQuota {
     this.#connectionsMax = connectionsMax
   }
 
-  /** Why there is no room for one more, or nothing: then it counts until it has left. */
+  /** Takes a slot until `leave` is called. If no slot is free, returns the reason. */
   enter({ _tag }: Proof): string | undefined {
     if (_tag === "Local" || _tag === "Node") return undefined
     if (_tag === "Nothing" && this.#anonymous >= anonymousMax)
-      return `${anonymousMax} clients without a key are connected, and a node takes no more; use a client key`
-    if (this.#clients >= this.#connectionsMax - keptForNodes)
-      return "this node has as many clients as it takes; the rest of its connections is for nodes"
+      return `${anonymousMax} clients without a key are connected, which is the limit; use a client key`
+    if (this.#clients >= this.#connectionsMax - reservedForNodes)
+      return "this node has reached its limit of clients; the remaining connections are reserved for nodes"
     this.#clients++
     if (_tag === "Nothing") this.#anonymous++
     return undefined

@@ -1,9 +1,9 @@
 /**
  * Defines a named, schema-typed operation that CloudNodes offer.
  *
- * A service is an Effect `Rpc` with four facts that the cloud needs: who may call it, whether it
- * may be repeated, how many run at once, and how plain bytes become its payload. So it goes into
- * an `RpcGroup` like any other, and its handler is a Layer.
+ * A service is an Effect `Rpc` annotated with options: which callers may use it, whether it may be retried,
+ * how many handlers run at once, and how raw bytes become its payload. It goes into an `RpcGroup` like any
+ * other `Rpc`, and its handler is a Layer.
  *
  * ```ts
  * class Thumbnail extends Service.make("Thumbnail", {
@@ -29,22 +29,22 @@ import * as Parts from "./codec/Parts.ts"
 import * as JsonCodec from "./codec/JsonCodec.ts"
 
 /**
- * What the cloud knows about a service besides its schemas.
+ * The options of a service, with defaults applied. `make` describes them.
  *
  * @category models
  * @since 0.1.0
  */
 export interface ServiceOptions {
   readonly access: AccessKind
-  /** Absent: as `access` says. */
+  /** If absent, derived from `access`. */
   readonly callers?: Callers
   readonly repeat: Repeat
   readonly concurrency: Concurrency
   /** Answered in every state and under any load, and not counted by Stats. */
   readonly always: boolean
-  /** Its handler mostly waits for something to happen. See `make`. */
+  /** The handler is a long poll: it mostly waits for an event. */
   readonly waits: boolean
-  /** Bytes of one body, if the service takes less than the node does. */
+  /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
   readonly bytes: JsonCodec.ServiceBytes
 }
@@ -52,8 +52,8 @@ export interface ServiceOptions {
 /**
  * The annotation that carries the options of a service.
  *
- * The default is the careful one: a plain `Rpc` in a group is public, is never repeated, and at
- * most 256 of its handlers run at once.
+ * A plain `Rpc` without it gets safe defaults: it is public, is never retried after it may have run, and runs
+ * at most 256 handlers at once.
  *
  * @category references
  * @since 0.1.0
@@ -69,8 +69,8 @@ interface Database {
 }
 
 /**
- * What a node gives to every handler, so that no layer has to provide it. To the types of Effect it is a
- * middleware; none runs.
+ * Declares that the node provides `Database` to every handler. This is a middleware at the type level only:
+ * no middleware code runs.
  *
  * @category models
  */
@@ -105,7 +105,7 @@ export interface Service<
 }
 
 /**
- * A service that gives a stream.
+ * A service that returns a stream.
  *
  * @category models
  * @since 0.1.0
@@ -125,7 +125,7 @@ export interface Streaming<
 /** @category models */
 export type Any = Rpc.AnyWithProps
 
-/** Any service that gives a stream. @category models */
+/** Any service that returns a stream. @category models */
 export type AnyStreaming = Any & { readonly successSchema: { readonly Type: AnyStream } }
 
 /** The type a caller passes. @category models */
@@ -135,7 +135,7 @@ export type Success<S extends Any> = S["successSchema"]["Type"]
 /** What the handler may fail with. @category models */
 export type Error<S extends Any> = S["errorSchema"]["Type"]
 
-/** An item of the stream that a service gives. @category models */
+/** The item type of the stream that a service returns. @category models */
 export type Item<S extends Any> = Stream.Success<StreamIn<Success<S>>>
 /** The payload as a caller passes it: its stream may fail, and need services. @category models */
 export type Sent<S extends Any> = [StreamOf<Payload<S>>] extends [never]
@@ -143,11 +143,11 @@ export type Sent<S extends Any> = [StreamOf<Payload<S>>] extends [never]
   : Payload<S> extends AnyStream
     ? Loose<Payload<S>>
     : { readonly [Field in keyof Payload<S>]: Loose<Payload<S>[Field]> }
-/** What a call that streams may fail with: errors of the handler, and of the stream in `P`. @category models */
+/** The errors of a streaming call: the handler's, and those of the stream in payload `P`. @category models */
 export type StreamError<S extends Any, P> =
   | Error<S>
   | Stream.Error<StreamIn<Success<S>> | StreamOf<P>>
-/** What the stream in the payload `P` needs. @category models */
+/** The Effect services that the stream in payload `P` requires. @category models */
 export type StreamServices<P> = Stream.Services<StreamOf<P>>
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>
@@ -157,8 +157,8 @@ type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Fie
 type Loose<A> = A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
 
 /**
- * A stream that a service takes: as its `payload`, or as one field of a `Schema.Struct` that is its payload.
- * To the handler it never fails: if it breaks, the handler is interrupted.
+ * Declares an input stream. Use it as the `payload`, or as one field of a `Schema.Struct` payload. The
+ * handler never sees this stream fail: if the stream breaks, the handler is interrupted.
  *
  * @category constructors
  * @since 0.1.0
@@ -170,20 +170,18 @@ export const input = <Item extends Schema.Top>(
 /**
  * Makes a service.
  *
- * - `payload`, `success`, `error`: schemas; default `Void`, `Void`, `Never`.
- * - `stream`: the handler gives a `Stream` of `success`. To take one, see `input`.
- * - `callers`: who may call it; default `clients`. `access` is the older word for it, and gives way.
- * - `repeat`: default `once`, the careful one.
- * - `concurrency`: handlers that run at once on one node; default 256. Use `cores` for work that
- *   keeps the processor busy.
- * - `always`: answered in every state and under any load, so it must be cheap. Default: only for
- *   internal services.
- * - `waits`: its handler waits for something to happen, and has no effect. It is admitted and
- *   counted as others, but is no load, and a node that stops hands its requests back while they
- *   wait. Default `false`.
- * - `bodyBytesMax`: bytes of one body, if less than the node takes (16 MiB).
- * - `bytes`: how `sendData` reaches it. Default: bytes as they are for a `Uint8Array`, else JSON. Of a
- *   stream it turns each item.
+ * - `payload`, `success`, `error`: schemas. Defaults: `Void`, `Void`, `Never`.
+ * - `stream`: the handler returns a `Stream` of `success`. To receive a stream, see `input`.
+ * - `callers`: which callers may use the service. Default `clients`. Overrides the older option `access`.
+ * - `repeat`: whether a call with an unknown outcome is retried. Default `once`, which means no.
+ * - `concurrency`: handlers that run at once on one node. Default 256. Use `cores` for CPU-bound work.
+ * - `always`: the service is served in every node state and under any load, so it must be cheap. By default
+ *   true only for internal services.
+ * - `waits`: the handler is a long poll without side effects. Its requests are admitted and counted as usual,
+ *   but do not count as load, and a draining node redirects them immediately. Default `false`.
+ * - `bodyBytesMax`: the size limit of a request body, if lower than the node's limit (16 MiB).
+ * - `bytes`: the codec for `sendData`. By default a `Uint8Array` passes unchanged and other types use JSON.
+ *   For a stream, the codec applies to each item.
  *
  * @category constructors
  * @since 0.1.0
@@ -222,7 +220,7 @@ export const make = <
     throw new TypeError(`a service has a name: Service.make("Shout", { payload: Schema.String })`)
   if (![payload, success, error].every(Schema.isSchema))
     throw new TypeError(
-      `payload, success and error of ${tag} are schemas: Schema.String, and not String; Schema.Struct({ ... }), and not { ... }`
+      `payload, success and error of ${tag} must be schemas: Schema.String, and not String; Schema.Struct({ ... }), and not { ... }`
     )
   const { access = "public", callers } = options
   const plain = Rpc.make(tag, { payload, success, error, stream: options.stream === true })
@@ -242,7 +240,7 @@ export const make = <
 }
 
 /**
- * The options of any `Rpc`, with the careful defaults for one that was not made here.
+ * The options of any `Rpc`. An `Rpc` that was not created by `make` gets the defaults.
  *
  * @category getters
  * @since 0.1.0
@@ -264,7 +262,7 @@ const bytesOf = (service: Any) => {
 }
 
 /**
- * Who may call a service with these options.
+ * The authorization rule that results from `callers` and `access`.
  *
  * @category getters
  */

@@ -1,22 +1,22 @@
 /**
- * Describes the message in which a node reports itself.
+ * Defines `UpdateInfo`, the status report that each node publishes about itself.
  *
- * A report says where requests may go. It carries no data and decides nothing about the database,
- * its members or its votes (CL4). It comes from the network, so every field is bounded: what does
- * not decode is dropped by whoever received it.
+ * Reports are used to route requests. They carry no documents, and never affect the database, its membership
+ * or its votes (CL4). They come from the network, so every field is bounded, and the receiver drops a report
+ * that does not decode.
  *
  * **Gotchas**
  *
- * - The constructor checks too. A node with very many collections must build its report with
- *   `UpdateInfo.fitting`, or the report itself is refused.
- * - No getters on the class: equality reads them all.
- * - `clock` only bounds the skew between machines. Ages are measured by the receiver.
+ * - The constructor validates too, and throws if the report is too large. `UpdateInfo.fitting` truncates the
+ *   report instead.
+ * - Do not add getters to the class: equality checks read them all.
+ * - `clock` only bounds the skew between machines. The receiver measures the age of a report.
  */
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 
 /**
- * What part a node has in its log. `replica`: it copies what members have, and counts for nothing.
+ * A node's role in the replicated log. A `replica` copies the log but is not a Raft member.
  *
  * @category models
  * @since 0.1.0
@@ -54,7 +54,7 @@ export const NodeId = Schema.String.check(Schema.isPattern(/^[\w.:@[\]-]{1,128}$
 export type NodeId = typeof NodeId.Type
 
 /**
- * When the process started, in ms of its own clock. It orders the lives of one node.
+ * The start time of the process, in ms on its own clock. Orders the restarts of one node.
  *
  * @category schemas
  * @since 0.1.0
@@ -64,7 +64,8 @@ export const Incarnation = Count.pipe(Schema.brand("Incarnation"))
 export type Incarnation = typeof Incarnation.Type
 
 /**
- * Where a node is in its life. Only a `ready` node gets requests.
+ * A node's lifecycle state. Only a `ready` node gets requests. No node reports `joining`; the value remains
+ * because the wire format and the fingerprint of Stats include it.
  *
  * @category schemas
  * @since 0.1.0
@@ -84,7 +85,7 @@ export type NodeState = typeof NodeState.Type
 /**
  * How busy a node is.
  *
- * - `inFlight`: handlers that run. `queued`: requests that were taken and have not started.
+ * - `inFlight`: running handlers. `queued`: accepted requests that have not started.
  * - `eventLoopP99Ms`: 99th percentile of the event loop's delay. `heapRatio`: used heap / limit.
  *
  * @category schemas
@@ -133,7 +134,7 @@ const bytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(valu
 
 const fits = (value: unknown) => {
   const text = JSON.stringify(value)
-  // A code unit takes at most 3 bytes, so most need not be counted.
+  // A UTF-16 code unit takes at most 3 bytes, so most reports need no exact byte count.
   return 3 * text.length <= reportMaxBytes || bytesOf(value) <= reportMaxBytes
 }
 
@@ -150,19 +151,19 @@ const fields = Schema.Struct({
   /** Orders the reports of one incarnation; counts from 0. */
   seq: Count,
   state: NodeState,
-  /** Its part in the log. */
+  /** The node's role in the replicated log. */
   role: LogRole,
   /** Index of the last log entry this node applied. */
   version: Count,
   load: LoadInfo,
-  /** Relative strength; by default the number of cores. */
+  /** The node's weight in placement. By default the number of cores. */
   capacity: Schema.Finite.check(Schema.isBetween({ minimum: 0.001, maximum: 100_000 })),
   services: Schema.Array(ServiceInfo).check(Schema.isMaxLength(1_000)),
-  /** Absent: as in the report before. */
+  /** Absent if unchanged since the previous report. */
   collections: Schema.optionalKey(
     Schema.Array(CollectionInfo).check(Schema.isMaxLength(collectionsMax))
   ),
-  /** The versions of the protocol it can speak. */
+  /** The protocol versions that the node supports. */
   protocol: Schema.Struct({ min: Count, max: Count }).check(
     Schema.makeFilter(({ max, min }) => min <= max || "min must not be above max")
   ),
@@ -182,9 +183,9 @@ const fields = Schema.Struct({
  */
 export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
   /**
-   * Makes a report that is never too large: names the most recently changed collections, as many
-   * as fit. Documents are created by callers, so their number must not silence a node. Nor may that of its
-   * services, once they are called: where they leave no room, it does not say how long they take.
+   * Builds a report within the size limit, so that a node with many collections or services can still report.
+   * Keeps as many of the most recently changed collections as fit. If the services alone exceed the limit,
+   * their mean times are set to 0.
    */
   static fitting(info: typeof fields.Type): UpdateInfo {
     const { collections, ...all } = info
@@ -201,7 +202,7 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
     })
   }
 
-  /** What others act on. The rest of a report is new each time, and says little. */
+  /** A key for detecting significant changes. Omits fields that change in every report, such as `seq`. */
   static substance({
     load,
     role,
@@ -212,20 +213,20 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
     return `${state} ${role} ${version} ${services.length} ${load.inFlight} ${load.queued}`
   }
 
-  /** Which process this is, and what decides whether requests may go to it. Writes go by its role. */
+  /** A key for detecting changes that affect routing. Includes the role, because writes go to the leader. */
   static readonly standing: (info: UpdateInfo) => string = memoize(
     ({ incarnation, node, role, services, state }: UpdateInfo) =>
       `${node} ${incarnation} ${state} ${role} ${services.length}`
   )
 
-  /** The same report without its collections: "as in the report before". */
+  /** The same report without `collections`, which tells the receiver that they are unchanged. */
   static withoutCollections(info: UpdateInfo): UpdateInfo {
     const { collections: _, ...rest }: typeof fields.Type = info
-    // A part of what was checked.
+    // The remaining fields are already validated.
     return new UpdateInfo(rest, { disableChecks: true })
   }
 
-  /** The same report with some of its services, and nothing of the database. */
+  /** The report for clients without a key: only the given services, and no collections or digest. */
   static forStrangers(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
     const { collections: _, digest: __, ...rest }: typeof fields.Type = info
     return new UpdateInfo({ ...rest, services }, { disableChecks: true })

@@ -10,18 +10,18 @@
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 between the two replies of a stream: `Duplex.ts`
- *   Interrupt                           -->                 the caller has gone
+ *   Interrupt                           -->                 cancels a request
  *   Probe                               -->
  *                                       <--    Load         answered by the connection, no handler
- *                                       <--    Node         what this node knows of one node
- *                                       <--    Alive        its last report still holds; from protocol 2
- *   Log (body)                          -->                 between nodes: messages of the log
- *   Node                                -->                 between nodes: what one says of itself
+ *                                       <--    Node         the status report of any node
+ *                                       <--    Alive        heartbeat: report unchanged; since protocol 2
+ *   Log (body)                          -->                 between nodes: Raft messages
+ *   Node                                -->                 between nodes: the sender's status report
  *   Alive                               -->                 between nodes, as above
  * ```
  *
- * The heads of requests and replies differ between protocols (`internal/heads.ts`), so who writes or
- * reads frames passes the `Heads` of its connection. The others are `SchemaBinary`. Bodies are raw bytes.
+ * The heads of requests and replies depend on the protocol version (`Head.ts`), so encoding and decoding take
+ * the connection's `Heads`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
  */
 import { Equivalence } from "effect/Bytes"
 import * as Result from "effect/Result"
@@ -77,7 +77,7 @@ export type StreamMessage =
   | { readonly _tag: "End"; readonly id: number }
 
 /**
- * The bytes are no frame of this protocol. Framing is lost: the connection closes.
+ * The other side violated the protocol. The connection closes.
  *
  * @category errors
  * @since 0.1.0
@@ -86,7 +86,7 @@ export class MalformedFrame extends Schema.TaggedError<MalformedFrame>()("Malfor
   issue: Schema.String
 }) {
   override get message() {
-    return `the other side sent what is no frame of this protocol: ${this.issue}`
+    return `malformed frame from peer: ${this.issue}`
   }
 }
 
@@ -132,27 +132,27 @@ const frame = (kind: (typeof kinds)[number], id: number, head: Uint8Array): Uint
 }
 
 const writePrefix = (kind: number, id: number, end: number): number => {
-  const { room } = Bytes
+  const { buffer } = Bytes
   const length = end - prefixBytes
   invariant(length <= headMaxBytes, "WI4: a head has at most 64 KiB")
-  room[0] = kind
-  room[1] = id >>> 24
-  room[2] = id >>> 16
-  room[3] = id >>> 8
-  room[4] = id
-  room[5] = length >>> 8
-  room[6] = length
+  buffer[0] = kind
+  buffer[1] = id >>> 24
+  buffer[2] = id >>> 16
+  buffer[3] = id >>> 8
+  buffer[4] = id
+  buffer[5] = length >>> 8
+  buffer[6] = length
   return end
 }
 
-/** Where `writeRequest` and `writeReply` write. Copy it before the next one is written. */
-export const written = Bytes.room
+/** The shared output buffer of `writeRequest` and `writeReply`. Copy the bytes before the next write. */
+export const written = Bytes.buffer
 
-/** Writes how the frame of a request begins, and says how long that is. Its body follows. */
+/** Writes the prefix and head of a request to `written`, and returns their length. */
 export const writeRequest = (heads: Heads, id: number, head: RequestHead): number =>
   writePrefix(requestKind, id, heads.putRequest(prefixBytes, head))
 
-/** Writes how the frame of a reply begins, and says how long that is. Its body follows. */
+/** Writes the prefix and head of a reply to `written`, and returns their length. */
 export const writeReply = (heads: Heads, id: number, head: ReplyHead): number =>
   writePrefix(replyKind, id, heads.putReply(prefixBytes, head))
 
@@ -179,9 +179,9 @@ export const encodeCredit = (id: number, { bytes, items }: Amount): Uint8Array =
   counts("Credit", id, items, bytes)
 export const encodeEnd = (id: number): Uint8Array => frame("End", id, empty)
 
-/** Nobody answers it, so it needs no id. */
+/** A Log frame gets no reply, so it needs no id. */
 const logHead = frame("Log", 0, empty)
-/** Messages of the log to the node at the other end, which are the body. */
+/** The Raft messages follow as the body. */
 export const encodeLog = (): Uint8Array => logHead.slice()
 
 export const encodeAlive = (): Uint8Array => frame("Alive", 0, empty)
@@ -189,8 +189,8 @@ export const encodeAlive = (): Uint8Array => frame("Alive", 0, empty)
 const encodedInfos = new WeakMap<UpdateInfo, Uint8Array>()
 
 /**
- * A node's report: it is the body, since a head may not be as large; its age stands where others
- * have their request id. A node sends one report to many clients, so its bytes are kept.
+ * Encodes a node's report as the body, because it may be too large for a head. The request id field holds the
+ * report's age. A node sends the same report to many clients, so the encoding is cached.
  */
 export const encodeNode = (
   report: UpdateInfo,
@@ -204,7 +204,7 @@ export const encodeNode = (
 const decodedInfos = new Map<number, { readonly body: Uint8Array; readonly info: UpdateInfo }>()
 const decodedInfosMax = 256
 
-/** One report arrives once from every node that is connected, so the last ones are kept. */
+/** Caches recent reports, because every connected node forwards the same report. */
 const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame> => {
   const hash = crc32(body)
   const known = decodedInfos.get(hash)
@@ -221,7 +221,7 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
   )
 }
 
-/** The request that a chunk belongs to, by its first bytes; 0: it is none. */
+/** Reads the request id from the first bytes of a Chunk frame. Returns 0 for other frames. */
 export const chunkOf = (first: Uint8Array): number =>
   first[0] === chunkKind && first[5] === 0 && first[6] === 0
     ? ((first[1]! << 24) | (first[2]! << 16) | (first[3]! << 8) | first[4]!) >>> 0
@@ -233,13 +233,13 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
   if (kind === undefined || bytes.length < prefixBytes) return malformed("unknown kind")
   const id = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
   const headEnd = prefixBytes + ((bytes[5]! << 8) | bytes[6]!)
-  if (headEnd > bytes.length) return malformed("head is cut short")
-  // Not `subarray`, which asks for the constructor each time.
+  if (headEnd > bytes.length) return malformed("head is truncated")
+  // Faster than `subarray`, which looks up the species constructor on every call.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
     Bytes.open(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(byHand(heads, kind, id, body))
+      return Result.succeed(decodeFrequent(heads, kind, id, body))
     } catch (error) {
       return malformed(Bytes.issueOf(error))
     }
@@ -265,8 +265,8 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
   }
 }
 
-/** The frequent frames, whose heads are read from `Bytes.open`. */
-const byHand = (
+/** Decodes the frequent frames. Call `Bytes.open` on the head first. */
+const decodeFrequent = (
   heads: Heads,
   _tag: "Request" | "Reply" | "Items" | "Credit",
   id: number,
@@ -294,12 +294,12 @@ const map = <A>(
     ? Result.succeed(f(decoded.success))
     : malformed(decoded.failure.message)
 
-/** A request's body up to this size travels with its head. */
+/** A body up to this size is sent in the same frame as its head. */
 export const inlineMaxBytes = 64 * 1024
-/** A larger one travels in parts of this size, and the rest. */
+/** A larger body is sent in chunks of this size. Only the last chunk may be smaller. */
 export const chunkBytes = 256 * 1024
 
-/** The parts in which a body travels after its frame's own part. */
+/** Splits `body` into chunks, starting at offset `from`. */
 export const chunks = (body: Uint8Array, from: number): ReadonlyArray<Uint8Array> => {
   const parts: Array<Uint8Array> = []
   for (let at = from; at < body.length; at += chunkBytes) {
@@ -312,15 +312,15 @@ const { Buffer } = globalThis as {
   readonly Buffer?: { readonly allocUnsafeSlow: (bytes: number) => Uint8Array }
 }
 
-/** Not filled with zeros where Node.js offers that: a body is handed out only once every byte is written. */
+/** Skips zero-filling on Node.js. This is safe: a body is returned only after every byte is written. */
 const allocate = (bytes: number) =>
   Buffer === undefined
     ? new Uint8Array(bytes)
     : new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
 
 /**
- * A body that arrives in parts. Its memory is asked for at once, and the system gives it as it is written:
- * what was merely announced costs nothing.
+ * Reassembles a chunked body. The whole buffer is allocated with the first chunk. The OS commits pages only
+ * as they are written, so announcing a large body without sending it costs no memory.
  */
 export class Assembly {
   readonly size: number
@@ -332,7 +332,7 @@ export class Assembly {
     this.size = size
   }
 
-  /** Where the next part of `bytes` bytes goes. `undefined`: no sender cuts a body so. */
+  /** Returns the buffer for the transport to read the next chunk into, or `undefined` if `bytes` is wrong. */
   place(bytes: number): Uint8Array | undefined {
     if (bytes !== Math.min(this.size - this.#received, chunkBytes)) return undefined
     this.#placed = bytes
@@ -341,9 +341,9 @@ export class Assembly {
   }
 
   /**
-   * The whole body once it is complete. `WrongSize`: no sender cuts a body so. Smaller parts could be
-   * without number, each with what it takes to hold it, and empty ones would never be too many. An empty one
-   * says that what was placed is here.
+   * Adds a chunk, and returns the body once it is complete. After `place`, an empty `part` signals that the
+   * transport has filled the buffer. Chunks must have exactly the expected size, so that a peer cannot send
+   * an unbounded number of tiny or empty ones.
    */
   add(part: Uint8Array): Uint8Array | "Incomplete" | "WrongSize" {
     if (part.length === 0 && this.#placed > 0) {
@@ -361,7 +361,7 @@ export class Assembly {
   }
 }
 
-/** Takes frame after frame. What one leaves to do is done before the next is taken. */
+/** Handles frames in order. If `take` returns an effect, the effect completes before the next frame. */
 export const inOrder = <E>(take: (frame: Uint8Array) => Effect.Effect<void, E> | undefined) => {
   const from = (frames: ReadonlyArray<Uint8Array>, start: number): ReturnType<Take<E>> => {
     for (let at = start; at < frames.length; at++) {

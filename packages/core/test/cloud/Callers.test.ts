@@ -206,7 +206,7 @@ describe("callers", () => {
         const error = yield* Effect.flip(client.call(service, undefined))
         assert.strictEqual(error._tag, "NotAuthorized")
         assert.notInclude(error.message, "secret")
-        assert.include(lines.join("\n"), `the rule for the callers of ${service._tag} is broken`)
+        assert.include(lines.join("\n"), `the callers function of ${service._tag} failed`)
       }
     }).pipe(Effect.scoped, Effect.provide(Base))
   )

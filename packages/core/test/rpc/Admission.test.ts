@@ -42,8 +42,8 @@ const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admiss
 })
 
 const take = (state: Admission.State, id: number, overrides: Partial<Admission.Arrival> = {}) => {
-  const verdict = Admission.arrive(state, arrival(id, overrides))
-  assert.strictEqual(verdict._tag, "Accepted")
+  const decision = Admission.arrive(state, arrival(id, overrides))
+  assert.strictEqual(decision._tag, "Accepted")
   return Admission.uploaded(state, id, overrides.nowMs ?? 0)
 }
 
@@ -61,7 +61,7 @@ describe("memory", () => {
     )
   })
 
-  it("[LI7] uploads leave a reserve, and those that stand still make room on demand", () => {
+  it("[LI7] uploads leave a reserve, and stalled uploads are dropped when memory is short", () => {
     const state = ready()
     const ask = (id: number, bytes: number) =>
       Admission.arrive(state, arrival(id, { bytes, remainingMs: 60_000 }))._tag
@@ -104,9 +104,9 @@ describe("Admission", () => {
     const state = ready()
     for (const id of [1, 2, 3, 4]) take(state, id)
     const held = state.heldBytes
-    const verdict = Admission.arrive(state, arrival(5, overrides))
+    const decision = Admission.arrive(state, arrival(5, overrides))
     const reason =
-      verdict._tag === "Overloaded" ? verdict.reason : "why" in verdict ? verdict.why : ""
+      decision._tag === "Overloaded" ? decision.reason : "why" in decision ? decision.why : ""
     assert.strictEqual(reason, expected)
     assert.strictEqual(state.heldBytes, held)
     assert.isFalse(state.tickets.has(5))
@@ -115,11 +115,11 @@ describe("Admission", () => {
   it("[CL10] refuses a body that the node has no memory for", () => {
     const state = ready()
     for (const id of [1, 2]) take(state, id, { bytes: 400 })
-    const verdict = Admission.arrive(state, arrival(3, { bytes: 400 }))
-    assert.deepInclude(verdict, { _tag: "Overloaded", reason: "memory" })
+    const decision = Admission.arrive(state, arrival(3, { bytes: 400 }))
+    assert.deepInclude(decision, { _tag: "Overloaded", reason: "memory" })
   })
 
-  it("[CL10] a request holds its memory until its answer has left", () => {
+  it("[CL10] a request holds its memory until its reply is sent", () => {
     const state = ready()
     take(state, 1, { bytes: 400 })
     Admission.finished(state, 1, true, 1)
@@ -129,12 +129,12 @@ describe("Admission", () => {
     assert.strictEqual(state.accounts.size, 0)
   })
 
-  it("[CL10] answers that nobody reads count against new requests", () => {
+  it("[CL10] unread replies count against new requests", () => {
     const state = ready()
     take(state, 1, { bytes: 10 })
     Admission.finished(state, 1, true, 1, 995)
-    const verdict = Admission.arrive(state, arrival(2, { connection: 1 }))
-    assert.deepInclude(verdict, { _tag: "Overloaded", reason: "memory" })
+    const decision = Admission.arrive(state, arrival(2, { connection: 1 }))
+    assert.deepInclude(decision, { _tag: "Overloaded", reason: "memory" })
     Admission.released(state, 1)
     assert.deepInclude(Admission.arrive(state, arrival(3, { connection: 1, bytes: 400 })), {
       _tag: "Accepted"
@@ -149,7 +149,7 @@ describe("Admission", () => {
     assert.deepStrictEqual(commands, [{ _tag: "Answer", id: 2, why: "DeadlineExceeded" }])
   })
 
-  it("a tick answers what waits too long and interrupts what runs too long", () => {
+  it("a tick fails expired queued requests and interrupts expired handlers", () => {
     const state = ready()
     take(state, 1, { remainingMs: 10 })
     take(state, 2, { remainingMs: 20 })
@@ -163,7 +163,7 @@ describe("Admission", () => {
     assert.strictEqual(state.counters.failed, 2)
   })
 
-  it("[CL18] a draining node hands back what waits, lets run what runs, and starts nothing", () => {
+  it("[CL18] a drain redirects queued requests, lets handlers finish, and starts no more", () => {
     const state = ready()
     for (const id of [1, 2, 3]) take(state, id)
     Admission.arrive(state, arrival(4))
@@ -178,7 +178,7 @@ describe("Admission", () => {
     assert.strictEqual(state.counters.handedBack, 3)
   })
 
-  it("[CL18] a draining node hands back what only waits, and says so of those that run", () => {
+  it("[CL18] a drain interrupts and redirects running long polls", () => {
     const state = ready()
     take(state, 1)
     for (const id of [2, 3, 4, 5]) Admission.arrive(state, arrival(id, { service: "Watch" }))
@@ -197,7 +197,7 @@ describe("Admission", () => {
     assert.deepInclude(state.counters, { handedBack: 3, cancelled: 1, failed: 0, completed: 0 })
   })
 
-  it("how long a service waits is no measure of the node, and no work", () => {
+  it("long polls do not count toward handler time", () => {
     const state = ready()
     take(state, 1, { service: "Watch" })
     Admission.finished(state, 1, true, 20_000)
@@ -205,7 +205,7 @@ describe("Admission", () => {
     assert.deepInclude(state.counters, { completed: 1, taskTimeMs: 0 })
   })
 
-  it("[CL10] a connection that is full of requests that wait still takes others, but no more of those", () => {
+  it("[CL10] a connection at its limit of long polls still accepts other requests", () => {
     const state = ready({ waitingMax: 20, queueMax: 20 })
     const ask = (id: number, service: string) =>
       Admission.arrive(state, arrival(id, { service, connection: 1 }))
@@ -216,11 +216,11 @@ describe("Admission", () => {
     assert.deepInclude(ask(12, "Slow"), { _tag: "Overloaded", reason: "connection" })
   })
 
-  it("[CL10] a connection may have 4,096 requests that wait, and 256 others", () => {
+  it("[CL10] a connection may have 4,096 long polls and 256 other requests", () => {
     assert.deepInclude(Admission.defaultLimits, { connectionMax: 256, connectionWaitsMax: 4096 })
   })
 
-  it("[CL10] nobody queues behind requests that wait: who only looks would starve there", () => {
+  it("[CL10] long polls are rejected instead of queued, so that none starves", () => {
     const state = ready()
     for (const id of [1, 2, 3]) take(state, id, { service: "Watch" })
     const refused = Admission.arrive(state, arrival(4, { service: "Watch" }))
@@ -229,12 +229,12 @@ describe("Admission", () => {
     take(state, 5, { service: "Watch" })
   })
 
-  it("says what to do about a connection that has too much in flight", () => {
+  it("the error for a connection at its limit explains what to do", () => {
     const { message } = new Overloaded({ reason: "connection", retryAfterMs: 1000 })
     assert.match(message, /this connection .* end some, .* try again in 1000 ms/)
   })
 
-  it("[CL11] a service that is always answered is taken in every state, and is not counted", () => {
+  it("[CL11] an `always` service is accepted in every state, and is not counted", () => {
     const state = ready({ waitingMax: 0 })
     Admission.drain(state)
     const commands = take(state, 1, { service: "Stats", heapRatio: 1, eventLoopP99Ms: 9999 })
@@ -253,7 +253,7 @@ describe("Admission", () => {
     assert.strictEqual(ask(68, { trusted: true, bytes: 5000 })._tag, "Accepted")
   })
 
-  it("[CL10] an upload that stands still is ended, one that goes on is not", () => {
+  it("[CL10] a stalled upload expires, but an upload that makes progress does not", () => {
     const state = ready({ uploadIdleMs: 100 })
     for (const id of [1, 2]) Admission.arrive(state, arrival(id))
     Admission.progressed(state, 2, 80)
@@ -264,7 +264,7 @@ describe("Admission", () => {
     assert.deepStrictEqual(Admission.tick(state, 500), [])
   })
 
-  it("[CL10] one connection cannot hold the memory of all", () => {
+  it("[CL10] one connection cannot use the whole memory budget", () => {
     const state = ready({ connectionBytesMax: 300 })
     const ask = (id: number, connection: number) =>
       Admission.arrive(state, arrival(id, { connection, bytes: 200 }))
@@ -273,7 +273,7 @@ describe("Admission", () => {
     assert.strictEqual(ask(3, 2)._tag, "Accepted")
   })
 
-  it("asks a refused caller to come back after the queue's time, within 50 ms and 5 s", () => {
+  it("`retryAfterMs` is the estimated queue time, between 50 ms and 5 s", () => {
     const state = ready()
     const refusal = () => Admission.arrive(state, arrival(99))
     for (const id of [1, 2, 3, 4]) take(state, id)
@@ -312,7 +312,7 @@ describe("Admission", () => {
         let nowMs = 0
         let lastId = 0
         const end = (id: number) => ended.set(id, (ended.get(id) ?? 0) + 1)
-        const obey = (commands: ReadonlyArray<Admission.Command>) => {
+        const execute = (commands: ReadonlyArray<Admission.Command>) => {
           for (const { _tag, id } of commands) {
             if (_tag === "Start") running.add(id)
             if (_tag === "Answer") end(id)
@@ -324,37 +324,37 @@ describe("Admission", () => {
           const id = ids[pick % Math.max(ids.length, 1)] ?? 0
           const phase = state.tickets.get(id)?.phase
           if (kind === "arrive") {
-            const verdict = Admission.arrive(
+            const decision = Admission.arrive(
               state,
               arrival(++lastId, { bytes, remainingMs, service, nowMs, connection: pick % 3 })
             )
-            if (verdict._tag !== "Accepted") end(lastId)
+            if (decision._tag !== "Accepted") end(lastId)
           }
-          if (kind === "upload") obey(Admission.uploaded(state, id, nowMs))
+          if (kind === "upload") execute(Admission.uploaded(state, id, nowMs))
           if (kind === "finish" && phase === "running") {
             running.delete(id)
             end(id)
-            obey(Admission.finished(state, id, ok, nowMs))
+            execute(Admission.finished(state, id, ok, nowMs))
           }
           if (kind === "release" && phase === "replying") Admission.released(state, id)
           if (kind === "cancel") {
             if (phase === "uploading" || phase === "queued") end(id)
-            obey(Admission.cancelled(state, id))
+            execute(Admission.cancelled(state, id))
           }
-          if (kind === "tick") obey(Admission.tick(state, nowMs))
-          if (kind === "drain") obey(Admission.drain(state))
-          if (kind === "stop") obey(Admission.stop(state))
+          if (kind === "tick") execute(Admission.tick(state, nowMs))
+          if (kind === "drain") execute(Admission.drain(state))
+          if (kind === "stop") execute(Admission.stop(state))
         }
         for (const id of running) {
           end(id)
-          obey(Admission.finished(state, id, true, nowMs))
+          execute(Admission.finished(state, id, true, nowMs))
         }
-        obey(Admission.drain(state))
-        // What a drain leaves waiting: the services that are not counted.
+        execute(Admission.drain(state))
+        // After a drain, only requests to `always` services remain queued.
         for (const { id, phase } of Array.from(state.tickets.values())) {
           if (phase === "replying") continue
           end(id)
-          obey(Admission.cancelled(state, id))
+          execute(Admission.cancelled(state, id))
         }
         for (const [id, count] of ended) assert.strictEqual(count, 1, `request ${id}`)
         assert.strictEqual(ended.size, lastId)

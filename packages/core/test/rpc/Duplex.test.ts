@@ -8,7 +8,7 @@ it.each([
   [0, 0, 0],
   [257, 0, 0]
 ])(
-  "[SR2] of batches of %i items and %i bytes a reader takes %i without credit",
+  "[SR2] with batches of %i items and %i bytes, a reader accepts %i without credit",
   (items, bytes, wanted) => {
     const duplex = new Duplex(undefined as never, 1)
     const batch = { _tag: "Items", id: 1, items, body: new Uint8Array(bytes) } as const
@@ -17,7 +17,7 @@ it.each([
   }
 )
 
-it("[SR2] a writer takes no credit for items that it has not sent", () => {
+it("[SR2] a writer rejects credit for items that it has not sent", () => {
   assert.isString(
     new Duplex(undefined as never, 1).take({ _tag: "Credit", id: 1, items: 1, bytes: 0 })
   )

@@ -19,7 +19,7 @@ it.effect.each([
   ["x".repeat(70_000)],
   ["漢".repeat(30_000)],
   ["\ud83d\ude00".repeat(20_000)]
-])("[WI4] whatever a handler says when it hands back, its beginning fits into a head", ([why]) =>
+])("[WI4] truncates the reason of a redirect to fit in a head", ([why]) =>
   Effect.gen(function* () {
     const context = yield* Layer.build(HandsBack.toLayer(() => redirect(why!)))
     const random = yield* SecureRandom.SecureRandom
@@ -39,7 +39,7 @@ it.effect.each([
 
 class Acquires extends Service.make("Acquires", { success: Schema.Number }) {}
 
-it.effect("[CL13] what a handler acquires for a request is released at its end", () =>
+it.effect("[CL13] releases a handler's resources when its request ends", () =>
   Effect.gen(function* () {
     let open = 0
     const one = Effect.acquireRelease(

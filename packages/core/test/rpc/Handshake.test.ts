@@ -11,7 +11,7 @@ import { simulated } from "../simulated.ts"
 
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const bytes = (value: string) => new TextEncoder().encode(value)
-/** What the other side sends until the connection ends. */
+/** Collects the frames that the other side sends until the connection closes. */
 const readAll = Effect.fnUntraced(function* (connection: {
   readonly receive: Effect.Effect<ReadonlyArray<Uint8Array>, unknown>
 }) {
@@ -23,13 +23,13 @@ const readAll = Effect.fnUntraced(function* (connection: {
 })
 
 describe("Handshake", () => {
-  it("the release that is shown is the one that is published", () => {
+  it("`release` equals the published version", () => {
     const file = new URL("../../package.json", import.meta.url)
     const { version } = JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }
     assert.strictEqual(release, version)
   })
 
-  it.effect("a connection that says nothing is closed after 5 seconds", () =>
+  it.effect("closes a connection that sends no hello within 5 seconds", () =>
     Effect.gen(function* () {
       yield* passing(startNode(7401))
       const connection = yield* Effect.flatMap(Transport, ({ dial }) => dial(address(7401)))

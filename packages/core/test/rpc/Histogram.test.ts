@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Histogram from "../../src/rpc/pure/Histogram.ts"
 
-it("a percentile is at most a tenth above the truth, and never below it", () => {
+it("a percentile is at most 10 percent too high, and never too low", () => {
   fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0.02, max: 100_000, noNaN: true }), { minLength: 1 }),

@@ -6,7 +6,7 @@ import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { Base, Echo, Length, startClient, startNode } from "../cloud/cloud.ts"
 import { simulated } from "../simulated.ts"
 
-/** The greeting of a side that knows only protocol 1, as the first release does. */
+/** The hello of a process that supports only protocol 1, like the first release. */
 const older = (frame: Uint8Array): Uint8Array => {
   if (frame[0] !== 0x7b) return frame
   const hello = JSON.parse(new TextDecoder().decode(frame)) as object
@@ -14,13 +14,13 @@ const older = (frame: Uint8Array): Uint8Array => {
 }
 
 simulated(
-  "[CL28] who meets the first release speaks its protocol, and every form of call works",
+  "[CL28] falls back to protocol 1 for the first release, and every kind of call works",
   () =>
     Effect.gen(function* () {
       const sent: Array<Uint8Array> = []
       const received: Array<Uint8Array> = []
       const transport = yield* Transport
-      // Each side takes the other one for the first release.
+      // Each side sees the other as the first release.
       const dial: Transport["Service"]["dial"] = (to) =>
         Effect.map(transport.dial(to), ({ close, receive, remote, send }): Connection => ({
           remote,
@@ -49,7 +49,7 @@ simulated(
       const requests = sent.filter((frame) => frame[0] === 1).map(read)
       const modes = requests.map((one) => one._tag === "Request" && one.head.target.mode)
       assert.deepStrictEqual([...new Set(modes)], ["typed"])
-      // The first release ends a connection where the first part of a body does not come with its head.
+      // The first release closes the connection if a Reply frame lacks the first chunk.
       const replies = received.filter((frame) => frame[0] === 4).map(read)
       const parts = replies.map((one) => one._tag === "Reply" && one.body.length)
       assert.strictEqual(parts.at(-1), Wire.chunkBytes)

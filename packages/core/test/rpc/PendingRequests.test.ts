@@ -9,23 +9,23 @@ import * as Wire from "../../src/rpc/Wire.ts"
 const heads = Wire.headsOf(2)
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
 
-/** The requests of a connection, those that have left, and how each ended. */
+/** A `PendingRequests` that records which requests were sent, and how each ended. */
 const open = (limits = { requests: 256, bytes: 1000 }) => {
-  const left: Array<number> = []
+  const sent: Array<number> = []
   const ended = new Map<Request, Reply | RequestLost>()
   const later: Array<() => void> = []
   const pending = new PendingRequests({
     heads,
     limits,
-    leave: (id) => left.push(id),
+    send: (id) => sent.push(id),
     open: () => assert.fail("no request streams"),
     upload: () => {},
     onNode: () => Effect.void,
     onAlive: () => undefined,
     lost: (started) => new RequestLost({ node: "a", started }),
-    later: (goOn) => later.push(goOn)
+    later: (callback) => later.push(callback)
   })
-  const endTurn = () => later.splice(0).forEach((goOn) => goOn())
+  const endTurn = () => later.splice(0).forEach((callback) => callback())
   const request = (more: Partial<Request> = {}) => {
     const made: Request = {
       body: new Uint8Array(),
@@ -42,12 +42,12 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
     pending.take(Bytes.concat([head, part])) ?? Effect.void
   const answer = (id: number) =>
     take(Wire.encodeReply(heads, id, { outcome: "success", size: 0, load }))
-  return { answer, ended, endTurn, left, pending, request, take }
+  return { answer, ended, endTurn, sent, pending, request, take }
 }
 
 describe("PendingRequests", () => {
   it.effect.each([0, 1, 4463, 4465])(
-    "[WI3] a node that sends %i bytes of the 4,464 that are left of its answer is no longer heard",
+    "[WI3] rejects a chunk of %i bytes when 4,464 bytes of the reply remain",
     (length) =>
       Effect.gen(function* () {
         const { ended, pending, request, take } = open()
@@ -61,12 +61,12 @@ describe("PendingRequests", () => {
         assert.deepStrictEqual(ended.get(right.made), { head, body })
         const part = new Uint8Array(length)
         const { message } = yield* Effect.flip(take(Wire.encodeChunk(wrong.id), part))
-        assert.include(message, "a part of another size")
+        assert.include(message, "chunk has the wrong size")
         assert.strictEqual(pending.size, 1)
       })
   )
 
-  it.effect("[WI3] an answer without a body is whole at once", () =>
+  it.effect("[WI3] a reply without a body completes immediately", () =>
     Effect.gen(function* () {
       const { answer, ended, request } = open()
       const { id, made } = request()
@@ -75,14 +75,14 @@ describe("PendingRequests", () => {
     })
   )
 
-  it("[CL27] no more requests and bytes are at a node than it takes, and they leave in order", () => {
+  it("[CL27] sends requests in order, within the node's request and byte limits", () => {
     const step = fc.record({ bytes: fc.nat(600), ends: fc.nat(9), isLoad: fc.boolean() })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const { answer, endTurn, left, pending, request } = open({ requests: 3, bytes: 1000 })
+        const { answer, endTurn, sent, pending, request } = open({ requests: 3, bytes: 1000 })
         const bytes = new Map<number, number>()
         const asked: Array<number> = []
-        const atNodeNow = () => left.filter((id) => bytes.has(id))
+        const atNodeNow = () => sent.filter((id) => bytes.has(id))
         const end = (id: number, isAnswered: boolean) => {
           bytes.delete(id)
           if (isAnswered) Effect.runSync(answer(id))
@@ -91,10 +91,10 @@ describe("PendingRequests", () => {
         }
         for (const { bytes: length, ends, isLoad } of steps) {
           if (!isLoad) {
-            const before = left.length
+            const before = sent.length
             const { id } = request({ isLoad, body: new Uint8Array(length) })
-            assert.deepStrictEqual(left.slice(before), [id])
-            left.pop()
+            assert.deepStrictEqual(sent.slice(before), [id])
+            sent.pop()
             pending.forget(id)
             continue
           }
@@ -102,7 +102,7 @@ describe("PendingRequests", () => {
           bytes.set(asked.at(-1)!, length)
           const all = Array.from(bytes.keys())
           const ending = all[ends]
-          if (ending !== undefined) end(ending, left.includes(ending))
+          if (ending !== undefined) end(ending, sent.includes(ending))
           const atNode = atNodeNow()
           const sum = atNode.reduce((sum, id) => sum + bytes.get(id)!, 0)
           assert.isAtMost(atNode.length, 3)
@@ -112,33 +112,33 @@ describe("PendingRequests", () => {
         assert.strictEqual(bytes.size, 0)
         assert.strictEqual(pending.size, 0)
         assert.deepStrictEqual(
-          left,
-          left.toSorted((a, b) => a - b)
+          sent,
+          sent.toSorted((a, b) => a - b)
         )
       })
     )
   })
 
-  it("[CL27] who gives up all requests at once starts none of those that wait", () => {
-    const { endTurn, left, pending, request } = open({ requests: 1, bytes: 1000 })
+  it("[CL27] cancelling all requests at once sends none of the queued ones", () => {
+    const { endTurn, sent, pending, request } = open({ requests: 1, bytes: 1000 })
     const ids = [request().id, request().id, request().id]
     for (const id of ids) pending.forget(id)
     endTurn()
-    assert.deepStrictEqual(left, [ids[0]])
+    assert.deepStrictEqual(sent, [ids[0]])
   })
 
-  it("[CL27] a large request that gives up lets those behind it leave", () => {
-    const { endTurn, left, pending, request } = open({ requests: 9, bytes: 1000 })
+  it("[CL27] cancelling a large request unblocks the requests behind it", () => {
+    const { endTurn, sent, pending, request } = open({ requests: 9, bytes: 1000 })
     const [first, large, last] = [900, 900, 50].map(
       (length) => request({ body: new Uint8Array(length) }).id
     )
-    assert.deepStrictEqual(left, [first])
+    assert.deepStrictEqual(sent, [first])
     pending.forget(large!)
     endTurn()
-    assert.deepStrictEqual(left, [first, last])
+    assert.deepStrictEqual(sent, [first, last])
   })
 
-  it("[CL27] a request that waits for room has not started when the connection breaks", () => {
+  it("[CL27] a queued request fails as not started when the connection closes", () => {
     const { ended, pending, request } = open({ requests: 1, bytes: 1000 })
     const requests = [request(), request()]
     pending.failAll()

@@ -5,7 +5,7 @@ import { RefusedNames } from "../../src/rpc/RefusedNames.ts"
 const at = (version: number, log = "log") => ({ log, version })
 
 describe("RefusedNames", () => {
-  it("[SE4] a node with an old copy takes one that was allowed since, and no other", () => {
+  it("[SE4] a node with a stale list accepts a refused node only if it was allowed since", () => {
     const names = new RefusedNames()
     names.own = () => at(7)
     names.set(new Map([["node/b", 5]]))
@@ -16,7 +16,7 @@ describe("RefusedNames", () => {
     assert.isFalse(names.has("node/c"))
   })
 
-  it("[SE4] a node says what it has seen only while its own copy does not refuse it", () => {
+  it("[SE4] a node sends `seen` only while its own list does not refuse it", () => {
     const names = new RefusedNames()
     assert.isUndefined(names.seenBy("b"))
     names.own = () => at(0, "")
@@ -27,22 +27,20 @@ describe("RefusedNames", () => {
     assert.isUndefined(names.seenBy("b"))
   })
 
-  it.effect(
-    "[SE4] who waits for a refusal hears of the one that is later than what it has seen",
-    () =>
-      Effect.gen(function* () {
-        const names = new RefusedNames()
-        names.own = () => at(7)
-        const waiting = yield* Effect.forkChild(names.until("node/b", at(6)), {
-          startImmediately: true
-        })
-        // An old entry, which a node applies again when it starts.
-        names.set(new Map([["node/b", 5]]))
-        yield* Effect.yieldNow
-        assert.isUndefined(waiting.pollUnsafe())
-        names.set(new Map([["node/b", 7]]))
-        yield* Effect.yieldNow
-        assert.isDefined(waiting.pollUnsafe())
+  it.effect("[SE4] `until` completes only for a refusal that is newer than `seen`", () =>
+    Effect.gen(function* () {
+      const names = new RefusedNames()
+      names.own = () => at(7)
+      const waiting = yield* Effect.forkChild(names.until("node/b", at(6)), {
+        startImmediately: true
       })
+      // An old entry, which a node applies again when it starts.
+      names.set(new Map([["node/b", 5]]))
+      yield* Effect.yieldNow
+      assert.isUndefined(waiting.pollUnsafe())
+      names.set(new Map([["node/b", 7]]))
+      yield* Effect.yieldNow
+      assert.isDefined(waiting.pollUnsafe())
+    })
   )
 })

@@ -15,54 +15,52 @@ import { ServiceLimits, Server } from "../../src/rpc/Server.ts"
 
 class One extends Service.make("One", { payload: Schema.Uint8Array, concurrency: 1 }) {}
 
-it.effect(
-  "[CL8] a request that is cancelled while its turn comes leaves its place to the next",
-  () =>
-    Effect.gen(function* () {
-      const gate = Deferred.makeUnsafe<void>()
-      const handled = One.toLayer((data) => (data.length > 0 ? Deferred.await(gate) : Exit.void))
-      const context = yield* Layer.build(
-        Server.layer(RpcGroup.make(One), "a").pipe(
-          Layer.provide([handled, Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto])
-        )
+it.effect("[CL8] a request that is cancelled just before it starts frees its slot", () =>
+  Effect.gen(function* () {
+    const gate = Deferred.makeUnsafe<void>()
+    const handled = One.toLayer((data) => (data.length > 0 ? Deferred.await(gate) : Exit.void))
+    const context = yield* Layer.build(
+      Server.layer(RpcGroup.make(One), "a").pipe(
+        Layer.provide([handled, Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto])
       )
-      yield* Effect.gen(function* () {
-        const server = yield* Server
-        yield* server.open
-        const answered: Array<string> = []
-        const ask = (name: string, size: number, then = () => {}) => {
-          const identity = { _tag: "Anonymous" } as const
-          const caller = { connection: 1, identity, isLocal: true }
-          const target = { service: "One", mode: "bytes" } as const
-          const head = {
-            target,
-            size,
-            remainingMs: 1e4,
-            log: "",
-            seen: 0,
-            idempotencyKey: undefined
-          }
-          const taken = server.arrive(caller, head, () => {
-            answered.push(name)
-            then()
-            return undefined
-          })
-          assert.isTrue("id" in taken)
-          const { id } = taken as { readonly id: number }
-          server.start(id, new Uint8Array(size))
-          return id
+    )
+    yield* Effect.gen(function* () {
+      const server = yield* Server
+      yield* server.open
+      const answered: Array<string> = []
+      const ask = (name: string, size: number, then = () => {}) => {
+        const identity = { _tag: "Anonymous" } as const
+        const caller = { connection: 1, identity, isLocal: true }
+        const target = { service: "One", mode: "bytes" } as const
+        const head = {
+          target,
+          size,
+          remainingMs: 1e4,
+          log: "",
+          seen: 0,
+          idempotencyKey: undefined
         }
-        ask("first", 1)
-        // Its answer makes the caller give up the next one.
-        ask("second", 0, () => server.cancel(third))
-        const third = ask("third", 0)
-        ask("fourth", 0)
-        yield* Deferred.succeed(gate, undefined)
-        yield* Effect.yieldNow
-        assert.include(answered, "fourth")
-        assert.strictEqual(server.requestStats().running, 0)
-      }).pipe(Effect.provide(context))
-    }).pipe(Effect.scoped)
+        const taken = server.arrive(caller, head, () => {
+          answered.push(name)
+          then()
+          return undefined
+        })
+        assert.isTrue("id" in taken)
+        const { id } = taken as { readonly id: number }
+        server.start(id, new Uint8Array(size))
+        return id
+      }
+      ask("first", 1)
+      // The reply to this request cancels the next request.
+      ask("second", 0, () => server.cancel(third))
+      const third = ask("third", 0)
+      ask("fourth", 0)
+      yield* Deferred.succeed(gate, undefined)
+      yield* Effect.yieldNow
+      assert.include(answered, "fourth")
+      assert.strictEqual(server.requestStats().running, 0)
+    }).pipe(Effect.provide(context))
+  }).pipe(Effect.scoped)
 )
 
 class Page extends Service.make("Page", {
@@ -73,7 +71,7 @@ class Page extends Service.make("Page", {
 }) {}
 
 it.effect(
-  "[LI7] clients that do not read hold a bounded amount, and keep no other client out",
+  "[LI7] clients that do not read replies use bounded memory, and block no other client",
   () => {
     const gate = Deferred.makeUnsafe<void>()
     const Router = Server.layer(RpcGroup.make(Page), "a").pipe(

@@ -20,7 +20,7 @@ const upload: Wire.RequestHead = {
   seen: 0
 }
 
-/** A session with a client, or a node, that says only what a test makes it say; and what was reported. */
+/** Serves a fake client or node that the test controls, and records the reports received. */
 const serve = Effect.fnUntraced(function* (node?: NodeId) {
   const started: Array<Uint8Array> = []
   const reports: Array<readonly [from: NodeId, about: NodeId]> = []
@@ -63,7 +63,7 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
 })
 
 describe("ServerConnection", () => {
-  it.effect("a connection that says nothing for 60 s is closed", () =>
+  it.effect("closes a connection that is idle for 60 s", () =>
     Effect.gen(function* () {
       const { session } = yield* serve()
       yield* TestClock.adjust("59 seconds")
@@ -73,7 +73,7 @@ describe("ServerConnection", () => {
     })
   )
 
-  it.effect("whatever it says begins the 60 s anew", () =>
+  it.effect("any frame resets the idle timeout", () =>
     Effect.gen(function* () {
       const { say, session } = yield* serve()
       for (let at = 0; at < 4; at++) {
@@ -88,7 +88,7 @@ describe("ServerConnection", () => {
   )
 
   it.effect.each([0, 1, 4463, 4465, 70_000])(
-    "[WI3] closes a client that sends %i bytes of the 4,464 that are left of its body",
+    "[WI3] disconnects a client that sends a chunk of %i bytes when 4,464 remain",
     (length) =>
       Effect.gen(function* () {
         const { say, session, started } = yield* serve()
@@ -106,12 +106,12 @@ describe("ServerConnection", () => {
         yield* send(2, new Uint8Array(length))
         yield* TestClock.adjust("1 millis")
         assert.isDefined(session.pollUnsafe())
-        assert.include((yield* Fiber.join(session)).message, "a part of another size")
+        assert.include((yield* Fiber.join(session)).message, "chunk has the wrong size")
         assert.lengthOf(started, 1)
       })
   )
 
-  it.effect("[CL4] takes reports from nodes, and closes a client that sends one", () =>
+  it.effect("[CL4] accepts reports from nodes, and disconnects a client that sends one", () =>
     Effect.gen(function* () {
       const { body, head } = Wire.encodeNode(reportOf("other"), 0)
       const frame = Uint8Array.from([...head, ...body])

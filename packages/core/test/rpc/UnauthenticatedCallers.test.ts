@@ -1,4 +1,4 @@
-/** What a node holds for callers before it knows them, and how many of them it takes. */
+/** Tests the limits on memory and connections for callers that are not authenticated. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -15,7 +15,7 @@ import { simulated } from "../simulated.ts"
 
 const frame = (length: number) => Uint8Array.from([0, 0, 0, length, ...Array(length).fill(1)])
 
-describe("callers that nobody knows yet", () => {
+describe("unauthenticated callers", () => {
   simulated("[SE9] a first frame over 4 KiB ends the connection before a byte of it is held", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
@@ -26,7 +26,7 @@ describe("callers that nobody knows yet", () => {
         const writeScope = yield* Scope.make()
         const { write } = yield* Scope.provide(socket.writer, writeScope)
         yield* write(new Uint8Array([0, length >>> 16, length >>> 8, length]))
-        // It ends without a word, though the rest of the frame never comes.
+        // The node closes the connection without a reply, and without waiting for the rest of the frame.
         const error = yield* Effect.flip(Effect.forever(pull))
         assert.strictEqual(error.reason._tag, "SocketCloseError")
         yield* Scope.close(writeScope, Exit.void)
@@ -34,7 +34,7 @@ describe("callers that nobody knows yet", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  it("[SE9] the small limit is that of one frame", () => {
+  it("[SE9] the size limit for the hello applies to one frame only", () => {
     const decoder = new Decoder(100)
     decoder.limitNext(10)
     assert.strictEqual(decoder.push(frame(11)).violation, 11)
@@ -44,7 +44,7 @@ describe("callers that nobody knows yet", () => {
     assert.strictEqual(next.push(frame(101)).violation, 101)
   })
 
-  it("[CL10] with a key 256 have shown none, and the last 64 places are for nodes", () => {
+  it("[CL10] with a cloud key, allows 256 anonymous clients and reserves 64 slots for nodes", () => {
     const room = new ConnectionQuota(4096)
     const shop = keyOf("shop")
     const enter = (proof: typeof shop, times: number) =>

@@ -10,7 +10,7 @@ const codec = Schema.fromJsonString(Schema.toCodecJson(UpdateInfo))
 const decode = Schema.decodeUnknownResult(Schema.toCodecJson(UpdateInfo))
 
 it.effect.prop(
-  "a report survives the way through JSON",
+  "a report survives a JSON round trip",
   { info: UpdateInfo },
   Effect.fnUntraced(function* ({ info }) {
     const text = yield* Schema.encodeEffect(codec)(info)
@@ -60,7 +60,7 @@ it("[CL25] a node with very many collections reports those that changed last", (
   assert.isFalse("collections" in UpdateInfo.withoutCollections(info))
 })
 
-it("a node with very many services still reports once all were called", () => {
+it("a report with very many services still fits after all have been called", () => {
   const services = Array.from({ length: 700 }, (_, at) => ({
     ...service(`orders.item${at}`),
     fingerprint: "f".repeat(16),

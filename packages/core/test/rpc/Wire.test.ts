@@ -12,7 +12,7 @@ const newest = Wire.headsOf(Handshake.protocol.max)
 const read = (head: Uint8Array, body: Uint8Array = new Uint8Array(), heads = newest) =>
   Result.getOrThrow(Wire.decode(heads, Bytes.concat([head, body])))
 
-/** As the wire keeps it: text becomes UTF-8, which has no lone surrogates. */
+/** Normalizes strings as the wire does: UTF-8 has no lone surrogates. */
 const kept = (value: unknown): unknown =>
   JSON.parse(
     JSON.stringify(value, (_, part: unknown) =>
@@ -21,7 +21,7 @@ const kept = (value: unknown): unknown =>
   )
 
 const someId = fc.nat(0xffffffff)
-/** Of a body that travels in up to four parts. */
+/** The size of a body with up to four chunks. */
 const someSize = fc.oneof(
   fc.integer({ min: 1, max: 3 * Wire.chunkBytes + 1 }),
   fc.constantFrom(1, Wire.chunkBytes, Wire.chunkBytes + 1, 2 * Wire.chunkBytes)
@@ -99,32 +99,35 @@ describe("Wire", () => {
     )
   })
 
-  it.each([1, 2])("[WI2] a head of protocol %i that is cut or flipped is no defect", (protocol) => {
-    const heads = Wire.headsOf(protocol)
-    const load = { inFlight: 0, queued: 0, meanMs: 0, log: "l", version: 0 }
-    const refusal = new Overloaded({ retryAfterMs: 50, reason: "queue" })
-    const frames = [
-      Wire.encodeRequest(heads, 1, {
-        target: { service: "Encrypt", mode: "bytes", params: ["a", "b"] },
-        size: 5,
-        remainingMs: 1000,
-        idempotencyKey: "k",
-        log: "l",
-        seen: 3
-      }),
-      Wire.encodeReply(heads, 1, { outcome: "refused", size: 0, load, refusal })
-    ]
-    for (const frame of frames) {
-      for (let at = 0; at < frame.length; at++) {
-        Wire.decode(heads, frame.subarray(0, at))
-        for (let bit = 0; bit < 8; bit++) {
-          const flipped = frame.slice()
-          flipped[at] = flipped[at]! ^ (1 << bit)
-          Wire.decode(heads, flipped)
+  it.each([1, 2])(
+    "[WI2] a truncated or corrupt head of protocol %i causes no defect",
+    (protocol) => {
+      const heads = Wire.headsOf(protocol)
+      const load = { inFlight: 0, queued: 0, meanMs: 0, log: "l", version: 0 }
+      const refusal = new Overloaded({ retryAfterMs: 50, reason: "queue" })
+      const frames = [
+        Wire.encodeRequest(heads, 1, {
+          target: { service: "Encrypt", mode: "bytes", params: ["a", "b"] },
+          size: 5,
+          remainingMs: 1000,
+          idempotencyKey: "k",
+          log: "l",
+          seen: 3
+        }),
+        Wire.encodeReply(heads, 1, { outcome: "refused", size: 0, load, refusal })
+      ]
+      for (const frame of frames) {
+        for (let at = 0; at < frame.length; at++) {
+          Wire.decode(heads, frame.subarray(0, at))
+          for (let bit = 0; bit < 8; bit++) {
+            const flipped = frame.slice()
+            flipped[at] = flipped[at]! ^ (1 << bit)
+            Wire.decode(heads, flipped)
+          }
         }
       }
     }
-  })
+  )
 
   it("[WI5] protocol 1 is what the first release writes, byte for byte", () => {
     const heads = Wire.headsOf(1)
@@ -153,7 +156,7 @@ describe("Wire", () => {
     assert.deepStrictEqual(frames.map(Hex.encode), ofFirstRelease)
   })
 
-  it("[WI5] heads of protocol 2 may grow: what is behind the known parts is left alone", () => {
+  it("[WI5] protocol 2 ignores unknown trailing fields in a head", () => {
     const load = { inFlight: 1, queued: 2, meanMs: 3, log: "l", version: 4 }
     const request = {
       target: { service: "Echo", mode: "compact" as const },
@@ -170,7 +173,7 @@ describe("Wire", () => {
       assert.deepStrictEqual(read(grown(frame)), read(frame))
   })
 
-  it("[WI3] a body in parts becomes whole again, and never more than was announced", () => {
+  it("[WI3] reassembles a chunked body, and never exceeds the announced size", () => {
     fc.assert(
       fc.property(someSize, (size) => {
         const body = Uint8Array.from({ length: size }, (_, at) => at % 251)
@@ -185,7 +188,7 @@ describe("Wire", () => {
     )
   })
 
-  it("[WI3] a part that no sender cuts is refused, and nothing of it is held", () => {
+  it("[WI3] rejects a chunk of the wrong size without storing it", () => {
     fc.assert(
       fc.property(someSize, fc.nat(), fc.nat(), (size, some, other) => {
         const body = new Uint8Array(size)
@@ -204,7 +207,7 @@ describe("Wire", () => {
     )
   })
 
-  it("a body travels in parts of 256 KiB", () => {
+  it("splits a body into chunks of 256 KiB", () => {
     const body = new Uint8Array(Wire.chunkBytes * 2 + 1)
     assert.deepStrictEqual(
       Wire.chunks(body, 0).map(({ length }) => length),

@@ -14,8 +14,8 @@ import { nodeId, reportOf, service } from "../cloud/support.ts"
 
 const always = () => true
 
-describe("a node that says nothing", () => {
-  it.effect("[CL26] is left after 3 s by what may be repeated, and hears of it", () =>
+describe("when a node is silent", () => {
+  it.effect("[CL26] a retryable request fails after 3 s, and the node gets an interrupt", () =>
     Effect.gen(function* () {
       const { heard, link } = yield* open
       const read = yield* request(link, always)
@@ -32,22 +32,20 @@ describe("a node that says nothing", () => {
     })
   )
 
-  it.effect(
-    "[CL26] is waited for by what must not be repeated, until the connection is closed",
-    () =>
-      Effect.gen(function* () {
-        const { link } = yield* open
-        const once = yield* request(link)
-        yield* request(link, always)
-        yield* TestClock.adjust("9 seconds")
-        assert.isUndefined(once.pollUnsafe())
-        yield* TestClock.adjust("7 seconds")
-        assert.deepInclude(yield* Effect.flip(Fiber.join(once)), { _tag: "RequestLost" })
-        yield* link.lost
-      })
+  it.effect("[CL26] a request that is not retryable waits until the connection closes", () =>
+    Effect.gen(function* () {
+      const { link } = yield* open
+      const once = yield* request(link)
+      yield* request(link, always)
+      yield* TestClock.adjust("9 seconds")
+      assert.isUndefined(once.pollUnsafe())
+      yield* TestClock.adjust("7 seconds")
+      assert.deepInclude(yield* Effect.flip(Fiber.join(once)), { _tag: "RequestLost" })
+      yield* link.lost
+    })
   )
 
-  it.effect("[CL26] is left by a request that it does not even read", () =>
+  it.effect("[CL26] a retryable request fails even if the node never reads it", () =>
     Effect.gen(function* () {
       const { link, silence } = yield* open
       silence.reads = false
@@ -58,7 +56,7 @@ describe("a node that says nothing", () => {
   )
 
   it.effect(
-    "[CL26] is not meant when it answers a probe within two seconds, however slow it is",
+    "[CL26] a slow request keeps waiting if the node answers a probe within two seconds",
     () =>
       Effect.gen(function* () {
         const { answer, heard, link } = yield* open
@@ -72,7 +70,7 @@ describe("a node that says nothing", () => {
       })
   )
 
-  it.effect("[CL26] is left by a call, which goes to another node", () =>
+  it.effect("[CL26] a call is retried on another node", () =>
     Effect.gen(function* () {
       const still = yield* speechless("still", 7401)
       const other = yield* speechless("other", 7402)
@@ -93,7 +91,7 @@ describe("a node that says nothing", () => {
     })
   )
 
-  it.effect("[CL26] is waited for by a call that has nowhere else to go", () =>
+  it.effect("[CL26] a call waits if there is no other node", () =>
     Effect.gen(function* () {
       const still = yield* speechless("still", 7401)
       const { call } = yield* startClient([7401], 1).pipe(
@@ -109,7 +107,7 @@ describe("a node that says nothing", () => {
     })
   )
 
-  it.effect("[CL26] costs nothing while nobody waits for it", () =>
+  it.effect("[CL26] no extra probes are sent while no request is pending", () =>
     Effect.gen(function* () {
       const { heard, link } = yield* open
       yield* Fiber.interrupt(yield* request(link, always))
@@ -119,14 +117,14 @@ describe("a node that says nothing", () => {
   )
 })
 
-/** A connection to a node that greets and reports itself, and then says only what a test makes it say. */
+/** A connection to a fake node that sends its hello and report, and then only the frames that the test sends. */
 const speechless = Effect.fnUntraced(function* (name: string, port: number) {
   const said = yield* Queue.unbounded<Uint8Array>()
   const heard: Array<string> = []
   const silence = { reads: true }
   let probe = 0
   const hear = (frame: Uint8Array) => {
-    // The first frame is the greeting.
+    // The first frame is the hello.
     if (frame[0] === 0x7b) return
     const message = Result.getOrThrow(Wire.decode(Wire.headsOf(2), frame))
     heard.push(message._tag)

@@ -4,7 +4,7 @@ import { PeerIdentity } from "../../src/rpc/Access.ts"
 import type { Answer, Endpoint } from "../../src/rpc/Endpoint.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
-/** What the endpoint answers to the request that the fiber works for. */
+/** Runs the endpoint for the fiber's current request, and returns the answer. */
 export const answerOf = Effect.fnUntraced(function* (
   { start }: Endpoint,
   target: Target,

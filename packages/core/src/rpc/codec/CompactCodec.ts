@@ -31,7 +31,7 @@ export interface Codec<E = Schema.SchemaError> {
 
 type Plain<Encoded> = Schema.Codec<unknown, Encoded>
 
-// An internal export of Effect. Same bytes as `toCodec`, without validating twice what the form proves.
+// An internal export of Effect. Produces the same bytes as `toCodec`, but skips redundant validation.
 const { toCodecDirect } = SchemaBinary as unknown as {
   readonly toCodecDirect?: (schema: Schema.Top) => Plain<Uint8Array>
 }
@@ -50,9 +50,9 @@ export const general = (schema: Schema.Top): Codec => {
 /**
  * The compact form, or `undefined` if the schema has an unsupported part.
  *
- * Supported are numbers, strings, booleans, `Uint8Array`, `Void`, literals, structs, records with string keys,
- * arrays, tuples, and unions whose members a value's type or one literal property tells apart; also classes
- * and other transformations whose encoded side is made of these.
+ * Supports numbers, strings, booleans, `Uint8Array`, `Void`, literals, structs, records with string keys,
+ * arrays, tuples, and unions that are discriminated by type or by one literal property. Also supports classes
+ * and other transformations whose encoded side consists of these.
  *
  * @category constructors
  * @since 0.1.0
@@ -77,7 +77,10 @@ export const compactWith = (schema: Schema.Top, objectCode: ObjectCode): Codec |
   }
 }
 
-/** Validates and writes in one pass. If that fails, the schema's own codec runs, for the error of the schema. */
+/**
+ * Validates and encodes in one pass. On failure, falls back to the schema's own codec, which has precise
+ * errors.
+ */
 const directCodec = (schema: Schema.Top, layout: Layout, direct: Layout): Codec => {
   const { decode, encode } = codecAround(schema, layout)
   return {

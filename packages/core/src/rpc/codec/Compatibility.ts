@@ -1,23 +1,24 @@
 /**
- * Compares the shape that a caller has of a service with the shape that a node has.
+ * Checks whether a caller's schemas for a service are compatible with a node's, by comparing their `Shape`s.
  *
- * One side writes each part, and the other reads it. The part fits if the reader takes every value that the
- * writer may write. The comparison is careful: where it cannot tell, it says that some values do not fit.
+ * One side writes each part (payload, input, result, error), and the other side reads it. A part is
+ * compatible if the reader accepts every value that the writer can produce. The check is conservative: when
+ * in doubt, it reports the severity `some`.
  */
 import { VersionMismatch } from "../RpcError.ts"
 import type { Check, Field, Shape, Type } from "./Shape.ts"
 
 /**
  * - `ignored`: the reader does not know the field, and drops it.
- * - `some`: a call fails if it has a value that the reader does not take.
- * - `all`: no call can succeed, so none starts.
+ * - `some`: the reader rejects some values, and calls with those values fail.
+ * - `all`: no call can succeed, so the client sends none.
  *
  * @category models
  */
 export type Severity = (typeof severities)[number]
 const severities = ["ignored", "some", "all"] as const
 
-/** `path`: as in `payload.items[].price`. `caller`, `node`: what each has there. @category models */
+/** `caller` and `node` describe each side's type at `path`, such as `payload.items[].price`. @category models */
 export interface Difference {
   readonly path: string
   readonly caller: string
@@ -31,11 +32,15 @@ export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> =
     return [{ path: "the kind", caller: caller.flow, node: node.flow, severity: "all" }]
   const [toNode, toCaller] = [new Comparison(caller, node), new Comparison(node, caller)]
   const sent = [...toNode.part("payload"), ...toNode.part("input")]
-  // A call need not fail.
-  const answered = [...toCaller.part("result"), ...toCaller.part("error").map(sometimes)]
+  // An incompatible error type affects only the calls that fail.
+  const answered = [...toCaller.part("result"), ...toCaller.part("error").map(capAtSome)]
   return [
-    ...sent.map(({ read, written, ...gap }) => ({ ...gap, caller: written, node: read })),
-    ...answered.map(({ read, written, ...gap }) => ({ ...gap, caller: read, node: written }))
+    ...sent.map(({ read, written, ...mismatch }) => ({ ...mismatch, caller: written, node: read })),
+    ...answered.map(({ read, written, ...mismatch }) => ({
+      ...mismatch,
+      caller: read,
+      node: written
+    }))
   ]
 }
 
@@ -45,7 +50,7 @@ export const schemaMismatch = (
   { caller, node, path }: Omit<Difference, "severity">,
   started = false
 ): VersionMismatch =>
-  // Cut, since they may repeat the caller's data, and have to fit into the head of a reply.
+  // Truncated, because the strings may quote the caller's data and must fit in the head of a reply.
   new VersionMismatch({
     what: `${path.slice(0, 1000)} of ${service}`,
     ours: caller.slice(0, 1000),
@@ -53,64 +58,73 @@ export const schemaMismatch = (
     ...(started && { started })
   })
 
-interface Gap extends Pick<Difference, "path" | "severity"> {
+interface Mismatch extends Pick<Difference, "path" | "severity"> {
   readonly written: string
   readonly read: string
 }
-type Gaps = ReadonlyArray<Gap>
+type Mismatches = ReadonlyArray<Mismatch>
 
-/** Of one type; the worst are kept. A type that is used in many places would repeat its gaps in each. */
-const gapsMax = 50
+/** Only the most severe mismatches of a type are kept, because they repeat wherever the type is used. */
+const mismatchesMax = 50
 
-const rank = ({ severity }: Gap) => severities.indexOf(severity)
-const worst = (gaps: Gaps) => Math.max(-1, ...gaps.map(rank))
-const isHopeless = (gaps: Gaps) => gaps.some(({ severity }) => severity === "all")
-const sometimes = (gap: Gap): Gap => (gap.severity === "all" ? { ...gap, severity: "some" } : gap)
-const under = (step: string, gaps: Gaps) => gaps.map((gap) => ({ ...gap, path: step + gap.path }))
+const rank = ({ severity }: Mismatch) => severities.indexOf(severity)
+const worst = (mismatches: Mismatches) => Math.max(-1, ...mismatches.map(rank))
+const alwaysFails = (mismatches: Mismatches) =>
+  mismatches.some(({ severity }) => severity === "all")
+const capAtSome = (mismatch: Mismatch): Mismatch =>
+  mismatch.severity === "all" ? { ...mismatch, severity: "some" } : mismatch
+const prefixPaths = (step: string, mismatches: Mismatches) =>
+  mismatches.map((mismatch) => ({ ...mismatch, path: step + mismatch.path }))
 
 class Comparison {
   readonly #writer: Shape
   readonly #reader: Shape
-  readonly #known = new Map<string, Gaps>()
+  readonly #known = new Map<string, Mismatches>()
 
   constructor(writer: Shape, reader: Shape) {
     this.#writer = writer
     this.#reader = reader
   }
 
-  part(name: "payload" | "input" | "result" | "error"): Gaps {
-    return under(name, this.#types(this.#writer[name], this.#reader[name]))
+  part(name: "payload" | "input" | "result" | "error"): Mismatches {
+    return prefixPaths(name, this.#types(this.#writer[name], this.#reader[name]))
   }
 
-  #types(written: number, read: number): Gaps {
+  #types(written: number, read: number): Mismatches {
     const pair = `${written} ${read}`
     if (!this.#known.has(pair)) {
-      // Inside itself, a recursive type has no further gaps.
+      // This placeholder ends the recursion for a type that contains itself.
       this.#known.set(pair, [])
-      const gaps = this.#unions(written, read).toSorted((one, other) => rank(other) - rank(one))
-      this.#known.set(pair, gaps.slice(0, gapsMax))
+      const mismatches = this.#unions(written, read).toSorted(
+        (one, other) => rank(other) - rank(one)
+      )
+      this.#known.set(pair, mismatches.slice(0, mismatchesMax))
     }
     return this.#known.get(pair)!
   }
 
-  /** Each member that is written is compared with the member that reads it best. */
-  #unions(written: number, read: number): Gaps {
+  /** Compares each member of the writer's union with the best matching member of the reader's union. */
+  #unions(written: number, read: number): Mismatches {
     const whole = { written: describe(this.#writer, written), read: describe(this.#reader, read) }
-    const here = { all: gapAt("all", whole), some: gapAt("some", whole) }
+    const here = { all: mismatchAt("all", whole), some: mismatchAt("some", whole) }
     const readers = membersOf(this.#reader, read)
     const each = membersOf(this.#writer, written).map(
       (member) =>
         readers
           .map((reader) => this.#members(member, reader, here))
           .toSorted((one, other) => worst(one) - worst(other))
-          .find((gaps) => gaps[0] !== here.all) ?? [here.all]
+          .find((mismatches) => mismatches[0] !== here.all) ?? [here.all]
     )
-    const gaps = each.flat()
-    if (each.every(isHopeless)) return [...new Set(gaps)]
-    return [...new Set(gaps.map((gap) => (gap === here.all ? here.some : sometimes(gap))))]
+    const mismatches = each.flat()
+    if (each.every(alwaysFails)) return [...new Set(mismatches)]
+    return [
+      ...new Set(
+        mismatches.map((mismatch) => (mismatch === here.all ? here.some : capAtSome(mismatch)))
+      )
+    ]
   }
 
-  #members(written: Type, read: Type, here: Record<"all" | "some", Gap>): Gaps {
+  #members(written: Type, read: Type, here: Record<"all" | "some", Mismatch>): Mismatches {
     if (read.kind === "void") return []
     if (read.kind === "unknown") return keptAsJson.includes(written.kind) ? [] : [here.some]
     if (written.kind === "unknown") return [here.some]
@@ -124,11 +138,11 @@ class Comparison {
     const both = (part: "decoded" | "keys") =>
       written[part] === undefined || read[part] === undefined
         ? []
-        : this.#types(written[part], read[part]).map(sometimes)
+        : this.#types(written[part], read[part]).map(capAtSome)
     return [
       ...(passes && isParsable ? [] : [here.some]),
       ...both("decoded"),
-      ...under("[key]", both("keys")),
+      ...prefixPaths("[key]", both("keys")),
       ...this.#inside(written, read)
     ]
   }
@@ -138,35 +152,37 @@ class Comparison {
     return tagsOf(this.#writer, written).some(([name, tag]) => (theirs.get(name) ?? tag) !== tag)
   }
 
-  #inside(written: Type, read: Type): Gaps {
+  #inside(written: Type, read: Type): Mismatches {
     const [writes, reads] = [fieldsOf(written), fieldsOf(read)]
     const [more, takesMore] = [restOf(written), restOf(read)]
     const isObject = read.kind === "object"
-    const gaps = Array.from(new Set([...writes.keys(), ...reads.keys()]), (name) => {
+    const mismatches = Array.from(new Set([...writes.keys(), ...reads.keys()]), (name) => {
       const inner = this.#field(writes.get(name) ?? more, reads.get(name) ?? takesMore, isObject)
-      if (isObject) return under(`.${name}`, inner)
+      if (isObject) return prefixPaths(`.${name}`, inner)
       // A declaration, such as an `Option`, may be empty.
-      return read.kind === "array" ? under(`[${name}]`, inner) : inner.map(sometimes)
+      return read.kind === "array" ? prefixPaths(`[${name}]`, inner) : inner.map(capAtSome)
     })
-    return [...gaps.flat(), ...under("[]", this.#field(more, takesMore, isObject))]
+    return [...mismatches.flat(), ...prefixPaths("[]", this.#field(more, takesMore, isObject))]
   }
 
-  #field(written: Field | undefined, read: Field | undefined, mayDrop: boolean): Gaps {
+  #field(written: Field | undefined, read: Field | undefined, mayDrop: boolean): Mismatches {
     const here = (severity: Severity) =>
-      gapAt(severity, {
+      mismatchAt(severity, {
         written: describeField(this.#writer, written),
         read: describeField(this.#reader, read)
       })
     if (written === undefined) return read?.isOptional === false ? [here("all")] : []
     if (read === undefined) return [here(mayDrop ? "ignored" : written.isOptional ? "some" : "all")]
-    const gaps = this.#types(written.type, read.type)
-    if (!written.isOptional) return gaps
-    if (read.isOptional) return gaps.map(sometimes)
-    return isHopeless(gaps) ? gaps : [here("some"), ...gaps.filter(({ path }) => path !== "")]
+    const mismatches = this.#types(written.type, read.type)
+    if (!written.isOptional) return mismatches
+    if (read.isOptional) return mismatches.map(capAtSome)
+    return alwaysFails(mismatches)
+      ? mismatches
+      : [here("some"), ...mismatches.filter(({ path }) => path !== "")]
   }
 }
 
-const gapAt = (severity: Severity, sides: Pick<Gap, "read" | "written">): Gap => ({
+const mismatchAt = (severity: Severity, sides: Pick<Mismatch, "read" | "written">): Mismatch => ({
   path: "",
   severity,
   ...sides
@@ -177,14 +193,14 @@ const fieldsOf = ({ fields = [] }: Type) => new Map(fields.map((field) => [field
 const restOf = ({ rest }: Type): Field | undefined =>
   rest === undefined ? undefined : { name: "", type: rest, isOptional: true }
 
-/** The fields that have one value, by which the members of a union are told apart. */
+/** The required literal fields, which discriminate the members of a union. */
 const tagsOf = ({ types }: Shape, { fields = [], kind }: Type) =>
   fields.flatMap(({ isOptional, name, type }) => {
     const literal = kind === "object" && !isOptional ? types[type]?.literal : undefined
     return literal === undefined ? [] : [[name, literal] as const]
   })
 
-/** The members of a union and of its unions, with the checks of these. Any other type is its own only member. */
+/** Flattens nested unions. Members inherit the checks of their unions. Any other type is a union of one. */
 const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
   const members: Array<Type> = []
   const found = new Map<number, ReadonlyArray<Check>>([[index, []]])
@@ -197,7 +213,7 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
   return members
 }
 
-/** Other values may arrive in another form where the reader leaves their type open. */
+/** The kinds that arrive unchanged if the reader's type is `unknown`. */
 const keptAsJson = ["unknown", "string", "number", "boolean", "null"]
 
 const implies = (own: Check, wanted: Check): boolean =>

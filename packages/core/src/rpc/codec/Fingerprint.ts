@@ -1,5 +1,5 @@
 /**
- * Names the shape of a service on the wire, so that two releases notice when it differs.
+ * Hashes the schemas of a service, so that a caller and a node can detect that their schemas differ.
  *
  * The fingerprint covers the encoded side of payload, success and error. Documentation and checks
  * that do not change the bytes do not change it. Two sides with the same fingerprint use the compact form;
@@ -37,6 +37,6 @@ const textOf = (schema: Schema.Top) =>
 
 const covered = (key: string, value: unknown): unknown => {
   if (key === "annotations" || key === "checks") return undefined
-  // JSON has no bigint, and `1n` is another literal than `1` and `"1"`.
+  // JSON has no bigint, and the literal `1n` must hash differently from `1` and `"1"`.
   return typeof value === "bigint" ? { bigint: String(value) } : value
 }

@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import { largeNumbers, roundingIssue, type Steps, syntaxIssue } from "./jsonDiagnostics.ts"
 
 /**
- * The bytes are not what the service takes. Nothing ran. `issue` names the path and the cause.
+ * The payload is invalid for the service, and the handler did not run. `issue` has the path and the cause.
  *
  * @category errors
  * @since 0.1.0
@@ -28,7 +28,7 @@ export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("Invali
  * @since 0.1.0
  */
 export interface Of<Payload, Success> {
-  /** Fails with a text that says what is wrong with `data` or `params`. */
+  /** Fails with a message that explains what is wrong with `data` or `params`. */
   readonly decode: (
     data: Uint8Array,
     params: ReadonlyArray<string>
@@ -41,7 +41,7 @@ export interface Of<Payload, Success> {
 export type ServiceBytes = Of<any, any>
 
 /**
- * Bytes as they are for a `Uint8Array` schema, nothing for `Void`, else JSON text.
+ * The default codec: raw bytes for a `Uint8Array` schema, no bytes for `Void`, and JSON otherwise.
  *
  * @category constructors
  * @since 0.1.0
@@ -73,7 +73,7 @@ const encoder = (schema: Schema.Top): ServiceBytes["encode"] => {
     })
 }
 
-// Without `fatal` bytes that are no text would arrive as other text.
+// Without `fatal`, invalid UTF-8 would be replaced silently.
 const utf8 = new TextDecoder("utf-8", { fatal: true })
 
 export const textOf = (data: Uint8Array): Effect.Effect<string, string> =>
@@ -102,7 +102,7 @@ const parse = (text: string): Effect.Effect<unknown, string> =>
 
 const roundingIn = (text: string, json: unknown) => finish(roundingIssue(text, largeNumbers(json)))
 
-/** Succeeds with `json`, unless one of its numbers differs from what `text` says. */
+/** Succeeds with `json`, unless parsing `text` rounded one of its integers. */
 const exact = (text: string, json: unknown): Effect.Effect<unknown, string> =>
   Effect.flatMap(roundingIn(text, json), (issue) =>
     issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
@@ -111,7 +111,7 @@ const exact = (text: string, json: unknown): Effect.Effect<unknown, string> =>
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parse(text), (json) => exact(text, json))
 
-/** Decodes JSON by `schema`. A number in a field that the schema drops may have any size. */
+/** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
 const decoderOf = (schema: Schema.Top) => {
   const codec = Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
   const decode = Schema.decodeEffect(codec)

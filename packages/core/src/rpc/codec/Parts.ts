@@ -1,6 +1,6 @@
 /**
- * Splits the schemas of a service into the parts that travel. A stream is no value: its items travel one
- * batch after the other, apart from the payload and the result.
+ * Splits the schemas of a service into the parts that are encoded separately. The items of a stream are sent
+ * in batches, apart from the payload and the result.
  */
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
@@ -11,40 +11,40 @@ import type * as SchemaAST from "effect/SchemaAST"
 
 /** @category models */
 export interface Parts {
-  /** Without the stream that the service takes. */
+  /** The payload without its input stream. */
   readonly payload: Schema.Top
-  /** `Void` if the service gives a stream. */
+  /** `Void` if the service returns a stream. */
   readonly success: Schema.Top
   readonly error: Schema.Top
-  /** An item of the stream that the service takes. */
+  /** An item of the input stream. */
   readonly input?: Schema.Top
-  /** The field of the payload that holds this stream. Absent: the stream is the payload. */
+  /** The payload field that holds the input stream. Absent if the stream is the whole payload. */
   readonly field?: string
-  /** An item of the stream that the service gives. */
+  /** An item of the output stream. */
   readonly output?: Schema.Top
-  /** `undefined`: the service takes one value, and gives one. */
+  /** `undefined` for a unary service. */
   readonly flow: Flow | undefined
 }
 
-/** In which directions a call streams. These texts are part of the protocol. @category models */
+/** The directions in which a call streams. These strings are part of the protocol. @category models */
 export type Flow = "a stream in" | "a stream out" | "a stream in and out"
 
 /** @category constructors */
-export const flowOf = (takes: boolean, gives: boolean): Flow | undefined => {
-  if (takes) return gives ? "a stream in and out" : "a stream in"
-  return gives ? "a stream out" : undefined
+export const flowOf = (hasInput: boolean, hasOutput: boolean): Flow | undefined => {
+  if (hasInput) return hasOutput ? "a stream in and out" : "a stream in"
+  return hasOutput ? "a stream out" : undefined
 }
 
-/** For messages. @category getters */
+/** Describes a flow in error messages and shapes. @category getters */
 export const describeFlow = (flow: string | undefined): string => flow ?? "no stream"
 
 /** @category getters */
 export const of = memoize((service: Rpc.AnyWithProps): Parts => {
-  const parts = { ...taken(service.payloadSchema), ...given(service) }
+  const parts = { ...requestParts(service.payloadSchema), ...replyParts(service) }
   return { ...parts, flow: flowOf("input" in parts, "output" in parts) }
 })
 
-const taken = (payload: Schema.Top): Pick<Parts, "field" | "input" | "payload"> => {
+const requestParts = (payload: Schema.Top): Pick<Parts, "field" | "input" | "payload"> => {
   if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
   const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }
   // A class, or a check of the whole struct, would need the stream inside the value.
@@ -55,18 +55,18 @@ const taken = (payload: Schema.Top): Pick<Parts, "field" | "input" | "payload"> 
   return { payload }
 }
 
-const given = ({ errorSchema: error, successSchema: success }: Rpc.AnyWithProps) => {
+const replyParts = ({ errorSchema: error, successSchema: success }: Rpc.AnyWithProps) => {
   if (!RpcSchema.isStreamSchema(success)) return { success, error }
   const either = error.ast._tag === "Never" ? success.error : Schema.Union([success.error, error])
   return { success: Schema.Void, error: either, output: success.success }
 }
 
-/** Whether this part of a schema leaves its values open, as `Schema.Unknown` does. They travel as JSON. */
-export const isOpen = ({ _tag }: { readonly _tag: unknown }): boolean =>
+/** Whether a schema node accepts values of any type, like `Schema.Unknown`. Such values are sent as JSON. */
+export const isUntyped = ({ _tag }: { readonly _tag: unknown }): boolean =>
   _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
 
 type Change = (part: SchemaAST.AST) => SchemaAST.AST
 
-/** The same schema of changed parts. `recur` is internal to Effect. */
-export const mapParts = (ast: SchemaAST.AST, change: Change): SchemaAST.AST =>
+/** Applies `change` to the direct children of `ast`. `recur` is internal to Effect. */
+export const mapChildren = (ast: SchemaAST.AST, change: Change): SchemaAST.AST =>
   (ast as { readonly recur?: (change: Change) => SchemaAST.AST }).recur?.(change) ?? ast

@@ -1,8 +1,9 @@
 /**
- * Turns typed calls into the bodies of requests, and back.
+ * The client's codec for typed calls: encodes payloads and decodes replies.
  *
- * A call leaves in the compact form. A node with other schemas refuses it, and sends its shape along. From
- * then on, calls of the service on that connection have the tolerant form, or fail here if none could succeed.
+ * The client first sends the compact form. If the node's schemas differ, the node rejects the request and
+ * returns its `Shape`. From then on, calls to that service on that connection use the tolerant form, or fail
+ * locally if the schemas are incompatible for all values.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -25,58 +26,60 @@ import * as Shape from "./Shape.ts"
 
 export type Unfit = InvalidPayload | VersionMismatch
 
-/** A body in one of its forms, and what its request begins with. */
+/** An encoded request body, with the target for its head and the matching codecs. */
 export interface Form {
   readonly target: Target
   readonly body: Uint8Array
   readonly codecs: Codecs
 }
 
-/** For the rest of a call, which has the form of its request. */
+/** The codecs for the reply and the stream items, which use the same encoding as the request. */
 export interface Codecs {
-  /** Gives the result, or fails with the error of the service. */
+  /** Returns the result, or fails with the service's typed error. */
   readonly decode: (reply: Reply) => Effect.Effect<unknown, unknown>
   readonly input?: Encoder<Unfit> | undefined
   readonly output?: Decoder<Unfit> | undefined
 }
 
+/** The client's codec for one service. */
 export interface Typed {
   readonly repeat: Repeat
-  /** See `Request`. */
+  /** See `ClientConnection.Request`. */
   readonly isLoad: boolean
   readonly flow: Parts.Flow | undefined
-  /** In the form that `to` takes. Default: the compact one. */
+  /** Encodes the payload in the form that `to` accepts. Without `to`, uses the compact form. */
   readonly encode: (payload: unknown, to?: ClientConnection) => Effect.Effect<Form, Unfit>
   readonly takesCompact: (to: ClientConnection) => boolean
-  /** Notes the shape that came with a refusal. Returns whether the request is to be encoded again. */
+  /** Records the node's shape from a `VersionMismatch` reply. Returns true if the request must be re-encoded. */
   readonly learn: (to: ClientConnection, refused: Form, reply: Reply) => boolean
 }
 
 const cache = new WeakMap<Service.Any, Typed>()
 
-/** Made once for each service. */
+/** Returns the cached codec of a service. */
 export const of = (service: Service.Any): Typed => {
   const known = cache.get(service)
   if (known !== undefined) return known
   if (!Schema.isSchema(service?.payloadSchema))
     throw new TypeError(
-      `call takes a service, as in class Shout extends Service.make("Shout", { ... }) {}; by its name it is called with sendData`
+      `call takes a service, as in class Shout extends Service.make("Shout", { ... }) {}; to call a service by name, send the request with sendData`
     )
   const { always, repeat, waits } = Service.optionsOf(service)
   const { flow } = Parts.of(service)
-  /** The connections to nodes with other schemas, and why no call can succeed there. */
-  const others = new WeakMap<ClientConnection, Difference | undefined>()
+  /** Connections to nodes whose schemas differ. The value is set if a difference rules out every call. */
+  const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
   const encoders: Partial<Record<TypedMode, ReturnType<typeof encoder>>> = {}
   const modeFor = (to: ClientConnection) =>
-    to.protocol === 1 ? "typed" : others.has(to) ? "tolerant" : "compact"
+    to.protocol === 1 ? "typed" : mismatched.has(to) ? "tolerant" : "compact"
   const made: Typed = {
     repeat,
     flow,
     isLoad: !always && !waits && flow === undefined,
     takesCompact: (to) => modeFor(to) === "compact",
     encode: (payload, to) => {
-      const obstacle = to && others.get(to)
-      if (obstacle !== undefined) return Effect.fail(schemaMismatch(service._tag, obstacle))
+      const incompatibility = to && mismatched.get(to)
+      if (incompatibility !== undefined)
+        return Effect.fail(schemaMismatch(service._tag, incompatibility))
       const mode = to === undefined ? "compact" : modeFor(to)
       return (encoders[mode] ??= encoder(service, mode))(payload)
     },
@@ -84,7 +87,8 @@ export const of = (service: Service.Any): Typed => {
       // A node of an earlier release sends no shape, and does not know the tolerant form.
       const hasShape = head.refusal?._tag === "VersionMismatch" && body.length > 0
       if (!hasShape || target.mode !== "compact") return false
-      if (!others.has(to)) others.set(to, Option.getOrUndefined(obstacleOf(service, body)))
+      if (!mismatched.has(to))
+        mismatched.set(to, Option.getOrUndefined(findIncompatibility(service, body)))
       return true
     }
   }
@@ -92,16 +96,16 @@ export const of = (service: Service.Any): Typed => {
   return made
 }
 
-/** Another peer may send any shape. One that is too large or too deep is left to the check of each value. */
+/** A peer's shape is untrusted. If it is too large or too deep to compare, only the values are validated. */
 const shapeBytesMax = 128 * 1024
 
-const obstacleOf = (service: Service.Any, shape: Uint8Array) =>
+const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
   (shape.length > shapeBytesMax ? Option.none() : Shape.decode(shape)).pipe(
     Option.flatMap((theirs) => Option.liftThrowable(compare)(Shape.of(service), theirs)),
     Option.flatMapNullishOr((all) => all.find(({ severity }) => severity === "all"))
   )
 
-/** With equal fingerprints too an answer may not fit: they do not cover checks. */
+/** A reply can fail to decode even with equal fingerprints, because fingerprints do not cover checks. */
 const unreadable = ({ _tag }: Service.Any, part: string, error: Unreadable) => {
   const { path, read: caller } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
   const node = error._tag === "ValueMismatch" ? error.written : "another value"
@@ -115,29 +119,29 @@ const encoder = (service: Service.Any, mode: TypedMode) => {
   const target: Target = { service: service._tag, mode, ...(fingerprint && { fingerprint }) }
   const invalid = ({ message: issue }: Unreadable) =>
     new InvalidPayload({ service: service._tag, issue })
-  const fitting = <A>(effect: Effect.Effect<A, Unreadable>) =>
+  const orInvalidPayload = <A>(effect: Effect.Effect<A, Unreadable>) =>
     isDone(effect) ? effect : Effect.mapError(effect, invalid)
-  const reading = <A>(part: string, effect: Effect.Effect<A, Unreadable>) =>
+  const orVersionMismatch = <A>(part: string, effect: Effect.Effect<A, Unreadable>) =>
     isDone(effect) ? effect : Effect.mapError(effect, (error) => unreadable(service, part, error))
-  /** Refuses what would arrive in part only. */
-  const careful = <A>(
+  /** Wraps `encode` to reject values that would lose data in JSON. */
+  const lossless = <A>(
     encode: (value: A) => Effect.Effect<Uint8Array, Unreadable>,
     of: Schema.Top
   ) => {
     const check = checkOf(of)
     return check === nothingLost
-      ? (value: A) => fitting(encode(value))
-      : (value: A) => fitting(Effect.flatMapEager(check(value), () => encode(value)))
+      ? (value: A) => orInvalidPayload(encode(value))
+      : (value: A) => orInvalidPayload(Effect.flatMapEager(check(value), () => encode(value)))
   }
   const codecs: Codecs = {
     decode: ({ body, head }) =>
       head.outcome === "success"
-        ? reading("result", success.decode(body))
-        : Effect.flatMap(reading("error", failure.decode(body)), Effect.fail),
-    input: input && { ...input, encode: careful(input.encode, Schema.Array(parts.input!)) },
-    output: output && { decode: (batch) => reading("result", output.decode(batch)) }
+        ? orVersionMismatch("result", success.decode(body))
+        : Effect.flatMap(orVersionMismatch("error", failure.decode(body)), Effect.fail),
+    input: input && { ...input, encode: lossless(input.encode, Schema.Array(parts.input!)) },
+    output: output && { decode: (batch) => orVersionMismatch("result", output.decode(batch)) }
   }
-  const encode = careful(payload.encode, parts.payload)
+  const encode = lossless(payload.encode, parts.payload)
   return (value: unknown): Effect.Effect<Form, Unfit> => {
     const body = encode(value)
     return isDone(body)

@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Parts from "./Parts.ts"
 
-/** A place in `Shape.types`, so that a type can contain itself. */
+/** An index into `Shape.types`. The indirection allows recursive types. */
 const Index = Schema.Natural
 
 /** A check. `bounds`: its limits by name, such as `minimum` and `maxLength`. */
@@ -44,7 +44,7 @@ const Type = Schema.Struct({
 /** @category models */
 export type Type = typeof Type.Type
 
-/** `result`: the value that the service gives, or an item of its stream. @category schemas */
+/** `result` is the service's success value, or an item of its output stream. @category schemas */
 export const Shape = Schema.Struct({
   flow: Schema.String,
   payload: Index,
@@ -154,7 +154,7 @@ const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
 const literalOf = (value: SchemaAST.LiteralValue) =>
   typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
 
-/** What Effect says of its own declarations and checks. */
+/** The metadata that Effect attaches to its built-in declarations and checks. */
 const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =>
   (annotations?.["representation"] ?? {}) as { readonly id?: string; readonly payload?: object }
 

@@ -1,9 +1,11 @@
 /**
  * Encodes typed bodies for a reader whose schema differs from that of the writer.
  *
- * Every value travels with its type, and every field with its name, so the bytes are read without a schema.
- * The reader then decodes the value with its own. The general form would not do: it cannot read a type that
- * became a union, and drops members of a union that it does not know. JSON would turn `undefined` into `null`.
+ * The encoding is self-describing: it includes the type of every value and the name of every field. The
+ * reader parses the bytes without a schema, then decodes the value with its own schema.
+ *
+ * `SchemaBinary` of the service's schema is not enough: it cannot read a type that became a union, and drops
+ * unknown union members. JSON would turn `undefined` into `null`.
  */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -13,7 +15,7 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import { declaredAs } from "./Shape.ts"
 import { type Codec, general } from "./CompactCodec.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
-import { isOpen, mapParts } from "./Parts.ts"
+import { isUntyped, mapChildren } from "./Parts.ts"
 
 const Value: Schema.Codec<unknown> = Schema.Union([
   Schema.Undefined,
@@ -31,7 +33,7 @@ const Value: Schema.Codec<unknown> = Schema.Union([
   )
 ])
 
-/** `part`: how the paths of misfits begin. @category constructors */
+/** `part` is the first segment of the path in errors, such as `payload`. @category constructors */
 export const tolerant = (
   schema: Schema.Top,
   part: string
@@ -55,13 +57,13 @@ const asValue = (ast: SchemaAST.AST): Schema.Codec<unknown> =>
   schemaOf(lowered(SchemaAST.toEncoded(ast))).pipe(Schema.decodeTo(schemaOf(ast)))
 
 const lowered: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: SchemaAST.AST) => {
-  if (isOpen(ast)) return schemaOf(ast).pipe(Schema.encode(throughJson)).ast
+  if (isUntyped(ast)) return schemaOf(ast).pipe(Schema.encode(throughJson)).ast
   if (ast._tag === "Declaration") return declared(ast)
   const isSymbol = ast._tag === "Symbol" || ast._tag === "UniqueSymbol"
-  return isSymbol ? Schema.toCodecJson(schemaOf(ast)).ast : mapParts(ast, lowered)
+  return isSymbol ? Schema.toCodecJson(schemaOf(ast)).ast : mapChildren(ast, lowered)
 })
 
-/** A declaration says itself how it is serialized. The values inside it keep their types. */
+/** Serializes a declaration as its annotations specify. Nested values keep their types. */
 const declared = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   const name = declaredAs(ast)
   if (name === "Date" || name === "Uint8Array") return ast
@@ -70,7 +72,7 @@ const declared = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   const parameters = ast.typeParameters.map(schemaOf)
   const link = toCodecJson?.(parameters) ?? toCodec?.(parameters)
   if (link === undefined) return ast
-  // Under a key, so that a union tells a URL from a string.
+  // Wrap the value in an object, so that a union can distinguish a URL from a string.
   const key = `@${name}`
   const marked = Schema.Struct({ [key]: asValue(link.to) }).pipe(
     Schema.decodeTo(Schema.Unknown, {

@@ -1,10 +1,15 @@
-/** Says where a value does not fit the schema of its reader. */
+/** Describes where and how a received value fails to match the reader's schema. */
 import * as Data from "effect/Data"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 
-/** The reader's schema does not take the value that was written at `path`. @category errors */
+/**
+ * The reader's schema rejects the value at `path`. `written` describes the value, and `read` the expected
+ * type.
+ *
+ * @category errors
+ */
 export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
   readonly path: string
   readonly written: string
@@ -13,7 +18,7 @@ export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
 
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
 
-/** `part`: how the path begins. `whole`: the value that was read, as far as it is known. */
+/** `part` is the first segment of the path. `whole` is the received value, if available. */
 export const mismatchOf = (
   part: string,
   { issue }: Schema.SchemaError,
@@ -34,7 +39,7 @@ export const mismatchOf = (
   return new ValueMismatch({ path: part + steps.join(""), written: describe(value, read), read })
 }
 
-/** A text may be a secret. It is shown only where the reader wants one of a few literals. */
+/** A string may be a secret, so it is quoted only if the reader expects one of a few literals. */
 const describe = (value: unknown, read: string): string => {
   if (value === undefined) return "nothing"
   if (typeof value === "string") return read.startsWith('"') ? JSON.stringify(value) : "string"

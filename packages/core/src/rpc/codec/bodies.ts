@@ -1,6 +1,4 @@
-/**
- * The codecs of a service, for each form in which its typed bodies travel. Made once for each service.
- */
+/** Builds and caches the body codecs of a service, for each typed encoding. Client and server both use them. */
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
@@ -16,7 +14,7 @@ import { tolerant } from "./TolerantCodec.ts"
 export type Unreadable = Schema.SchemaError | ValueMismatch
 type Items = Encoder<Schema.SchemaError> & Decoder<Unreadable>
 
-/** What the two sides of a service send each other. See `Parts`. */
+/** One codec for each of the service's `Parts`. */
 export interface Bodies {
   readonly payload: Codec<Unreadable>
   readonly success: Codec<Unreadable>
@@ -51,7 +49,7 @@ const batched = (codec: CodecOf) =>
 export const bodiesOf: Record<TypedMode, (service: Service.Any) => Bodies> = {
   typed: batched(general),
   compact: batched((schema) => compact(schema) ?? general(schema)),
-  // One item in a batch: the reader gets all items before one that does not fit.
+  // One item per batch, so that the reader gets every item before the first mismatch.
   tolerant: bodies(tolerant, (item, part) => singly(tolerant(item, part)))
 }
 

@@ -1,7 +1,7 @@
 /**
  * Writes and reads the primitives of the compact form.
  *
- * The first byte of a number says what it is:
+ * The first byte of a number selects its encoding:
  *
  * | first byte | number                      |
  * | ---------- | --------------------------- |
@@ -10,26 +10,27 @@
  * | 254        | signed, the next 32 bits    |
  * | 255        | a float, the next 64 bits   |
  *
- * Lengths and counts are numbers too. All is big-endian.
+ * Lengths and counts use the same encoding. All numbers are big-endian.
  *
- * A string is its length in UTF-16 units. Its characters stand behind all values, in blocks of UTF-8 that many
- * strings share: one call of the platform's encoder for a block costs little more than one for a string. The
- * first block is the last, and each has its length in bytes behind it: as above, but with the first byte last.
+ * A string is written as its length in UTF-16 units. Its characters follow after all values, in UTF-8 blocks
+ * that many strings share, because encoding a block costs little more than encoding one string. The reader
+ * reads blocks from the end of the message: they are stored in reverse order, and each is followed by its
+ * byte length, encoded as above but with the first byte last.
  */
 
-const isWord = 253
-const isInteger = 254
-const isFloat = 255
+const uint16Tag = 253
+const int32Tag = 254
+const floatTag = 255
 
 /** Up to these lengths, a loop over the characters is faster than a call of the platform's encoder. */
 const writtenByLoop = 32
 const readByLoop = 20
 /**
- * Strings share a block of this many units. V8 reads them as parts of it: who keeps one string of a large
- * message keeps its block in memory, not the message.
+ * The maximum size of a shared block, in UTF-16 units. V8 represents decoded strings as slices of their
+ * block, so retaining one string retains one block instead of the whole message.
  */
 const sharedLength = 1024
-/** Longer blocks are encoded apart: reserving three bytes for each character would waste memory. */
+/** Longer blocks are encoded into a temporary array: reserving three bytes per character would waste memory. */
 const longLength = 4096
 
 /**
@@ -51,7 +52,7 @@ const utf8Slice = (
   }
 ).Buffer?.prototype.utf8Slice
 
-// One error for all: the codec catches it, and a stack trace would cost microseconds.
+// One shared instance: the codec always catches it, and a stack trace would cost microseconds.
 const mismatch = new Error("mismatch between schema and value or bytes")
 
 /** Ends writing or reading: the value or the bytes do not match the schema. */
@@ -59,15 +60,18 @@ export const fail = (): never => {
   throw mismatch
 }
 
-/** Of a character of two units. In one block with its first half, two strings would become a valid one. */
-const isSecondHalf = (unit: number): boolean => (unit & 0xfc00) === 0xdc00
+/**
+ * A string that starts with a low surrogate needs a new block, or it could pair with the previous string's
+ * end.
+ */
+const isLowSurrogate = (unit: number): boolean => (unit & 0xfc00) === 0xdc00
 
 export class Writer {
   #bytes = new Uint8Array(0)
   #view = new DataView(this.#bytes.buffer)
   #start = 0
   #at = 0
-  /** Characters that stand behind the values, and full blocks of them. */
+  /** The current block of characters, and the full blocks. `take` writes them after the values. */
   #block = ""
   #blocks: Array<string> = []
 
@@ -85,18 +89,18 @@ export class Writer {
     const at = this.#reserve(9)
     const integer = value | 0
     if (integer !== value || (integer === 0 && Object.is(value, -0))) {
-      this.#bytes[at] = isFloat
+      this.#bytes[at] = floatTag
       this.#view.setFloat64(at + 1, value)
       this.#at = at + 9
-    } else if (integer >= 0 && integer < isWord) {
+    } else if (integer >= 0 && integer < uint16Tag) {
       this.#bytes[at] = integer
       this.#at = at + 1
     } else if (integer >= 0 && integer <= 0xffff) {
-      this.#bytes[at] = isWord
+      this.#bytes[at] = uint16Tag
       this.#view.setUint16(at + 1, integer)
       this.#at = at + 3
     } else {
-      this.#bytes[at] = isInteger
+      this.#bytes[at] = int32Tag
       this.#view.setInt32(at + 1, integer)
       this.#at = at + 5
     }
@@ -104,10 +108,10 @@ export class Writer {
 
   text(value: string): void {
     this.number(value.length)
-    // `take` writes the blocks only if characters stand in the last one.
+    // `take` writes the blocks only if the current block is not empty.
     if (value.length === 0) return
     const begun = this.#block.length
-    if (begun > 0 && (begun + value.length > sharedLength || isSecondHalf(value.charCodeAt(0)))) {
+    if (begun > 0 && (begun + value.length > sharedLength || isLowSurrogate(value.charCodeAt(0)))) {
       this.#blocks.push(this.#block)
       this.#block = value
     } else this.#block += value
@@ -168,16 +172,16 @@ export class Writer {
 
   #endBlock(from: number, length: number): void {
     const to = from + length
-    if (length < isWord) {
+    if (length < uint16Tag) {
       this.#bytes[to] = length
       this.#at = to + 1
     } else if (length <= 0xffff) {
       this.#view.setUint16(to, length)
-      this.#bytes[to + 2] = isWord
+      this.#bytes[to + 2] = uint16Tag
       this.#at = to + 3
     } else {
       this.#view.setUint32(to, length)
-      this.#bytes[to + 4] = isInteger
+      this.#bytes[to + 4] = int32Tag
       this.#at = to + 5
     }
   }
@@ -206,7 +210,7 @@ export class Writer {
   }
 }
 
-/** Puts floats together: a view of each message would cost more than reading one. */
+/** Scratch space for floats. Creating a `DataView` per message would cost more than copying the bytes. */
 const float = new DataView(new ArrayBuffer(8))
 
 const integerAt = (bytes: Uint8Array, at: number): number =>
@@ -215,7 +219,7 @@ const integerAt = (bytes: Uint8Array, at: number): number =>
 export class Reader {
   readonly #bytes: Uint8Array
   #at = 0
-  /** Where the blocks begin that were not read yet. */
+  /** The end of the unread bytes. Moves backward as blocks are read. */
   #end: number
   #block = ""
   #blockAt = 0
@@ -236,13 +240,13 @@ export class Reader {
 
   number(): number {
     const first = this.byte()
-    if (first < isWord) return first
+    if (first < uint16Tag) return first
     const bytes = this.#bytes
-    if (first === isWord) {
+    if (first === uint16Tag) {
       const at = this.#take(2)
       return (bytes[at]! << 8) | bytes[at + 1]!
     }
-    if (first === isInteger) return integerAt(bytes, this.#take(4))
+    if (first === int32Tag) return integerAt(bytes, this.#take(4))
     const at = this.#take(8)
     float.setInt32(0, integerAt(bytes, at))
     float.setInt32(4, integerAt(bytes, at + 4))
@@ -269,7 +273,7 @@ export class Reader {
     return this.#block.slice(from, to)
   }
 
-  /** Returns a copy, also of a `Buffer`, whose own `slice` would share the memory. */
+  /** Returns a copy. Avoids `slice`, which shares memory if the input is a `Buffer`. */
   binary(): Uint8Array {
     const length = this.count()
     const from = this.#take(length)
@@ -294,17 +298,17 @@ export class Reader {
       : utf8Slice.call(bytes, from, to)
   }
 
-  /** Moves the end before the last block, and returns where that block ends. */
+  /** Moves `#end` to the start of the last unread block, and returns the block's end offset. */
   #takeBlockLength(): number {
     const bytes = this.#bytes
     const last = this.#end - 1
     const tag = last < this.#at ? fail() : bytes[last]!
-    const to = last - (tag < isWord ? 0 : tag === isWord ? 2 : 4)
+    const to = last - (tag < uint16Tag ? 0 : tag === uint16Tag ? 2 : 4)
     if (to < this.#at) return fail()
     const length =
-      tag < isWord
+      tag < uint16Tag
         ? tag
-        : tag === isWord
+        : tag === uint16Tag
           ? (bytes[to]! << 8) | bytes[to + 1]!
           : integerAt(bytes, to) >>> 0
     if (length > to - this.#at) return fail()

@@ -14,8 +14,8 @@ import * as UnionSelector from "./unionSelector.ts"
 export interface Options {
   readonly objectCode: ObjectCode
   /**
-   * `ignored`: the layout of an encoded side, whose values were validated before. `included`: the same layout,
-   * which also validates as the schema does; `undefined` if the schema transforms values.
+   * - `ignored`: the layout skips checks. For encoded values that were already validated.
+   * - `included`: the layout also runs the schema's checks. Not supported if the schema transforms values.
    */
   readonly checks: "ignored" | "included"
 }
@@ -124,7 +124,7 @@ const recordOf = (ast: SchemaAST.Objects, options: Options): Layout | undefined 
 }
 
 const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => {
-  // What an inner union checks or transforms would be lost with the group.
+  // Flattening would lose the checks and transformations of a nested union.
   if (options.checks === "included" && ast.types.some(isRefinedUnion)) return undefined
   const members = UnionSelector.membersOf(ast)
   if (members === undefined) return undefined
@@ -136,12 +136,12 @@ const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => 
   if (plain.length === 0 || layouts === undefined || select === undefined) return undefined
   const rest = layouts.values()
   return Layouts.union(
-    members.map((member) => (isClass(member) ? Layouts.elsewhere : rest.next().value!)),
+    members.map((member) => (isClass(member) ? Layouts.fallback : rest.next().value!)),
     select
   )
 }
 
-/** A class whose instances are told from other members as their encoded side is: by the same literals. */
+/** Whether `ast` is a class. A union discriminates its instances by the literals of its encoded struct. */
 const isClass = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Declaration" &&
   ast.encoding !== undefined &&

@@ -1,8 +1,8 @@
 /**
- * Finds what a value would lose on its way. What a schema leaves open, as `Schema.Unknown` does, travels as
- * JSON, which keeps nothing of a `Map`, and does not say so.
+ * Detects data that JSON encoding would drop silently. Untyped parts of a schema, such as `Schema.Unknown`,
+ * are sent as JSON, where a `Map` becomes `{}`.
  *
- * What JSON only writes in another way is not lost: a `Date` arrives as its text, an instance as its fields.
+ * A change of representation is not a loss: a `Date` arrives as a string, and an instance as its fields.
  */
 import { isDate } from "@distri/store/value/Compare"
 import * as Effect from "effect/Effect"
@@ -12,17 +12,17 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { compact } from "./CompactCodec.ts"
 import { isDone } from "./bodies.ts"
-import { isOpen, mapParts } from "./Parts.ts"
+import { isUntyped, mapChildren } from "./Parts.ts"
 
-/** Fails with the path of what would be lost, and says what to send in its place. */
+/** Fails with the path of the data that would be lost, and suggests what to send instead. */
 export type Check = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>
 
-/** The check of a schema that leaves nothing open. */
+/** The check for a schema without untyped parts. */
 export const nothingLost: Check = () => Exit.void
 
 export const checkOf = (schema: Schema.Top): Check => {
   const encoded = Schema.toEncoded(schema)
-  if (compact(schema) !== undefined || !hasOpenPart(encoded)) return nothingLost
+  if (compact(schema) !== undefined || !hasUntypedPart(encoded)) return nothingLost
   const encode = Schema.encodeUnknownEffect(schema as unknown as Schema.Codec<unknown>)
   const check = Schema.decodeUnknownEffect(
     Schema.make<Schema.Codec<unknown>>(withChecks(encoded.ast))
@@ -31,45 +31,48 @@ export const checkOf = (schema: Schema.Top): Check => {
     const parts = encode(value)
     return isDone(parts)
       ? check(parts.value)
-      : // What the schema does not allow is told where it is sent.
+      : // The encoder reports schema violations later.
         Effect.matchEffect(parts, { onSuccess: check, onFailure: () => Exit.void })
   }
 }
 
-const hasOpenPart = (schema: Schema.Top): boolean => {
+const hasUntypedPart = (schema: Schema.Top): boolean => {
   let found = false
   JSON.stringify(Schema.toRepresentation(schema), (key, value: unknown) => {
-    found ||= key === "_tag" && isOpen({ _tag: value })
+    found ||= key === "_tag" && isUntyped({ _tag: value })
     return typeof value === "bigint" ? undefined : value
   })
   return found
 }
 
 const withChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
-  isOpen(ast)
+  isUntyped(ast)
     ? Schema.make<typeof Schema.Unknown>(ast as never).check(keptByJson).ast
-    : mapParts(ast, withChecks)
+    : mapChildren(ast, withChecks)
 
 type Path = ReadonlyArray<string | number>
 
 const keptByJson = Schema.makeFilter((value: unknown) => lossIn(value, [], []))
 
-/** `above`: the objects that hold `value`. A cycle has no JSON at all, and is refused as such. */
+/**
+ * `ancestors` are the objects that contain `value`. Cycles are skipped here, because the encoder rejects
+ * them.
+ */
 const lossIn = (
   value: unknown,
   path: Path,
-  above: ReadonlyArray<unknown>
+  ancestors: ReadonlyArray<unknown>
 ): { readonly path: Path; readonly issue: string } | undefined => {
-  if (above.includes(value)) return undefined
-  const within = [...above, value]
+  if (ancestors.includes(value)) return undefined
+  const within = [...ancestors, value]
   if (isDate(value) && Number.isNaN(value.getTime()))
     return { path, issue: "JSON would lose a date that is not valid; send null" }
   if (Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function")
     return lossIn(value.toJSON(), path, within)
-  const cure = cureOf(value)
-  if (cure !== undefined) return { path, issue: `JSON would lose ${cure}` }
+  const advice = adviceFor(value)
+  if (advice !== undefined) return { path, issue: `JSON would lose ${advice}` }
   if (typeof value !== "object" || value === null) return undefined
-  // A hole of an array is `undefined` too. In an object that is as good as absent.
+  // JSON turns `undefined` and holes in an array into `null`. An `undefined` property counts as absent.
   const members = Array.isArray(value)
     ? Array.from(value).entries()
     : Object.entries(value).filter(([, member]) => member !== undefined)
@@ -80,34 +83,34 @@ const lossIn = (
   return undefined
 }
 
-/** What is lost of `value` itself, and what to do about it. */
-const cureOf = (value: unknown): string | undefined => {
+/** If JSON cannot represent `value` itself, describes the value and an alternative. */
+const adviceFor = (value: unknown): string | undefined => {
   switch (typeof value) {
     case "undefined":
       return "undefined; send null"
     case "number":
-      return Number.isFinite(value) ? undefined : `${value}; send null or a text`
+      return Number.isFinite(value) ? undefined : `${value}; send null or a string`
     case "bigint":
       return "a bigint; send String(value)"
     case "symbol":
     case "function":
       return `a ${typeof value}; leave it out`
     case "object":
-      return value === null || Array.isArray(value) || isOfNoClass(value)
+      return value === null || Array.isArray(value) || isPlainObject(value)
         ? undefined
-        : cureOfInstance(value)
+        : adviceForInstance(value)
     default:
       return undefined
   }
 }
 
-/** As a literal or JSON gives it, also in another realm, as a test runner has them. */
-const isOfNoClass = (value: object): boolean => {
+/** Also recognizes plain objects from another realm, such as a test runner's VM context. */
+const isPlainObject = (value: object): boolean => {
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-const cureOfInstance = (value: object): string | undefined => {
+const adviceForInstance = (value: object): string | undefined => {
   if (value instanceof Map) return "a Map; send Object.fromEntries(map)"
   if (value instanceof Set) return "a Set; send Array.from(set)"
   if (value instanceof Error) return "an Error; send its message"

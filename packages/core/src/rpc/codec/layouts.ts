@@ -37,8 +37,11 @@ export const binary: Layout = {
 /** `Schema.Void` accepts every value, and encodes it as `undefined`. */
 export const nothing: Layout = { write: () => {}, read: () => undefined, isEmpty: true }
 
-/** For values that only the schema's own codec can make, as the errors of a result that is mostly none. */
-export const elsewhere: Layout = { write: fail, read: fail, isEmpty: false }
+/**
+ * Always fails, so that the schema's own codec handles the value. Used for the classes in a union, which are
+ * typically rare errors.
+ */
+export const fallback: Layout = { write: fail, read: fail, isEmpty: false }
 
 export const constant = (constant: unknown): Layout => ({
   write: (_, value) => (value === constant ? undefined : fail()),
@@ -108,7 +111,7 @@ export const record = ({ read, write }: Layout): Layout => ({
         Object.defineProperty(values, key, own)
       } else values[key] = value
     }
-    // Fewer keys than announced: one came twice.
+    // Fewer keys than announced means a duplicate key.
     return Object.keys(values).length === count ? values : fail()
   },
   isEmpty: false

@@ -10,7 +10,7 @@ import type { Layout } from "./layouts.ts"
 export interface Property {
   /** Never `__proto__`: generated code could not create that property. */
   readonly name: string
-  /** A byte in front says whether the property exists. */
+  /** If true, a leading byte records whether the property is present. */
   readonly isOptional: boolean
   /** If so, reading the property does not show whether it exists. */
   readonly canBeUndefined: boolean

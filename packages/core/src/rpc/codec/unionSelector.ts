@@ -5,8 +5,8 @@ import type * as SchemaAST from "effect/SchemaAST"
 type Select = (value: unknown) => number
 
 /**
- * The members of a union, and of the unions in it: a value belongs to one of them, however they are
- * grouped. `undefined`: exactly one may match, which takes more than finding one.
+ * Flattens nested unions. Returns `undefined` for a `oneOf` union, which would also have to verify that no
+ * second member matches.
  */
 export const membersOf = ({
   options,

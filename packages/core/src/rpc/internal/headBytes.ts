@@ -1,9 +1,10 @@
 /**
- * Writes and reads the parts of a head by hand: four heads travel with each request, and half of a
- * request's time would go into them.
+ * Hand-written encoding of the fields of a head. Each call encodes two heads and decodes two, which would
+ * take half of the call's time with a schema codec.
  *
- * A number is an f64, a text is its length (u16be) and its UTF-8. One head at a time is written into
- * `room`, and one at a time is read; nothing here is re-entrant.
+ * A number is an f64. A string is its byte length (u16be) followed by UTF-8. `put` functions write to
+ * `buffer` and return the end offset. `take` functions read from the range passed to `open`. Both use
+ * module-level state, so they are not re-entrant.
  */
 
 const numbers = new Float64Array(1)
@@ -11,23 +12,23 @@ const octets = new Uint8Array(numbers.buffer)
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** Room for the largest head and what is before it. One head at a time is written here. */
-export const room = new Uint8Array(0x10000 + 0x20000)
+/** The shared output buffer. Large enough for the frame prefix and the largest head. */
+export const buffer = new Uint8Array(0x10000 + 0x20000)
 
 export const putNumber = (at: number, value: number): number => {
   numbers[0] = value
-  room[at] = octets[0]!
-  room[at + 1] = octets[1]!
-  room[at + 2] = octets[2]!
-  room[at + 3] = octets[3]!
-  room[at + 4] = octets[4]!
-  room[at + 5] = octets[5]!
-  room[at + 6] = octets[6]!
-  room[at + 7] = octets[7]!
+  buffer[at] = octets[0]!
+  buffer[at + 1] = octets[1]!
+  buffer[at + 2] = octets[2]!
+  buffer[at + 3] = octets[3]!
+  buffer[at + 4] = octets[4]!
+  buffer[at + 5] = octets[5]!
+  buffer[at + 6] = octets[6]!
+  buffer[at + 7] = octets[7]!
   return at + 8
 }
 
-/** Up to here a loop is faster than a call. */
+/** Up to these lengths, a loop is faster than a native call. */
 const shortText = 64
 const shortPiece = 160
 
@@ -38,23 +39,23 @@ export const putText = (at: number, text: string): number => {
     for (; i < length; i++) {
       const code = text.charCodeAt(i)
       if (code > 127) break
-      room[at + 2 + i] = code
+      buffer[at + 2 + i] = code
     }
     if (i === length) {
-      room[at] = 0
-      room[at + 1] = length
+      buffer[at] = 0
+      buffer[at + 1] = length
       return at + 2 + length
     }
   }
   const bytes = encoder.encode(text)
   const written = bytes.length
-  room.set(bytes, at + 2)
-  room[at] = written >>> 8
-  room[at + 1] = written
+  buffer.set(bytes, at + 2)
+  buffer[at] = written >>> 8
+  buffer[at + 1] = written
   return at + 2 + written
 }
 
-/** Thrown when a head is cut short or says what cannot be. `issueOf` catches it. */
+/** Thrown when a head is truncated or invalid. Pass the caught value to `issueOf`. */
 class Malformed {
   readonly issue: string
   constructor(issue: string) {
@@ -66,14 +67,14 @@ export const malformed = (issue: string): never => {
   throw new Malformed(issue)
 }
 
-/** What is wrong with the bytes. Any other error goes on. */
+/** Returns the message of a `Malformed`. Rethrows any other error. */
 export const issueOf = (error: unknown): string => {
   if (error instanceof Malformed) return error.issue
   throw error
 }
 
-/** What is read, from `at` to `end`. */
-let bytes: Uint8Array = room
+/** The input. The unread range is `at` to `end`. */
+let bytes: Uint8Array = buffer
 let at = 0
 let end = 0
 
@@ -83,60 +84,60 @@ export const open = (from: Uint8Array, start: number, stop: number): void => {
   end = stop
 }
 
-export const takeByte = (): number => (at < end ? bytes[at++]! : malformed("head is cut short"))
+export const takeByte = (): number => (at < end ? bytes[at++]! : malformed("head is truncated"))
 
 export const takeLength = (): number => {
-  if (at + 2 > end) malformed("head is cut short")
+  if (at + 2 > end) malformed("head is truncated")
   const length = (bytes[at]! << 8) | bytes[at + 1]!
   at += 2
   return length
 }
 
-/** The length that comes next, without taking it. */
+/** Reads the next length without advancing. */
 export const peekLength = (): number => {
-  if (at + 2 > end) malformed("head is cut short")
+  if (at + 2 > end) malformed("head is truncated")
   return (bytes[at]! << 8) | bytes[at + 1]!
 }
 
 const nothing = new Uint8Array()
 
-/** All that is left, as a view. */
+/** The unread bytes, as a view. */
 export const rest = (): Uint8Array => bytes.subarray(at, end)
 
-/** A piece with its length before it, as a view. */
-export const takePiece = (): Uint8Array => {
+/** Reads length-prefixed bytes, as a view. */
+export const takePrefixed = (): Uint8Array => {
   const length = takeLength()
   if (length === 0) return nothing
-  if (at + length > end) malformed("head is cut short")
+  if (at + length > end) malformed("head is truncated")
   at += length
   return bytes.subarray(at - length, at)
 }
 
 export const put = (at: number, piece: Uint8Array): number => {
-  room.set(piece, at)
+  buffer.set(piece, at)
   return at + piece.length
 }
 
 export const putLength = (at: number, length: number): number => {
-  room[at] = length >>> 8
-  room[at + 1] = length
+  buffer[at] = length >>> 8
+  buffer[at + 1] = length
   return at + 2
 }
 
-/** Puts a piece with its length before it. */
-export const putPiece = (at: number, piece: Uint8Array): number => {
+/** Writes length-prefixed bytes. */
+export const putPrefixed = (at: number, piece: Uint8Array): number => {
   const { length } = piece
   putLength(at, length)
-  if (length <= shortPiece) for (let i = 0; i < length; i++) room[at + 2 + i] = piece[i]!
-  else room.set(piece, at + 2)
+  if (length <= shortPiece) for (let i = 0; i < length; i++) buffer[at + 2 + i] = piece[i]!
+  else buffer.set(piece, at + 2)
   return at + 2 + length
 }
 
 const numberMax = Number.MAX_SAFE_INTEGER
 
-/** A number from 0 to the largest safe one. */
+/** Reads a number, which must be between 0 and `Number.MAX_SAFE_INTEGER`. */
 export const takeNumber = (): number => {
-  if (at + 8 > end) malformed("head is cut short")
+  if (at + 8 > end) malformed("head is truncated")
   octets[0] = bytes[at]!
   octets[1] = bytes[at + 1]!
   octets[2] = bytes[at + 2]!
@@ -152,51 +153,51 @@ export const takeNumber = (): number => {
 
 export const takeText = (maxLength: number): string => {
   const length = takeLength()
-  if (at + length > end) malformed("head is cut short")
+  if (at + length > end) malformed("head is truncated")
   const text = length === 0 ? "" : decoder.decode(bytes.subarray(at, at + length))
   at += length
-  return text.length <= maxLength ? text : malformed("a text is too long")
+  return text.length <= maxLength ? text : malformed("a string is too long")
 }
 
-interface Known<A> {
+interface CacheEntry<A> {
   readonly bytes: Uint8Array
   readonly value: A
 }
 
-/** Keeps what was read from the same bytes before. A few are enough: others are read again. */
-export class Repeated<A> {
-  readonly #known: Array<Known<A> | undefined> = Array.from({ length: 64 }, () => undefined)
+/** A small cache of decoded values, keyed by their bytes. A collision evicts the older entry. */
+export class DecodeCache<A> {
+  readonly #cached: Array<CacheEntry<A> | undefined> = Array.from({ length: 64 }, () => undefined)
   readonly #read: () => A
 
   constructor(read: () => A) {
     this.#read = read
   }
 
-  /** Reads what is there, `length` bytes long, or remembers it. */
+  /** Decodes the next `length` bytes, or returns their cached value. */
   take(length: number): A {
     const start = at
-    if (start + length > end) malformed("head is cut short")
+    if (start + length > end) malformed("head is truncated")
     let hash = length
-    // Names differ near their ends.
+    // Sample the whole range, because names often share a prefix.
     for (let i = start; i < start + length; i += 3) hash = (hash * 31 + bytes[i]!) | 0
-    const place = hash & 63
-    const known = this.#known[place]
-    if (known !== undefined && isSame(known.bytes, start, length)) {
+    const slot = hash & 63
+    const cached = this.#cached[slot]
+    if (cached !== undefined && isSame(cached.bytes, start, length)) {
       at = start + length
-      return known.value
+      return cached.value
     }
     const outer = end
     end = start + length
     const value = this.#read()
-    this.#known[place] = { bytes: bytes.slice(start, start + length), value }
+    this.#cached[slot] = { bytes: bytes.slice(start, start + length), value }
     at = start + length
     end = outer
     return value
   }
 }
 
-const isSame = (known: Uint8Array, start: number, length: number): boolean => {
-  if (known.length !== length) return false
-  for (let i = 0; i < length; i++) if (known[i] !== bytes[start + i]) return false
+const isSame = (cached: Uint8Array, start: number, length: number): boolean => {
+  if (cached.length !== length) return false
+  for (let i = 0; i < length; i++) if (cached[i] !== bytes[start + i]) return false
   return true
 }

@@ -1,70 +1,73 @@
 /**
- * Notices a node that says nothing any more, while its connection stays open: its process stands
- * still, or the network drops what it sends.
+ * Detects a node that stops responding while its connection stays open, because its process is paused or the
+ * network drops packets.
  *
- * Any frame is a sign of life, and both rules ask for one before they decide. They count how often
- * they looked: after a pause of this process everybody has been silent for long, but what waits in
- * the socket is read before they look again.
+ * Any frame counts as a sign of life. Both loops ping the node and check again before they act: after a pause
+ * of the local process every node appears silent, until the buffered frames have been read.
  */
 import * as Effect from "effect/Effect"
 import { until } from "../../sharedTimer.ts"
 import type { ClientConnection } from "../ClientConnection.ts"
 import type { PendingRequests } from "./pendingRequests.ts"
 
-/** A node that is silent for this long, though it was pinged, is gone. */
+/** The connection is closed after this much silence, despite pings. */
 const silentMaxMs = 10_000
 const pingAfterMs = 4_500
-/** A node closes a connection that says nothing for a minute. */
-const speakEveryMs = 25_000
+/** A node closes a connection on which it receives nothing for a minute. */
+const keepaliveEveryMs = 25_000
 
-/** Closes a connection whose node stays silent. Pings only where nothing else is heard. */
-export const end = (
+/** Closes the connection if the node stays silent. Pings only while no other frames arrive. */
+export const closeWhenSilent = (
   node: ClientConnection,
-  /** Says something that nobody answers. */
-  speak: () => void,
-  heardMs: () => number,
+  /** Sends a frame that needs no reply. */
+  sendKeepalive: () => void,
+  lastReceivedMs: () => number,
   nowMs: () => number,
   close: Effect.Effect<void>
 ) =>
   Effect.gen(function* () {
     const ping = Effect.ignore(node.probe(""))
-    let spokeMs = nowMs()
+    let lastSentMs = nowMs()
     while (true) {
-      yield* until(() => Math.min(heardMs() + pingAfterMs, spokeMs + speakEveryMs))
-      if (nowMs() - heardMs() >= silentMaxMs) {
+      yield* until(() => Math.min(lastReceivedMs() + pingAfterMs, lastSentMs + keepaliveEveryMs))
+      if (nowMs() - lastReceivedMs() >= silentMaxMs) {
         yield* Effect.timeoutOption(ping, "1 second")
-        if (nowMs() - heardMs() >= silentMaxMs) return yield* close
+        if (nowMs() - lastReceivedMs() >= silentMaxMs) return yield* close
         continue
       }
-      spokeMs = nowMs()
-      if (nowMs() - heardMs() < pingAfterMs) {
-        speak()
+      lastSentMs = nowMs()
+      if (nowMs() - lastReceivedMs() < pingAfterMs) {
+        sendKeepalive()
         continue
       }
       yield* Effect.forkChild(ping)
-      const askedMs = nowMs()
-      yield* until(() => (heardMs() > askedMs ? askedMs : heardMs() + silentMaxMs))
+      const pingedMs = nowMs()
+      yield* until(() => (lastReceivedMs() > pingedMs ? pingedMs : lastReceivedMs() + silentMaxMs))
     }
   })
 
-const lookEveryMs = 1000
-/** Of so many looks in a row the first asks for a sign, so a node has two seconds to give one. */
-const looksMax = 3
+const checkEveryMs = 1000
+/** The first silent check sends a ping, so the node has two seconds to reply before the third check. */
+const silentChecksMax = 3
 
 /**
- * Lets go of what may be made again elsewhere, as soon as the node is silent for 3 s (CL26). The
- * connection stays, for a node that wakes up. Looks only while something may be let go.
+ * If the node is silent for 3 s, fails the requests that can be retried on another node (CL26). The
+ * connection stays open in case the node resumes. The loop sleeps while there are no such requests.
  */
-export const release = (node: ClientConnection, pending: PendingRequests, silentMs: () => number) =>
+export const failOverWhenSilent = (
+  node: ClientConnection,
+  pending: PendingRequests,
+  silentMs: () => number
+) =>
   Effect.gen(function* () {
-    yield* pending.leavable.await
-    pending.leavable.closeUnsafe()
-    let looks = 0
-    yield* Effect.sleep(lookEveryMs)
-    while (pending.hasLeavable) {
-      looks = silentMs() < lookEveryMs ? 0 : looks + 1
-      if (looks === 1) yield* Effect.forkChild(Effect.ignore(node.probe("")))
-      if (looks >= looksMax) pending.failLeavable()
-      yield* Effect.sleep(lookEveryMs)
+    yield* pending.retryableAdded.await
+    pending.retryableAdded.closeUnsafe()
+    let silentChecks = 0
+    yield* Effect.sleep(checkEveryMs)
+    while (pending.hasRetryable) {
+      silentChecks = silentMs() < checkEveryMs ? 0 : silentChecks + 1
+      if (silentChecks === 1) yield* Effect.forkChild(Effect.ignore(node.probe("")))
+      if (silentChecks >= silentChecksMax) pending.failRetryable()
+      yield* Effect.sleep(checkEveryMs)
     }
   }).pipe(Effect.forever)

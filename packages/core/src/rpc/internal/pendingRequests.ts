@@ -1,9 +1,8 @@
 /**
- * The requests of a client's connection: those that wait for room at the node, and those that wait for
- * their answer, told apart by number.
+ * Tracks the queued and in-flight requests of a client connection, and matches replies to them by id.
  *
- * A node refuses what is above its limit for one connection, and whoever is refused comes back later.
- * So nothing above it is sent: it waits here, in order, and costs the node nothing.
+ * A node rejects requests beyond its per-connection limits, and each rejection costs a retry. The client
+ * therefore queues the excess here, in order, at no cost to the node.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -18,14 +17,14 @@ import * as Wire from "../Wire.ts"
 interface Entry {
   readonly request: Request
   readonly bytes: number
-  /** False while it waits for room. */
-  hasLeft: boolean
+  /** False while the request is queued. */
+  isSent: boolean
   isUploading?: true
   stream?: OpenStream
   reply: { readonly head: Wire.ReplyHead; readonly assembly: Wire.Assembly } | undefined
 }
 
-/** What is still to do for a frame, if anything. */
+/** The asynchronous work that remains after handling a frame, if any. */
 type FollowUp = Effect.Effect<void, Wire.MalformedFrame> | undefined
 
 export interface Options {
@@ -34,42 +33,43 @@ export interface Options {
   /** Default: no limit. */
   readonly replyMaxBytes?: number
   /** Sends the request. */
-  readonly leave: (id: number, request: Request) => void
-  /** The node has taken a large request and wants its body. */
+  readonly send: (id: number, request: Request) => void
+  /** Called when the node accepts a large request and asks for the body. */
   readonly upload: (id: number, body: Uint8Array) => void
-  /** The node has started the handler of a stream. */
+  /** Called when the node starts the handler of a streaming call. */
   readonly open: (id: number) => OpenStream
   readonly onNode: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
   readonly onAlive: () => Effect.Effect<void> | undefined
   readonly lost: (started: boolean) => RequestLost
-  /** Runs `goOn` once this turn is over. */
-  readonly later: (goOn: () => void) => void
+  /** Defers `callback` until the current synchronous work has finished. */
+  readonly later: (callback: () => void) => void
 }
 
 export class PendingRequests {
   readonly #options: Options
   readonly #entries = new IdTable<Entry>()
-  /** Those that wait for room. A map, since any of them may go. */
+  /** Requests that wait for capacity, in order. A `Map`, because any of them can be cancelled. */
   readonly #queue = new Map<number, Entry>()
-  /** IdTable apart from requests: their answers are of another kind. */
+  /** Probes have their own ids, because their replies use a different kind of frame. */
   readonly #probes = new IdTable<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
-  /** Invariant: the requests that are at the node and are load, and the bytes of their bodies. */
-  #atNode = 0
+  /** The count and total body size of the sent, unanswered requests that have `isLoad`. */
+  #inFlight = 0
   #bytes = 0
-  #isRoomLater = false
-  /** Open after a request came that may at some time be made again elsewhere. */
-  readonly leavable = Latch.makeUnsafe(false)
+  #isFlushScheduled = false
+  /** Opens when a request with `canRetryElsewhere` is added. */
+  readonly retryableAdded = Latch.makeUnsafe(false)
 
   constructor(options: Options) {
     this.#options = options
   }
 
-  /** Sends the request now, or once there is room. Returns its number. */
+  /** Sends the request, or queues it until there is capacity. Returns its id. */
   add(request: Request): number {
-    const entry: Entry = { request, bytes: request.body.length, hasLeft: false, reply: undefined }
+    const entry: Entry = { request, bytes: request.body.length, isSent: false, reply: undefined }
     const id = this.#entries.add(entry)
-    if (request.canRetryElsewhere !== undefined) this.leavable.openUnsafe()
-    if (!request.isLoad || (this.#queue.size === 0 && this.#hasRoom(entry))) this.#leave(id, entry)
+    if (request.canRetryElsewhere !== undefined) this.retryableAdded.openUnsafe()
+    if (!request.isLoad || (this.#queue.size === 0 && this.#hasCapacity(entry)))
+      this.#send(id, entry)
     else this.#queue.set(id, entry)
     return id
   }
@@ -88,38 +88,39 @@ export class PendingRequests {
     return this.#entries.get(id) !== undefined
   }
 
-  get hasLeavable(): boolean {
+  get hasRetryable(): boolean {
     for (const { request, stream } of this.#entries)
       if (stream === undefined && request.canRetryElsewhere !== undefined) return true
     return false
   }
 
-  /** Nobody waits for it any more. Returns whether the node has it, and has not answered it. */
+  /** Removes a cancelled request. Returns true if the request was sent and is still unanswered. */
   forget(id: number): boolean {
     const entry = this.#entries.get(id)
     if (entry === undefined) return false
     this.#end(id, entry)
-    if (this.#queue.size > 0 && !this.#isRoomLater) {
-      this.#isRoomLater = true
-      // Who gives up many at once must not start those that wait, one for each that ends before it.
+    if (this.#queue.size > 0 && !this.#isFlushScheduled) {
+      this.#isFlushScheduled = true
+      // Deferred: when many requests are cancelled together, each would otherwise send a queued request that
+      // is about to be cancelled too.
       this.#options.later(() => {
-        this.#isRoomLater = false
-        this.#fillRoom()
+        this.#isFlushScheduled = false
+        this.#flushQueue()
       })
     }
-    return entry.hasLeft
+    return entry.isSent
   }
 
   forgetProbe(id: number): void {
     this.#probes.delete(id)
   }
 
-  /** Where a part of an answer goes. */
+  /** Returns the buffer for the transport to read the next reply chunk into. */
   place(id: number, bytes: number): Uint8Array | undefined {
     return this.#entries.get(id)?.reply?.assembly.place(bytes)
   }
 
-  /** Takes one frame in. Bytes that are none of a node's frames end the connection. */
+  /** Handles one frame. Fails if the frame is malformed, or of a kind that nodes do not send. */
   take(frame: Uint8Array): FollowUp {
     const decoded = Wire.decode(this.#options.heads, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
@@ -132,7 +133,7 @@ export class PendingRequests {
       case "Proceed": {
         const entry = this.#entries.get(message.id)
         if (entry === undefined) return
-        if (entry.isUploading) return malformed("a body is asked for twice")
+        if (entry.isUploading) return malformed("duplicate Proceed frame")
         entry.isUploading = true
         this.#options.upload(message.id, entry.request.body)
         return
@@ -156,11 +157,11 @@ export class PendingRequests {
     }
   }
 
-  /** They stay here until who made them forgets them, and tells the node. */
-  failLeavable(): void {
-    for (const { hasLeft, request, stream } of Array.from(this.#entries)) {
+  /** Fails the requests that can be retried elsewhere. Each stays in the table until its caller cancels it. */
+  failRetryable(): void {
+    for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)
-        request.failed(this.#options.lost(hasLeft))
+        request.failed(this.#options.lost(isSent))
     }
   }
 
@@ -169,13 +170,13 @@ export class PendingRequests {
     this.#queue.clear()
     for (const probe of this.#probes.takeAll())
       Deferred.doneUnsafe(probe, Exit.fail(this.#options.lost(true)))
-    for (const { hasLeft, request, stream } of entries) {
-      if (stream === undefined) request.failed(this.#options.lost(hasLeft))
+    for (const { isSent, request, stream } of entries) {
+      if (stream === undefined) request.failed(this.#options.lost(isSent))
       else Deferred.doneUnsafe(stream.last, Exit.succeed(undefined))
     }
   }
 
-  // An answer to a request that was given up is nobody's.
+  // Replies to cancelled requests are ignored.
   #reply(id: number, head: Wire.ReplyHead, body: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
@@ -205,47 +206,48 @@ export class PendingRequests {
     const { assembly, head } = entry.reply
     const body = assembly.add(part)
     if (body === "Incomplete") return
-    if (body === "WrongSize") return malformed("a part of another size")
+    if (body === "WrongSize") return malformed("chunk has the wrong size")
     this.#answer(id, entry, { head, body })
   }
 
   #answer(id: number, entry: Entry, reply: Reply): void {
     this.#end(id, entry)
-    if (this.#queue.size > 0) this.#fillRoom()
+    if (this.#queue.size > 0) this.#flushQueue()
     entry.request.answered(reply)
     if (entry.stream !== undefined) Deferred.doneUnsafe(entry.stream.last, Exit.succeed(reply))
   }
 
-  #hasRoom({ bytes }: Entry): boolean {
+  #hasCapacity({ bytes }: Entry): boolean {
     const { limits } = this.#options
     return (
-      this.#atNode === 0 || (this.#atNode < limits.requests && this.#bytes + bytes <= limits.bytes)
+      this.#inFlight === 0 ||
+      (this.#inFlight < limits.requests && this.#bytes + bytes <= limits.bytes)
     )
   }
 
-  #leave(id: number, entry: Entry): void {
-    entry.hasLeft = true
+  #send(id: number, entry: Entry): void {
+    entry.isSent = true
     if (entry.request.isLoad) {
-      this.#atNode++
+      this.#inFlight++
       this.#bytes += entry.bytes
     }
-    this.#options.leave(id, entry.request)
+    this.#options.send(id, entry.request)
   }
 
   #end(id: number, entry: Entry): void {
     this.#entries.delete(id)
-    if (!entry.hasLeft) this.#queue.delete(id)
+    if (!entry.isSent) this.#queue.delete(id)
     else if (entry.request.isLoad) {
-      this.#atNode--
+      this.#inFlight--
       this.#bytes -= entry.bytes
     }
   }
 
-  #fillRoom(): void {
+  #flushQueue(): void {
     for (const [next, waiting] of this.#queue) {
-      if (!this.#hasRoom(waiting)) return
+      if (!this.#hasCapacity(waiting)) return
       this.#queue.delete(next)
-      this.#leave(next, waiting)
+      this.#send(next, waiting)
     }
   }
 }
@@ -253,13 +255,13 @@ export class PendingRequests {
 const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
 /**
- * What waits for its answer, told apart by number. As a `Map` for numbers that this gives out.
+ * A table that assigns an id to each item, and reuses its slots.
  *
- * A `Map` that changes with each request keeps what was in it alive: its old tables point to the newer
- * ones, so the garbage collector takes all of them for used. Here the places are used again at once.
+ * A `Map` that changes with every request delays garbage collection: in V8 its old hash tables point to the
+ * newer ones, which keeps deleted entries alive.
  */
 class IdTable<A> implements Iterable<A> {
-  /** Each stands at its number modulo the length, which is a power of two. */
+  /** An item's slot is its id modulo the length, which is a power of two. */
   #items: Array<A | undefined> = empty(64)
   #numbers: Array<number> = []
   #last = 0
@@ -269,11 +271,11 @@ class IdTable<A> implements Iterable<A> {
     return this.#size
   }
 
-  /** Returns its number, of 32 bits and never 0. */
+  /** Returns the item's id: an unsigned 32-bit integer, never 0. */
   add(item: A): number {
     if (this.#size * 2 >= this.#items.length) this.#grow()
     const mask = this.#items.length - 1
-    // Most end in the order in which they came, so the next place is nearly always free.
+    // Most requests finish in order, so the next slot is nearly always free.
     do this.#last = (this.#last + 1) >>> 0
     while (this.#last === 0 || this.#items[this.#last & mask] !== undefined)
     this.#items[this.#last & mask] = item
@@ -297,7 +299,7 @@ class IdTable<A> implements Iterable<A> {
     for (const item of this.#items) if (item !== undefined) yield item
   }
 
-  /** Removes all, and returns them. */
+  /** Removes and returns all items. */
   takeAll(): ReadonlyArray<A> {
     const all = Array.from(this)
     this.#items.fill(undefined)

@@ -1,13 +1,14 @@
 /**
- * The requests that a node has taken: carries out what `Admission` decides about them.
+ * Takes a request from its arrival to its reply.
  *
- * A request that starts runs its handler. When that has ended, `Admission` hears of it, the answer is sent,
- * and only then is given back what the request held.
+ * `makeArrive` checks the service name, the caller and the schema fingerprint, then asks `Admission`.
+ * `RequestTable` holds the accepted requests and executes the commands of `Admission`: it starts the handler,
+ * sends the reply, and only then releases the request's memory.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
-import { type Callers, type Principal, refusalOf } from "../Access.ts"
+import { type Callers, type Principal, denialReason } from "../Access.ts"
 import type { Answer, Endpoint } from "../Endpoint.ts"
 import * as Histogram from "../pure/Histogram.ts"
 import {
@@ -30,15 +31,13 @@ import { describeFlow } from "../codec/Parts.ts"
 import * as Admission from "../pure/Admission.ts"
 import { callersOf } from "../Service.ts"
 
-/**
- * How a request is answered: at once, or by what is returned. That fails when nobody is there any more.
- */
+/** Sends a reply synchronously, or returns an effect that sends it and fails if the connection is lost. */
 export type Respond = (answer: Answer, load: LoadHead) => Effect.Effect<void, unknown> | undefined
 
-/** How a request that streams is opened. */
+/** Sends the opening reply of a streaming call. */
 export type Open = (load: LoadHead) => Streams["open"]
 
-/** A request that was taken. */
+/** A request that `Admission` has accepted. */
 export interface AcceptedRequest {
   readonly endpoint: Endpoint
   readonly caller: Caller
@@ -69,51 +68,53 @@ export class RequestTable {
   readonly #entries = new Map<number, Entry>()
   readonly #commands: Array<Admission.Command> = []
   readonly #draining = Latch.makeUnsafe(false)
-  #obeying = false
+  #isExecuting = false
 
   constructor(environment: Environment) {
     this.#environment = environment
   }
 
-  add(id: number, taken: AcceptedRequest): void {
-    this.#entries.set(id, { ...taken, body: nothing, fiber: undefined, interruption: undefined })
+  add(id: number, request: AcceptedRequest): void {
+    this.#entries.set(id, { ...request, body: nothing, fiber: undefined, interruption: undefined })
   }
 
-  /** `wholeMs`: when the body was whole. */
-  start(id: number, body: Uint8Array, wholeMs?: number): void {
+  /** `receivedMs` is when the body was complete, by default now. */
+  start(id: number, body: Uint8Array, receivedMs?: number): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     entry.body = body
-    this.obey(Admission.uploaded(this.#environment.state, id, wholeMs ?? this.#environment.nowMs()))
+    this.execute(
+      Admission.uploaded(this.#environment.state, id, receivedMs ?? this.#environment.nowMs())
+    )
   }
 
   cancel(id: number): void {
     const commands = Admission.cancelled(this.#environment.state, id)
-    this.obey(commands)
-    // One that runs is forgotten when its handler has ended, also if that is only about to start.
+    this.execute(commands)
+    // A request that is running, or about to start, is removed when its handler ends.
     if (commands.length === 0 && this.#entries.get(id)?.fiber === undefined)
       this.#entries.delete(id)
   }
 
   /**
-   * Carries out commands, in order. A handler may end before `start` returns, and so start the next
-   * one of its lane: what comes meanwhile waits here, or a long queue would overflow the stack.
+   * Executes commands in order. A handler can finish synchronously and start the next request in its lane.
+   * Re-entrant calls only enqueue their commands, because recursion would overflow the stack on a long queue.
    */
-  obey(commands: ReadonlyArray<Admission.Command>): void {
+  execute(commands: ReadonlyArray<Admission.Command>): void {
     this.#commands.push(...commands)
-    if (this.#obeying) return
-    this.#obeying = true
+    if (this.#isExecuting) return
+    this.#isExecuting = true
     try {
       for (let next = this.#commands.shift(); next !== undefined; next = this.#commands.shift()) {
-        this.#obey(next)
+        this.#execute(next)
       }
     } finally {
-      this.#obeying = false
+      this.#isExecuting = false
     }
   }
 
   drain(): void {
-    this.obey(Admission.drain(this.#environment.state))
+    this.execute(Admission.drain(this.#environment.state))
     this.#draining.openUnsafe()
   }
 
@@ -123,7 +124,7 @@ export class RequestTable {
     )
   }
 
-  #obey(command: Admission.Command): void {
+  #execute(command: Admission.Command): void {
     const entry = this.#entries.get(command.id)
     if (entry === undefined) return
     const { fork, load, node } = this.#environment
@@ -159,9 +160,9 @@ export class RequestTable {
     const request = { ...keysOf(caller, idempotencyKey), seen, log, deadlineMs }
     const ended = (answer: Answer | undefined) => {
       try {
-        this.#ended(id, entry, startedMs, answer && this.#kept(id, entry, answer))
+        this.#ended(id, entry, startedMs, answer && this.#shedIfNoMemory(id, entry, answer))
       } catch (defect) {
-        // A rule is broken: the node stops.
+        // An invariant was violated. `fork` passes the defect to `Halt`, which stops the node.
         this.#environment.fork(Effect.die(defect))
       }
     }
@@ -182,12 +183,12 @@ export class RequestTable {
     const { endpoint } = entry
     entry.body = nothing
     const endedMs = nowMs()
-    const ok = answer !== undefined && !isBroken(answer)
+    const ok = answer !== undefined && !isDefect(answer)
     if (ok && !endpoint.options.waits && !endpoint.flow)
       Histogram.record(times.get(endpoint.name)!, endedMs - startedMs)
     const replyBytes = answer?.body?.length ?? 0
-    this.obey(Admission.finished(state, id, ok, endedMs, replyBytes))
-    const last = this.#lastWord(id, entry, answer)
+    this.execute(Admission.finished(state, id, ok, endedMs, replyBytes))
+    const last = this.#finalAnswer(id, entry, answer)
     const more = last === undefined ? undefined : entry.respond(last, load(endpoint.name))
     if (more === undefined) return this.#release(id)
     this.#environment.fork(
@@ -198,10 +199,13 @@ export class RequestTable {
     )
   }
 
-  /** A read of the database has no effect, so it can be refused even now. */
-  #kept(id: number, { endpoint: { options } }: Entry, answer: Answer): Answer {
+  /**
+   * If memory is short, drops the result of a database read. A read has no side effects, so the client can
+   * retry.
+   */
+  #shedIfNoMemory(id: number, { endpoint: { options } }: Entry, answer: Answer): Answer {
     const isRead = options.access === "database" && options.repeat === "read"
-    return !isRead || Admission.takesAnswer(this.#environment.state, id)
+    return !isRead || Admission.hasMemoryForReply(this.#environment.state, id)
       ? answer
       : refused(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
   }
@@ -211,8 +215,11 @@ export class RequestTable {
     Admission.released(this.#environment.state, id)
   }
 
-  /** Who was cancelled or stopped gets no answer: the caller has gone, or the connection goes. */
-  #lastWord(
+  /**
+   * Chooses the reply to send. Returns `undefined` if the caller cancelled, or the connection is about to
+   * close.
+   */
+  #finalAnswer(
     id: number,
     { endpoint, head, interruption }: Entry,
     answer: Answer | undefined
@@ -223,7 +230,7 @@ export class RequestTable {
     if (interruption === "stopped" && !endpoint.flow) return undefined
     const { fork, node } = this.#environment
     if (interruption !== undefined) return refused(new Draining({ node }))
-    // To its caller that is no different from breaking.
+    // The handler interrupted itself. Report that like any other defect.
     const { service } = head.target
     const reference = `interrupted-${id}`
     fork(
@@ -235,7 +242,7 @@ export class RequestTable {
   }
 }
 
-/** The answer to a request whose time is over. */
+/** The error for a request that missed its deadline. */
 const expired = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
   new DeadlineExceeded({
     service: target.service,
@@ -247,17 +254,17 @@ const nothing = new Uint8Array()
 
 const refused = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
 
-const isBroken = (answer: Answer) =>
+const isDefect = (answer: Answer) =>
   answer.outcome === "refused" && answer.refusal._tag === "ServiceFailed"
 
 export interface Caller extends Principal {
-  /** Names the connection; each has a limit of requests in flight. */
+  /** Identifies the connection, for the per-connection limits. */
   readonly connection: number
-  /** Ends it at once. */
+  /** Closes the connection immediately. */
   readonly disconnect?: Effect.Effect<void>
 }
 
-/** The id of a request that was taken, or why it was not. */
+/** Submits a request's head. Returns the id of the accepted request, or the error. */
 export type Arrive = (
   caller: Caller,
   head: RequestHead,
@@ -270,9 +277,9 @@ export type Arrive = (
 /** The longest deadline of any call: 10 minutes. */
 const remainingMaxMs = 600_000
 
-/** A refusal names this many services, so that it stays small, */
+/** `ServiceNotFound` lists at most this many services, so that it fits in a head. */
 const offeredMax = 50
-/** and has this many characters of what a rule says. */
+/** The reason in `NotAuthorized` is truncated to this length. */
 const reasonMaxLength = 2000
 
 export const makeArrive = (options: {
@@ -280,8 +287,8 @@ export const makeArrive = (options: {
   readonly state: Admission.State
   readonly endpoints: ReadonlyMap<string, Endpoint>
   readonly callers: (endpoint: Endpoint) => Callers
-  /** Hears of a rule that is broken. */
-  readonly broken: (service: string, defect: unknown) => void
+  /** Called if a custom authorization rule throws or returns an invalid value. */
+  readonly onRuleDefect: (service: string, defect: unknown) => void
   readonly table: RequestTable
   readonly nowMs: () => number
   readonly pressure: () => { readonly heapRatio: number; readonly eventLoopP99Ms: number }
@@ -289,7 +296,7 @@ export const makeArrive = (options: {
   readonly arrive: Arrive
   readonly mayCall: (service: string, caller: Principal) => boolean
 } => {
-  const { broken, callers, endpoints, node, nowMs, pressure, state, table } = options
+  const { onRuleDefect, callers, endpoints, node, nowMs, pressure, state, table } = options
   let lastId = 0
   const refuse = (refusal: RpcError) => {
     Admission.refused(state, refusal._tag)
@@ -297,10 +304,10 @@ export const makeArrive = (options: {
   }
   const notAuthorized = (endpoint: Endpoint, caller: Principal): string | undefined => {
     try {
-      return refusalOf(callers(endpoint), caller)?.slice(0, reasonMaxLength)
+      return denialReason(callers(endpoint), caller)?.slice(0, reasonMaxLength)
     } catch (defect) {
-      broken(endpoint.name, defect)
-      return "its rule for callers is broken; the log of the node says how"
+      onRuleDefect(endpoint.name, defect)
+      return "the service's callers function is broken; see the node's log"
     }
   }
   const mayCall = (service: string, caller: Principal) => {
@@ -327,7 +334,7 @@ export const makeArrive = (options: {
     const arrivedMs = nowMs()
     // A stream has no deadline: its caller limits the time between items.
     const remainingMs = endpoint.flow ? Infinity : Math.min(head.remainingMs, remainingMaxMs)
-    const verdict = Admission.arrive(state, {
+    const decision = Admission.arrive(state, {
       id,
       connection: caller.connection,
       service,
@@ -337,7 +344,7 @@ export const makeArrive = (options: {
       nowMs: arrivedMs,
       ...pressure()
     })
-    if (verdict._tag !== "Accepted") return { refusal: toRefusal(verdict, head, node, state) }
+    if (decision._tag !== "Accepted") return { refusal: toRpcError(decision, head, node, state) }
     const deadlineMs = arrivedMs + remainingMs
     table.add(id, { endpoint, caller, head, respond, open, deadlineMs })
     return { id, arrivedMs }
@@ -354,18 +361,18 @@ const mismatch = ({ fingerprint: ours, flow, name }: Endpoint, { fingerprint, mo
         node: describeFlow(flow)
       })
 
-/** The services that are not only for nodes. */
+/** The services that are advertised: all except those restricted to nodes. */
 export const offered = (endpoints: ReadonlyMap<string, Endpoint>) =>
   Array.from(endpoints.values()).filter(({ options }) => callersOf(options) !== "nodes")
 
-const toRefusal = (
-  verdict: Exclude<Admission.Verdict, { readonly _tag: "Accepted" }>,
+const toRpcError = (
+  decision: Exclude<Admission.Decision, { readonly _tag: "Accepted" }>,
   head: RequestHead,
   node: string,
   state: Admission.State
 ): RpcError => {
-  if (verdict._tag === "Overloaded") return new Overloaded(verdict)
-  switch (verdict.why) {
+  if (decision._tag === "Overloaded") return new Overloaded(decision)
+  switch (decision.why) {
     case "Draining":
       return new Draining({ node })
     case "NotReady":

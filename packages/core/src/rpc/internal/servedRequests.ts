@@ -1,4 +1,4 @@
-/** The node's end of the requests of one connection: takes their frames in, and sends their answers. */
+/** Dispatches the frames of one inbound connection to `Server`, and sends the replies. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
@@ -14,39 +14,42 @@ interface Upload {
   readonly assembly: Wire.Assembly
 }
 
-/** What is still to do for a frame, if anything. */
+/** The asynchronous work that remains after handling a frame, if any. */
 export type FollowUp = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
 
-/** What only nodes send. */
-interface OfNodes extends Pick<ServerContext, "onAlive" | "onLog"> {
+/** Callbacks for the frames that only nodes may send. */
+interface NodeCallbacks extends Pick<ServerContext, "onAlive" | "onLog"> {
   readonly onReport: (from: NodeId, report: UpdateInfo) => FollowUp
 }
 
-/** The requests of one connection that are not answered yet, by the number the caller gave them. */
+/**
+ * The unanswered requests of one connection, keyed by `wireId`. The caller assigns `wireId`, which is unique
+ * within the connection. `Server` assigns `id`, which is unique within the node.
+ */
 export class ServedRequests {
   readonly #connection: Connection
   readonly #heads: Wire.Heads
   readonly #server: Server["Service"]
   readonly #caller: Caller
-  readonly #ofNodes: OfNodes
+  readonly #nodeCallbacks: NodeCallbacks
   readonly #ids = new Map<number, number>()
   readonly #uploads = new Map<number, Upload>()
   readonly #streams = new Map<number, Pick<Duplex, "take">>()
-  /** Requests that the caller gave up in this read. */
-  readonly #givenUp: Array<number> = []
+  /** Requests that the caller cancelled in the current batch of frames. */
+  readonly #cancelled: Array<number> = []
 
   constructor(
     connection: Connection,
     heads: Wire.Heads,
     server: Server["Service"],
     caller: Caller,
-    ofNodes: OfNodes
+    nodeCallbacks: NodeCallbacks
   ) {
     this.#connection = connection
     this.#heads = heads
     this.#server = server
     this.#caller = caller
-    this.#ofNodes = ofNodes
+    this.#nodeCallbacks = nodeCallbacks
   }
 
   take(frame: Uint8Array): FollowUp {
@@ -74,7 +77,7 @@ export class ServedRequests {
         return this.#alive()
       case "Probe":
         // If the caller may not call the service, it gets only the load of the node.
-        return Effect.flatMap(this.#server.load(this.#known(message.service)), (load) =>
+        return Effect.flatMap(this.#server.load(this.#visibleName(message.service)), (load) =>
           this.#connection.send(Wire.encodeLoad(message.id, load))
         )
       default:
@@ -82,74 +85,78 @@ export class ServedRequests {
     }
   }
 
-  #known(service: string): string {
+  #visibleName(service: string): string {
     return this.#server.mayCall(service, this.#caller) ? service : ""
   }
 
   #log(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
     if (identity._tag !== "Node") return malformed("a client sent Log")
-    const issue = this.#ofNodes.onLog(identity.node as NodeId, messages)
+    const issue = this.#nodeCallbacks.onLog(identity.node as NodeId, messages)
     return issue === undefined ? undefined : malformed(issue.issue)
   }
 
   #alive(): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
-      ? this.#ofNodes.onAlive(identity.node as NodeId)
+      ? this.#nodeCallbacks.onAlive(identity.node as NodeId)
       : malformed("a client sent Alive")
   }
 
   #report(report: UpdateInfo): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
-      ? this.#ofNodes.onReport(identity.node as NodeId, report)
+      ? this.#nodeCallbacks.onReport(identity.node as NodeId, report)
       : malformed("a client sent Node")
   }
 
   cancelAll(): void {
-    this.#givenUp.push(...this.#ids.values())
-    this.endGivenUp()
+    this.#cancelled.push(...this.#ids.values())
+    this.flushCancelled()
   }
 
-  /** The newest first: the end of one that runs would start the next, only to end that as well. */
-  endGivenUp(): void {
-    const ids = this.#givenUp
+  /**
+   * Cancels the newest first. Otherwise each cancellation would start a queued request that is cancelled
+   * next.
+   */
+  flushCancelled(): void {
+    const ids = this.#cancelled
     if (ids.length > 1) ids.sort((one, other) => one - other)
     while (ids.length > 0) this.#server.cancel(ids.pop()!)
   }
 
   #request(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
-    if (this.#ids.has(wireId)) return malformed("a request number is used twice")
+    if (this.#ids.has(wireId)) return malformed("duplicate request id")
     const inline = head.size <= Wire.inlineMaxBytes
-    if (body.length !== (inline ? head.size : 0)) return malformed("a body of another size")
+    if (body.length !== (inline ? head.size : 0))
+      return malformed("body size does not match the head")
     let id = 0
     const respond: Respond = (answer, load) => {
-      // The caller may have given the number to another request after an interrupt.
+      // After an interrupt, the caller may have reused `wireId` for another request.
       if (this.#ids.get(wireId) === id) this.#forget(wireId)
       return this.#replyNow(wireId, answer, load)
         ? undefined
         : this.#reply(wireId, answer, load, id)
     }
     const open: Open = (load) => this.#open(wireId, id, load)
-    const taken = this.#server.arrive(this.#caller, head, respond, open)
-    if ("refusal" in taken) {
-      const { refusal } = taken
+    const admission = this.#server.arrive(this.#caller, head, respond, open)
+    if ("refusal" in admission) {
+      const { refusal } = admission
       const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
       return Effect.flatMap(this.#server.load(service), (load) =>
-        this.#reply(wireId, { outcome: "refused", ...taken }, load)
+        this.#reply(wireId, { outcome: "refused", ...admission }, load)
       )
     }
-    id = taken.id
+    id = admission.id
     this.#ids.set(wireId, id)
     if (!inline) {
-      this.#uploads.set(wireId, { id: taken.id, assembly: new Wire.Assembly(head.size) })
+      this.#uploads.set(wireId, { id: admission.id, assembly: new Wire.Assembly(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))
     }
-    this.#server.start(taken.id, body, taken.arrivedMs)
+    this.#server.start(admission.id, body, admission.arrivedMs)
   }
 
-  /** Where a part of an upload goes. */
+  /** Returns the buffer for the transport to read the next request chunk into. */
   place(wireId: number, bytes: number): Uint8Array | undefined {
     return this.#uploads.get(wireId)?.assembly.place(bytes)
   }
@@ -160,7 +167,7 @@ export class ServedRequests {
     if (upload === undefined) return
     const body = upload.assembly.add(part)
     if (body === "Incomplete") return this.#server.progress(upload.id) as undefined
-    if (body === "WrongSize") return malformed("a part of another size")
+    if (body === "WrongSize") return malformed("chunk has the wrong size")
     this.#uploads.delete(wireId)
     this.#server.start(upload.id, body)
   }
@@ -168,7 +175,7 @@ export class ServedRequests {
   #interrupt(wireId: number): void {
     const id = this.#ids.get(wireId)
     this.#forget(wireId)
-    if (id !== undefined) this.#givenUp.push(id)
+    if (id !== undefined) this.#cancelled.push(id)
   }
 
   #forget(wireId: number): void {
@@ -184,7 +191,7 @@ export class ServedRequests {
     return Effect.as(Effect.ignore(this.#connection.send(reply)), duplex)
   }
 
-  /** Queues a small answer at once. `false`: it has to be sent. */
+  /** Fast path: buffers a small reply synchronously. Returns false if `#reply` must send it instead. */
   #replyNow(wireId: number, answer: Answer, load: Wire.LoadHead): boolean {
     const { offer } = this.#connection
     if (offer === undefined || answer.outcome === "refused") return false
@@ -194,7 +201,7 @@ export class ServedRequests {
     return offer(Wire.written, length, body)
   }
 
-  /** `id`: the server's, if it took the request. */
+  /** `id` is 0 if the server rejected the request on arrival. */
   #reply(
     wireId: number,
     answer: Answer,
@@ -202,7 +209,7 @@ export class ServedRequests {
     id = 0
   ): Effect.Effect<void, ConnectionLost> {
     return Effect.timeoutOrElse(this.#send(wireId, answer, load, id), {
-      duration: replyMax,
+      duration: replyTimeout,
       orElse: () => this.#connection.close
     })
   }
@@ -234,5 +241,5 @@ export class ServedRequests {
 
 export const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
-/** A client that does not read its answers for this long is cut off. */
-export const replyMax = "30 seconds"
+/** A client that does not read its replies for this long is disconnected. */
+export const replyTimeout = "30 seconds"

@@ -1,4 +1,4 @@
-/** Runs the handler of a service that takes or gives a stream. */
+/** Runs the handler of a service that receives or returns a stream. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
@@ -7,34 +7,38 @@ import type { Duplex, Encoder } from "../Duplex.ts"
 import * as Parts from "../codec/Parts.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
-import { type Form, Refused } from "./forms.ts"
+import { type BodyCodec, Refused } from "./serverCodecs.ts"
 
-/** The node's end of a call that streams. */
+/** The node's end of a streaming call. */
 export interface Streams {
-  /** Tells the caller that the handler starts. */
+  /** Sends the opening reply to the caller. */
   readonly open: Effect.Effect<Duplex<Refused>>
   /** Waits until the node drains. */
   readonly draining: Effect.Effect<Draining>
 }
 
-/** When the node drains, a short stream still comes to its end. */
+/** How long a stream may continue after a drain begins, so that short streams can finish. */
 const grace = "1 second"
 
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
   { draining, open }: Streams,
-  { input, output }: { readonly input: Form["input"]; readonly output: Encoder<never> | undefined },
+  {
+    input,
+    output
+  }: { readonly input: BodyCodec["input"]; readonly output: Encoder<never> | undefined },
   fields: unknown,
   handle: (payload: unknown) => Effect.Effect<unknown, unknown>
 ) {
   const duplex = yield* open
-  // A stream that breaks interrupts the handler, which so cannot take a part for the whole (SR4).
+  // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
   const broken = yield* Deferred.make<never, Refused>()
   const abort = (refused: Refused) => Effect.andThen(Deferred.fail(broken, refused), Effect.never)
-  const taken =
+  const incoming =
     input && duplex.read(input, 1).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
   const { field } = Parts.of(service)
-  const payload = field === undefined ? (taken ?? fields) : { ...(fields as {}), [field]: taken }
+  const payload =
+    field === undefined ? (incoming ?? fields) : { ...(fields as {}), [field]: incoming }
 
   const handled = Effect.gen(function* () {
     const result = yield* handle(payload)
@@ -44,7 +48,7 @@ export const run = Effect.fnUntraced(function* (
   const drained = Effect.gen(function* () {
     const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(grace)))
     if (input !== undefined) {
-      // When the handler asks for more, so that the caller learns how far it has come.
+      // Fail at the handler's next pull, so that the caller learns how many items were processed.
       duplex.cut(Effect.fail(refused))
       yield* output === undefined ? Effect.never : Effect.sleep(grace)
     }
@@ -53,7 +57,7 @@ export const run = Effect.fnUntraced(function* (
   return yield* Effect.raceAllFirst([handled, drained, Deferred.await(broken)])
 })
 
-/** As in Effect's own server, a handler gives a stream or a queue. */
+/** As in Effect's `RpcServer`, a handler may return a stream or a queue. */
 const streamOf = ({ _tag }: Service.Any, result: unknown): Stream.Stream<unknown, unknown> => {
   if (Stream.isStream(result)) return result as Stream.Stream<unknown, unknown>
   if (Queue.isDequeue(result)) return Stream.fromQueue(result)

@@ -1,30 +1,29 @@
 /**
- * Decides which requests a node takes, when each starts, and what every other one is told.
+ * Admission control: decides which requests a node accepts, when each starts, and why others are rejected.
  *
- *            refused                handed back, expired, cancelled
+ *            refused                redirected, expired, cancelled
  *               ^                               ^
  *   arrive -----+--> uploading --> queued ------+--> running --> finished
  *
- * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service is a lane with its own queue and
- * its own number of running handlers, so one service cannot starve another. Lanes are served first
- * come, first served; a request that is too old to matter never starts. The counters of Stats live
- * here, because the law that ties them together is this machine's invariant (CL21).
+ * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a lane with its own FIFO queue and
+ * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
+ * Stats live here because this state machine checks that they add up (CL21).
  *
  * **Gotchas**
  *
- * The state is mutable and must not leave its owner: this is the node's hot path.
+ * The state is mutated in place, because this is the node's hot path. Do not share it outside `Server`.
  */
 import { invariant } from "../../invariant.ts"
 import type { Overloaded, RpcError } from "../RpcError.ts"
 import {
   accountOf,
-  book,
+  updateAccount,
   canStart,
   checkInvariants,
   type Lane,
   stalled,
   type State,
-  takesBody,
+  hasMemoryForBody,
   type Ticket
 } from "./AdmissionState.ts"
 
@@ -32,12 +31,12 @@ export * from "./AdmissionState.ts"
 
 export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"
 
-/** What the caller must do, in order. */
+/** An action for `RequestTable` to execute, in order. */
 export type Command =
   | { readonly _tag: "Start"; readonly id: number }
-  /** Interrupt the handler, then say `finished`. */
+  /** Interrupt the handler, then call `finished`. */
   | { readonly _tag: "Interrupt"; readonly id: number; readonly why: Interruption }
-  /** End the connection of this request, which frees all that it holds. */
+  /** Close this request's connection, to free the memory of all its requests. */
   | { readonly _tag: "Disconnect"; readonly id: number }
   /** Answer a request that has not started. */
   | { readonly _tag: "Answer"; readonly id: number; readonly why: "Draining" | "DeadlineExceeded" }
@@ -50,22 +49,22 @@ export const refused = (state: State, why: RpcError["_tag"]): void => {
 }
 
 /**
- * A request's head has arrived. When it is accepted, its bytes are reserved; it starts after
- * `uploaded`. When not, nothing is held and no handler runs (CL9).
+ * Handles a request's head. If the request is accepted, reserves memory for the body; the request can start
+ * after `uploaded`. A rejected request reserves nothing and runs no handler (CL9).
  */
-export const arrive = (state: State, arrival: Arrival): Verdict => {
+export const arrive = (state: State, arrival: Arrival): Decision => {
   const lane = state.lanes.get(arrival.service)
   invariant(lane !== undefined, "CL1: a request comes only to a service that this node offers")
   invariant(!state.tickets.has(arrival.id), "CL8: a request's id is used once")
-  const verdict = judge(state, lane, arrival)
+  const decision = decide(state, lane, arrival)
   if (lane.counted) state.counters.received++
-  if (verdict._tag !== "Accepted") {
-    state.isShort ||= verdict._tag === "Overloaded" && verdict.reason === "memory"
+  if (decision._tag !== "Accepted") {
+    state.isMemoryShort ||= decision._tag === "Overloaded" && decision.reason === "memory"
     if (lane.counted) {
-      countRefusal(state, verdict._tag === "Overloaded" ? "Overloaded" : verdict.why)
+      countRefusal(state, decision._tag === "Overloaded" ? "Overloaded" : decision.why)
     }
     checkInvariants(state)
-    return verdict
+    return decision
   }
   if (lane.counted) {
     state.counters.accepted++
@@ -87,25 +86,25 @@ export const arrive = (state: State, arrival: Arrival): Verdict => {
     ending: undefined
   }
   state.earliestDueMs = Math.min(state.earliestDueMs, ticket.dueMs)
-  book(state, ticket, 1)
+  updateAccount(state, ticket, 1)
   state.tickets.set(arrival.id, ticket)
   checkInvariants(state)
-  return verdict
+  return decision
 }
 
 /** When the handler of this request started. */
 export const startedMs = (state: State, id: number): number => state.tickets.get(id)!.startedMs
 
-/** A part of the body has come, or a part of the answer has left. */
+/** Records that a request chunk was received or a reply chunk was sent. */
 export const progressed = (state: State, id: number, nowMs: number): void => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined) return
-  accountOf(state, ticket.lane, ticket.connection).movedMs = nowMs
+  accountOf(state, ticket.lane, ticket.connection).progressMs = nowMs
   if (ticket.phase !== "uploading") return
   ticket.dueMs = Math.min(ticket.deadlineMs, nowMs + state.limits.uploadIdleMs)
 }
 
-/** The whole body is here: the request starts, or waits for its turn. */
+/** Starts or queues a request whose body is complete. */
 export const uploaded = (state: State, id: number, nowMs: number): ReadonlyArray<Command> => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined || ticket.phase !== "uploading") return none
@@ -119,8 +118,8 @@ export const uploaded = (state: State, id: number, nowMs: number): ReadonlyArray
 }
 
 /**
- * A handler has ended. `ok`: with a result or a typed error, of `replyBytes` bytes. The next one of
- * its lane starts.
+ * Records that a handler ended, and starts the next request in its lane. `ok` is false if the handler crashed
+ * or was interrupted.
  */
 export const finished = (
   state: State,
@@ -158,7 +157,7 @@ export const finished = (
   return commands
 }
 
-/** The answer has left, or nobody waits for it: what the request held is free. */
+/** Frees a request's memory after its reply was sent or discarded. */
 export const released = (state: State, id: number): void => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined) return
@@ -166,7 +165,7 @@ export const released = (state: State, id: number): void => {
   forget(state, ticket)
 }
 
-/** The caller has gone or has interrupted the call. */
+/** Cancels a request because the caller disconnected or interrupted the call. */
 export const cancelled = (state: State, id: number): ReadonlyArray<Command> => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined || ticket.ending !== undefined) return none
@@ -180,9 +179,9 @@ export const cancelled = (state: State, id: number): ReadonlyArray<Command> => {
   return none
 }
 
-/** Ends what has run out of time: waiting requests are answered, running handlers interrupted. */
+/** Enforces deadlines, and disconnects stalled transfers if memory is short. */
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
-  if (nowMs < state.earliestDueMs && !state.isShort) return none
+  if (nowMs < state.earliestDueMs && !state.isMemoryShort) return none
   const commands: Array<Command> = []
   let earliest = Infinity
   for (const ticket of state.tickets.values()) {
@@ -197,9 +196,9 @@ export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
       commands.push({ _tag: "Answer", id: ticket.id, why: "DeadlineExceeded" })
     }
   }
-  if (state.isShort)
+  if (state.isMemoryShort)
     for (const { id } of stalled(state, nowMs)) commands.push({ _tag: "Disconnect", id })
-  state.isShort = false
+  state.isMemoryShort = false
   state.earliestDueMs = earliest
   checkInvariants(state)
   return commands
@@ -211,8 +210,8 @@ export const open = (state: State): void => {
 }
 
 /**
- * Takes nothing new, and hands back what has not started (CL18), or only waits for something to
- * happen. Internal services go on: other nodes need them until the end.
+ * Stops accepting requests, and fails queued requests and long polls with `Draining` (CL18). Services with
+ * the `always` option keep running, because other nodes need them until shutdown.
  */
 export const drain = (state: State): ReadonlyArray<Command> => {
   state.mode = "draining"
@@ -232,7 +231,7 @@ export const drain = (state: State): ReadonlyArray<Command> => {
   return commands
 }
 
-/** Whether everything that was taken is answered, and every answer has left. */
+/** Whether the reply to every accepted request has been sent. Ignores `always` services. */
 export const isIdle = (state: State): boolean => {
   for (const { lane } of state.tickets.values()) if (lane.counted) return false
   return true
@@ -295,7 +294,7 @@ const forget = (state: State, ticket: Ticket): void => {
   if (ticket.lane.counted) state.heldBytes -= ticket.bytes
   state.replyBytes -= ticket.replyBytes
   accountOf(state, ticket.lane, ticket.connection).replyBytes -= ticket.replyBytes
-  book(state, ticket, -1)
+  updateAccount(state, ticket, -1)
 }
 
 const countRefusal = (state: State, why: string): void => {
@@ -306,7 +305,7 @@ const countRefusal = (state: State, why: string): void => {
 export interface Arrival {
   readonly id: number
   readonly connection: number
-  /** Another node of the cloud; it is trusted with more than a stranger. */
+  /** True if the caller is another node, which gets higher limits for `always` services. */
   readonly trusted: boolean
   readonly service: string
   /** Length of the body. */
@@ -317,7 +316,7 @@ export interface Arrival {
   readonly eventLoopP99Ms: number
 }
 
-export type Verdict =
+export type Decision =
   | { readonly _tag: "Accepted" }
   | {
       readonly _tag: "Refused"
@@ -329,19 +328,19 @@ export type Verdict =
       readonly retryAfterMs: number
     }
 
-const accepted: Verdict = { _tag: "Accepted" }
+const accepted: Decision = { _tag: "Accepted" }
 const retryMinMs = 50
 const retryMaxMs = 5000
-/** Nobody knows when a request that waits for something to happen makes room. */
+/** A fixed delay, because the end of a long poll or stream is unpredictable. */
 const retryWaitsMs = 1000
 
-/** What a service that is always answered takes at most: from strangers, and from nodes. */
-const strangerLimits = { bytes: 4096, requests: 64 }
+/** The per-connection limits of `always` services, for clients and for nodes. */
+const clientLimits = { bytes: 4096, requests: 64 }
 const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
 
-/** Always answered does not mean without limit: it must not hold memory either. */
-const judgeAlways = (state: State, lane: Lane, arrival: Arrival): Verdict => {
-  const limits = arrival.trusted ? nodeLimits : strangerLimits
+/** `always` services skip load shedding, but their memory must still be bounded. */
+const decideAlways = (state: State, lane: Lane, arrival: Arrival): Decision => {
+  const limits = arrival.trusted ? nodeLimits : clientLimits
   if (arrival.bytes > limits.bytes) return { _tag: "Refused", why: "BodyTooLarge" }
   const { requests } = accountOf(state, lane, arrival.connection)
   return requests >= limits.requests
@@ -349,10 +348,11 @@ const judgeAlways = (state: State, lane: Lane, arrival: Arrival): Verdict => {
     : accepted
 }
 
-const judge = (state: State, lane: Lane, arrival: Arrival): Verdict =>
-  lane.counted ? judgeCounted(state, lane, arrival) : judgeAlways(state, lane, arrival)
+const decide = (state: State, lane: Lane, arrival: Arrival): Decision =>
+  lane.counted ? decideCounted(state, lane, arrival) : decideAlways(state, lane, arrival)
 
-const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
+/** The order of the checks matters: the reasons that a caller can least influence come first. */
+const decideCounted = (state: State, lane: Lane, arrival: Arrival): Decision => {
   const { limits } = state
   if (state.mode === "draining" || state.mode === "stopped") {
     return { _tag: "Refused", why: "Draining" }
@@ -362,7 +362,7 @@ const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
     return { _tag: "Refused", why: "BodyTooLarge" }
   if (arrival.remainingMs <= 0) return { _tag: "Refused", why: "DeadlineExceeded" }
   const waitMs = (lane.queue.length * lane.meanMs) / lane.concurrency
-  const overloaded = (reason: Overloaded["reason"]): Verdict => ({
+  const overloaded = (reason: Overloaded["reason"]): Decision => ({
     _tag: "Overloaded",
     reason,
     retryAfterMs: lane.waits ? retryWaitsMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
@@ -376,15 +376,14 @@ const judgeCounted = (state: State, lane: Lane, arrival: Arrival): Verdict => {
     return overloaded("connection")
   }
   if (
-    !takesBody(state, account, arrival.bytes) ||
+    !hasMemoryForBody(state, account, arrival.bytes) ||
     (arrival.heapRatio > limits.heapRatioMax && lane.decodingBytesMax === undefined)
   ) {
     return overloaded("memory")
   }
   if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
   const mustWait = lane.queue.length > 0 || !canStart(lane, arrival.bytes)
-  // Behind those that wait for something to happen nobody queues: one that only asks what has
-  // happened would starve there.
+  // Long polls are never queued: a poll that could return at once would starve behind the blocked ones.
   const queueMax = lane.waits ? 0 : limits.queueMax
   if ((mustWait && lane.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
     return overloaded("queue")

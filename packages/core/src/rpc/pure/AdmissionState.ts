@@ -1,36 +1,39 @@
 /**
- * What admission keeps: the lanes of the services, the requests that were taken, the counters.
+ * The state of admission control (a lane per service, accepted requests, counters) and its memory accounting.
+ * Only `Admission.ts` mutates the state.
  *
- * `Admission.ts` is the machine that changes it; nobody else does.
+ * The memory for bodies and replies is shared so that a few connections cannot lock the others out (LI7). A
+ * connection may use all free memory except a reserve, which is kept for connections within their fair share.
+ * A reply's size is unknown until its handler ends, so replies can exceed the budget.
  */
 import { invariant } from "../../invariant.ts"
 
-/** A node's life, as `cloud.NodeState` names it. Only a ready node takes counted requests. */
+/** A subset of `NodeState`. A node that is not ready serves only `always` services. */
 export type Mode = "starting" | "ready" | "draining" | "stopped"
 
 export interface Limits {
-  /** Waiting requests of one service. Default 1,024. More waits longer and holds more memory. */
+  /** Queued requests per service. Default 1,024. A higher limit means longer waits and more memory. */
   readonly queueMax: number
-  /** Waiting requests of the node. Default 10,000. */
+  /** Queued requests across all services. Default 10,000. */
   readonly waitingMax: number
-  /** Bytes of bodies that the node holds, waiting and running. Default 256 MiB, less in a small heap. */
+  /** Total body bytes of queued and running requests. Default 256 MiB, less with a small heap. */
   readonly heldBytesMax: number
   /** Bytes of one body. Default 16 MiB. */
   readonly bodyBytesMax: number
   /** Requests in flight on one connection; above it they are refused. Default 256. */
   readonly connectionMax: number
   /**
-   * The same for requests that wait for something to happen, such as one of each watch. Default
-   * 4,096: they are no load, and a client has as many as it has watches.
+   * Long polls and streams in flight on one connection. Default 4,096, because they cause little load and a
+   * client has one for each watch.
    */
   readonly connectionWaitsMax: number
   /** Bytes that the requests of one connection may hold. Default 64 MiB, less in a small heap. */
   readonly connectionBytesMax: number
-  /** How long an upload may stand still. Default 10 s. */
+  /** How long an upload may make no progress. Default 10 s. */
   readonly uploadIdleMs: number
-  /** Above this share of the memory only the database takes requests. Default 0.85. */
+  /** Above this ratio of used memory, only the database services accept requests. Default 0.85. */
   readonly heapRatioMax: number
-  /** Above this delay of the event loop, for as long as it lasts, nothing new is taken. Default 250 ms. */
+  /** While the event loop delay exceeds this, new requests are rejected. Default 250 ms. */
   readonly eventLoopMaxMs: number
 }
 
@@ -47,7 +50,7 @@ export const defaultLimits: Limits = {
   eventLoopMaxMs: 250
 }
 
-/** The limits of a node that has `bytes` for bodies. It takes twice the largest body at least. */
+/** The limits for a memory budget of `bytes`. The budget is raised to at least twice the largest body. */
 export const limitsFor = (bytes: number, given?: Partial<Limits>): Limits => {
   const heldBytesMax = Math.max(bytes, 2 * (given?.bodyBytesMax ?? defaultLimits.bodyBytesMax))
   const connectionBytesMax = Math.min(defaultLimits.connectionBytesMax, heldBytesMax / 2)
@@ -56,49 +59,51 @@ export const limitsFor = (bytes: number, given?: Partial<Limits>): Limits => {
 
 export type Phase = "uploading" | "queued" | "running" | "replying"
 
+/** An accepted request. */
 export interface Ticket {
   readonly id: number
   readonly connection: number
   readonly lane: Lane
   readonly bytes: number
   readonly deadlineMs: number
-  /** When it is ended if nothing happens: the deadline, or sooner while it uploads. */
+  /** When the request expires: at the deadline, or sooner if its upload stalls. */
   dueMs: number
   phase: Phase
   startedMs: number
-  /** Since when it uploads, or its answer waits to leave. */
+  /** When the upload began, or when the reply became ready to send. */
   transferMs: number
   replyBytes: number
-  /** Set when the answer is decided before the handler has ended: it is interrupted for this. */
+  /** The outcome to count. Set when the running handler is told to stop. */
   ending: "cancelled" | "failed" | "handedBack" | undefined
 }
 
+/** The resources that one kind of request uses on one connection. */
 export interface Account {
   requests: number
   bytes: number
   replyBytes: number
-  /** When a part of a body last came or left. */
-  movedMs: number
+  /** When a chunk was last received or sent. */
+  progressMs: number
 }
 
 /** One service on this node. */
 export interface Lane {
   readonly service: string
   readonly concurrency: number
-  /** Stats counts public and database requests; internal services have a lane that is never shed. */
+  /** False for `always` services, which Stats does not count and load shedding does not affect. */
   readonly counted: boolean
   /**
-   * Its handlers wait for something to happen: they are no load, how long they take says nothing,
-   * and a drain hands them back.
+   * True for long polls and streams. They do not count as load or toward the mean handler time. A drain
+   * interrupts long polls.
    */
   readonly waits: boolean
-  /** It waits, but a drain hands nothing back: a stream ends itself, between two items. */
+  /** True for streams. A drain does not interrupt a stream, which stops by itself between two items. */
   readonly streams?: boolean
-  /** Bytes of one body, if the service takes less than the node does. */
+  /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
   /**
-   * Only for the database, which bounds its own heap and so is served when that is nearly full: bytes of the
-   * bodies that run at once.
+   * Limits the total body bytes of running requests. Set only for database services, which limit their own
+   * memory and are therefore still served when the heap is nearly full.
    */
   readonly decodingBytesMax?: number | undefined
   runningBytes: number
@@ -129,22 +134,22 @@ export interface State {
   readonly lanes: ReadonlyMap<string, Lane>
   readonly tickets: Map<number, Ticket>
   /**
-   * What each connection holds. Requests that are not counted have an account of their own, and so
-   * have those that wait: a connection that is full of them must still take others.
+   * Resource usage by connection. Each connection has three accounts: for `always` services, for long polls
+   * and streams, and for other requests. One kind at its limit therefore does not block the others.
    */
   readonly accounts: Map<number, Account>
   readonly counters: Counters
   queued: number
   running: number
-  /** Those of `running` that wait for something to happen. */
+  /** How many of `running` are long polls or streams. */
   waiting: number
-  /** Bytes of the bodies of requests that were taken and are not answered. */
+  /** Body bytes of accepted requests whose replies have not been sent. */
   heldBytes: number
-  /** Bytes of answers that have not left. They count against new requests. */
+  /** Bytes of unsent replies. They reduce the memory available to new requests. */
   replyBytes: number
   /** A request was refused for lack of memory since the last tick. */
-  isShort: boolean
-  /** Nothing is due earlier than this: a tick before it has nothing to look for. */
+  isMemoryShort: boolean
+  /** No request expires before this time, so an earlier tick can skip the scan. */
   earliestDueMs: number
 }
 
@@ -195,11 +200,11 @@ export const make = (
   waiting: 0,
   heldBytes: 0,
   replyBytes: 0,
-  isShort: false,
+  isMemoryShort: false,
   earliestDueMs: Infinity
 })
 
-/** Holds after every step. */
+/** Called after every state transition. */
 export const checkInvariants = (state: State): void => {
   const { accepted, cancelled, completed, failed, handedBack, received, refusedTotal } =
     state.counters
@@ -213,7 +218,7 @@ export const checkInvariants = (state: State): void => {
   )
   invariant(
     state.waiting >= 0 && state.waiting <= state.running,
-    "CL21: what only waits is among what runs"
+    "CL21: long polls and streams are a subset of the running requests"
   )
   invariant(
     state.queued <= state.limits.waitingMax && state.heldBytes <= state.limits.heldBytesMax,
@@ -221,30 +226,30 @@ export const checkInvariants = (state: State): void => {
   )
 }
 
-/** Whether a request with a body of `bytes` may run beside those that do. */
+/** Whether the lane has capacity to start a request with a body of `bytes` now. */
 export const canStart = (lane: Lane, bytes: number): boolean =>
   lane.running < lane.concurrency &&
   (lane.running === 0 ||
     lane.waits ||
     lane.runningBytes + bytes <= (lane.decodingBytesMax ?? Infinity))
 
-const noAccount: Account = { requests: 0, bytes: 0, replyBytes: 0, movedMs: 0 }
+const noAccount: Account = { requests: 0, bytes: 0, replyBytes: 0, progressMs: 0 }
 
-/** What requests of this kind of `connection` hold. */
+/** The account of `connection` for the lane's kind of request. */
 export const accountOf = ({ accounts }: State, lane: Lane, connection: number): Account =>
-  accounts.get(accountName(lane, connection)) ?? noAccount
+  accounts.get(accountKey(lane, connection)) ?? noAccount
 
-/** When a part of any body last came or left on `connection`. */
-export const lastMovedMs = ({ accounts }: State, connection: number): number =>
-  Math.max(...[0, 1, 2].map((kind) => accounts.get(connection * 3 + kind)?.movedMs ?? 0))
+/** When a chunk was last received or sent on `connection`, across all three accounts. */
+export const lastProgressMs = ({ accounts }: State, connection: number): number =>
+  Math.max(...[0, 1, 2].map((kind) => accounts.get(connection * 3 + kind)?.progressMs ?? 0))
 
-/** Books one request, or takes it off the books again. */
-export const book = (
+/** Adds a request to its connection's account (`sign` 1), or removes it (-1). */
+export const updateAccount = (
   { accounts }: State,
   { bytes, connection, lane }: Pick<Ticket, "bytes" | "connection" | "lane">,
   sign: 1 | -1
 ): void => {
-  const name = accountName(lane, connection)
+  const name = accountKey(lane, connection)
   const known = accounts.get(name)
   const account = known ?? { ...noAccount }
   account.requests += sign
@@ -253,21 +258,21 @@ export const book = (
   else if (account.requests === 0) accounts.delete(name)
 }
 
-/** A number, since a text would have to be made for each request. */
-const accountName = ({ counted, waits }: Lane, connection: number) =>
+/** A numeric key avoids allocating a string for each request. */
+const accountKey = ({ counted, waits }: Lane, connection: number) =>
   connection * 3 + (counted ? (waits ? 2 : 1) : 0)
 
-/** Parts of `heldBytesMax`. */
+/** A connection's fair share, and the reserve, as fractions of `heldBytesMax`. */
 const share = 1 / 64
 const reserve = 1 / 16
 
-/** How long a transfer may stand still while other requests are refused. */
+/** How long a transfer may make no progress while other requests are rejected for lack of memory. */
 const stalledAfterMs = 2000
 
 const isWithinShare = ({ limits }: State, account: Account, bytes: number) =>
   account.bytes + account.replyBytes + bytes <= share * limits.heldBytesMax
 
-export const takesBody = (state: State, account: Account, bytes: number): boolean => {
+export const hasMemoryForBody = (state: State, account: Account, bytes: number): boolean => {
   const { heldBytes, limits, replyBytes } = state
   const free = limits.heldBytesMax - heldBytes - bytes
   if (isWithinShare(state, account, bytes))
@@ -275,22 +280,25 @@ export const takesBody = (state: State, account: Account, bytes: number): boolea
   return free - replyBytes >= (heldBytes === 0 ? 0 : reserve * limits.heldBytesMax)
 }
 
-/** Whether to keep an answer that could be made again. Many reads start before the first has a size. */
-export const takesAnswer = (state: State, id: number): boolean => {
+/**
+ * Whether there is memory to buffer the reply to a retryable read. Admission alone cannot ensure this: many
+ * reads can start before the first reply's size is known.
+ */
+export const hasMemoryForReply = (state: State, id: number): boolean => {
   if (state.replyBytes <= 1.5 * state.limits.heldBytesMax) return true
   const { connection, lane } = state.tickets.get(id)!
   return isWithinShare(state, accountOf(state, lane, connection), 0)
 }
 
-/** One request of each connection that neither sends what it announced nor reads what it asked for. */
+/** Returns one request from each connection that has stopped uploading or stopped reading replies. */
 export const stalled = (state: State, nowMs: number): Iterable<Ticket> => {
   const found = new Map<number, Ticket>()
   for (const ticket of state.tickets.values()) {
     const { connection, lane, phase, transferMs } = ticket
     if (!lane.counted || (phase !== "uploading" && phase !== "replying")) continue
-    // An answer may wait behind those of any service.
-    const movedMs = lastMovedMs(state, connection)
-    if (nowMs - Math.max(transferMs, movedMs) >= stalledAfterMs) found.set(connection, ticket)
+    // Check the whole connection: a reply may be queued behind replies of any other service.
+    const progressMs = lastProgressMs(state, connection)
+    if (nowMs - Math.max(transferMs, progressMs) >= stalledAfterMs) found.set(connection, ticket)
   }
   return found.values()
 }

@@ -1,8 +1,8 @@
 /**
  * Estimates percentiles of durations in constant memory.
  *
- * Buckets grow by a tenth, so an answer is at most 10 % above the truth. 0.01 ms to about 30
- * minutes; what lies outside counts as the nearest edge.
+ * Each bucket is 10 % wider than the previous one, so an estimate is at most 10 % too high. The range starts
+ * at 0.01 ms and covers more than a week. Durations outside it are clamped.
  */
 export interface Histogram {
   readonly counts: Float64Array

@@ -141,7 +141,7 @@ describe("CompactCodec", () => {
     assert.deepStrictEqual(read.texts, ["\ufffd", "\ufffd" + "a".repeat(100)])
   })
 
-  it("an empty string behind a long one takes no characters away", () => {
+  it("an empty string after a long string loses no characters", () => {
     const { decode, encode } = compact(Schema.Array(Schema.String))
     for (const texts of [["a".repeat(2000), ""], ["", "ä".repeat(5000), "", ""], ["next"]])
       assert.deepStrictEqual(success(decode(success(encode(texts)))), texts)
@@ -177,7 +177,7 @@ describe("CompactCodec", () => {
   })
 })
 
-/** Stands for `Function` where a content security policy forbids code from strings. */
+/** Replaces `Function` to simulate a content security policy that forbids generated code. */
 const changes = [0, 1, 2, 127, 252, 253, 254, 255]
 
 const valueOf = (schema: Schema.Top): unknown =>

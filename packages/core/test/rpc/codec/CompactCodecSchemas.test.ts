@@ -110,7 +110,7 @@ describe("the schemas of CompactCodec", () => {
     }
   })
 
-  it("a union in a union is as one", () => {
+  it("nested unions are flattened", () => {
     const inner = Schema.Union([Schema.Struct({ tag: Schema.Literal("b") }), Schema.Null])
     const grouped = Schema.Union([Schema.Struct({ tag: Schema.Literal("a") }), inner])
     const even = Schema.Array(
@@ -196,7 +196,7 @@ it.effect("a union of plain values and classes has the bytes of its encoded side
         value.indexOf(refused)
       )
     }
-    // What only looks like an instance is none.
+    // A plain object with the same fields is not an instance.
     assert.isTrue(
       Exit.isFailure(yield* Effect.exit(codec.encode([{ _tag: "Refused", why: "no" }])))
     )

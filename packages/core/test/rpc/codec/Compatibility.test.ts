@@ -65,7 +65,7 @@ it.each<readonly [string, Schema.Top, Schema.Top]>([
   assert.strictEqual(found.join("; "), wanted)
 })
 
-it("[SC3] each service of the database fits itself, after its shape has travelled", () => {
+it("[SC3] each database service is compatible with its own encoded and decoded shape", () => {
   for (const service of DatabaseServices.requests.values()) {
     const shape = Shape.of(service)
     assert.deepStrictEqual(compare(shape, Option.getOrThrow(Shape.decode(Shape.encode(shape)))), [])

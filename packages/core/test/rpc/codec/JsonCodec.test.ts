@@ -26,7 +26,7 @@ it.effect.each([
   "1152921504606846976",
   "1801234567890123457.0",
   "1.801234567890123457E+18"
-])("[LI27] %s is refused with path and cure", (number) =>
+])("[LI27] rejects %s, with its path and a fix", (number) =>
   Effect.gen(function* () {
     for (const service of readers)
       assert.strictEqual(
@@ -43,13 +43,13 @@ it.effect.each([
   "1e300",
   "6.0221407599999999e23",
   "0.12345678901234567890"
-])("[LI27] %s is taken", (number) =>
+])("[LI27] accepts %s", (number) =>
   Effect.map(payload(AddDocument, `{"n": ${number}}`), ({ document }) =>
     assert.strictEqual(document.n, Number(number))
   )
 )
 
-it.effect("[LI27] a service minds only the numbers that its schema takes", () =>
+it.effect("[LI27] ignores rounded numbers in fields that the schema drops", () =>
   Effect.gen(function* () {
     assert.deepStrictEqual(yield* payload(Tweet, `{"id": 1, "x": 9007199254740993}`), { id: 1 })
     assert.include(yield* issue(Tweet, `{"id": 9007199254740993}`), "write it as text")
@@ -66,13 +66,13 @@ it.effect.each([
   [`{"a": "C:\\Users"}`, "column 10, expected an escape"],
   [`{"a":\u00a01}`, "found the character U+00A0"],
   [`{}\n{}`, "line 2, column 1, expected the end"]
-] as const)("[LI28] broken JSON is refused with place and cause: %j", ([text, expected]) =>
+] as const)("[LI28] rejects invalid JSON, with position and cause: %j", ([text, expected]) =>
   Effect.gen(function* () {
     for (const service of readers) assert.include(yield* issue(service, text), expected)
   })
 )
 
-it.effect("[LI28] no data, another encoding and any depth get an answer", () =>
+it.effect("[LI28] handles empty data, other encodings and deep nesting", () =>
   Effect.gen(function* () {
     assert.include(yield* issue(Open, "\n"), "empty")
     assert.include(yield* issue(Open, Uint8Array.of(0x22, 0xe9, 0x22)), "not text in UTF-8")
@@ -81,7 +81,7 @@ it.effect("[LI28] no data, another encoding and any depth get an answer", () =>
   })
 )
 
-it.effect("[LI28] a line end is no part of a bare id or name", () =>
+it.effect("[LI28] strips a trailing line break from a bare id or name", () =>
   Effect.gen(function* () {
     const ids = {
       "1\n": "1",

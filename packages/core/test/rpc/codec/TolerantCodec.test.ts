@@ -80,7 +80,7 @@ it("[SC1] a new field with a default gets it", () => {
   assert.isEmpty(severities(before, after))
 })
 
-it("[SC2] a misfit has its path, and no free text of the value", () => {
+it("[SC2] a mismatch reports its path, and does not quote arbitrary strings", () => {
   const misfit = through(Schema.Json, Schema.Array(Schema.Struct({ pin: Schema.Int })), [
     { pin: "secret" }
   ])
@@ -95,13 +95,13 @@ const shapeOf = memoize((payload: Schema.Top) => Shape.of(Service.make("Any", { 
 const severities = (written: Schema.Top, read: Schema.Top) =>
   compare(shapeOf(written), shapeOf(read)).map(({ severity }) => severity)
 
-it.effect("[SC3] where the comparison says that all values fit, or none, it is so", () =>
+it.effect("[SC3] decoding agrees with `compare` when it reports that all or no values match", () =>
   Effect.gen(function* () {
     const all = fc.sample(schemas, { numRuns: Number(process.env["RUNS"] ?? 40), seed: 1 })
     for (const written of all) {
       const arbitrary = Arbitrary.schema(written as Schema.Codec<unknown>)
       const values = yield* Arbitrary.sampleEffect(arbitrary, { count: 4, size: 3, seed: 1 })
-      // To a schema, empty bytes are an object without fields. To the comparison they are not.
+      // A schema accepts an empty `Uint8Array` as an object without fields, but `compare` does not.
       const hasBytes = shapeOf(written).types.some(({ kind }) => kind === "Uint8Array")
       for (const read of all) {
         const found = severities(written, read)

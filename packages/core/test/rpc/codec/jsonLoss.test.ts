@@ -1,4 +1,4 @@
-/** What a schema leaves open travels as JSON: what that would lose is refused, or said. */
+/** Untyped parts of a schema are sent as JSON. These tests check that data loss is detected. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -28,12 +28,12 @@ it.effect.each<readonly [name: string, part: unknown]>([
   ["an absent one", undefined]
 ])("JSON keeps %s", ([, part]) => check({ at, part }))
 
-it.effect.each<readonly [part: unknown, path: string, cure: string]>([
+it.effect.each<readonly [part: unknown, path: string, advice: string]>([
   [new Map([[1, 2]]), '["part"]', "a Map; send Object.fromEntries(map)"],
   [{ a: [0, new Set()] }, '["part"]["a"][1]', "a Set; send Array.from(set)"],
   [[undefined], '["part"][0]', "undefined; send null"],
   [Array(1), '["part"][0]', "undefined; send null"],
-  [{ a: Number.NaN }, '["part"]["a"]', "NaN; send null or a text"],
+  [{ a: Number.NaN }, '["part"]["a"]', "NaN; send null or a string"],
   [{ a: 1n }, '["part"]["a"]', "a bigint; send String(value)"],
   [{ a: () => 1 }, '["part"]["a"]', "a function; leave it out"],
   [[Symbol("a")], '["part"][0]', "a symbol; leave it out"],
@@ -42,15 +42,15 @@ it.effect.each<readonly [part: unknown, path: string, cure: string]>([
   [new Error("oh"), '["part"]', "an Error; send its message"],
   [new Hidden(), '["part"]', "Hidden, an object without fields of its own"],
   [/a/, '["part"]', "RegExp, an object without fields of its own"]
-])("JSON would lose %o at %s: %s", ([part, path, cure]) =>
+])("JSON would lose %o at %s: %s", ([part, path, advice]) =>
   Effect.gen(function* () {
     const { message } = yield* Effect.flip(check({ at, part }))
-    assert.include(message, `JSON would lose ${cure}`)
+    assert.include(message, `JSON would lose ${advice}`)
     assert.include(message, `at ${path}`)
   })
 )
 
-it("only a schema with an open part is checked, a recursive one too", () => {
+it("checks only schemas with an untyped part, including recursive schemas", () => {
   interface Tree {
     readonly children: ReadonlyArray<Tree>
     readonly value?: unknown
@@ -69,9 +69,9 @@ it("only a schema with an open part is checked, a recursive one too", () => {
   assert.isTrue(Exit.isFailure(exit))
 })
 
-it.effect("what the schema does not allow is left to the schema", () => check({ part: new Map() }))
+it.effect("leaves schema violations to the encoder", () => check({ part: new Map() }))
 
-it.effect("a cycle is left to the schema, which refuses it", () => {
+it.effect("leaves cycles to the encoder, which rejects them", () => {
   const part: Record<string, unknown> = {}
   part["part"] = part
   return check({ at, part })

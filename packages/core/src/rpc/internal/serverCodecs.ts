@@ -1,4 +1,4 @@
-/** How the bodies of a request become the values of its handler, and back, for each `Target.mode`. */
+/** The server's codecs: decode request bodies and encode replies. There is one `BodyCodec` per `Target.mode`. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
@@ -11,7 +11,7 @@ import type { RpcError } from "../RpcError.ts"
 import * as Service from "../Service.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 
-export interface Form {
+export interface BodyCodec {
   readonly decode: (
     body: Uint8Array,
     params: ReadonlyArray<string>
@@ -22,7 +22,7 @@ export interface Form {
   readonly output: Encoder<unknown> | undefined
 }
 
-/** Ends a request with a refusal. The handler's own errors are never of this class. */
+/** Wraps an `RpcError` to distinguish it from the handler's own typed errors. */
 export class Refused {
   readonly refusal: RpcError
   constructor(refusal: RpcError) {
@@ -30,29 +30,29 @@ export class Refused {
   }
 }
 
-/** The message of a schema may repeat the whole payload, and so may a handler. */
+/** Error messages are truncated to this length, because a schema or a handler may quote the whole payload. */
 export const reasonMaxLength = 2000
 
-export const formsOf = (service: Service.Any): ((mode: Target["mode"]) => Form) => {
-  if (hasStrayStream(service))
+export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => BodyCodec) => {
+  if (hasMisplacedStream(service))
     throw new TypeError(
-      `${service._tag} has a stream where none can travel. A service takes one stream: as its payload, or as a required field of a Schema.Struct without checks. It gives one with stream: true`
+      `${service._tag} has a stream in an unsupported position. A service takes one stream: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
     )
-  // At once, so that a schema that cannot travel shows when the node starts.
-  const forms: Partial<Record<Target["mode"], Form>> = {
-    typed: typedForm(service, "typed"),
-    bytes: bytesForm(service)
+  // Built eagerly, so that a schema that cannot be serialized fails at startup.
+  const codecs: Partial<Record<Target["mode"], BodyCodec>> = {
+    typed: typedCodec(service, "typed"),
+    bytes: bytesCodec(service)
   }
-  return (mode) => (forms[mode] ??= typedForm(service, mode as TypedMode))
+  return (mode) => (codecs[mode] ??= typedCodec(service, mode as TypedMode))
 }
 
-const hasStrayStream = (service: Service.Any): boolean => {
+const hasMisplacedStream = (service: Service.Any): boolean => {
   const { error, input = error, output = error, payload, success } = Parts.of(service)
   const { run } = Service.input(Schema.Never).ast
   let found = false
   const visit = (part: SchemaAST.AST): SchemaAST.AST => {
     found ||= part._tag === "Declaration" && part.run === run
-    return Parts.mapParts(part, visit)
+    return Parts.mapChildren(part, visit)
   }
   for (const { ast } of new Set([payload, input, success, output, error])) visit(ast)
   return found
@@ -61,9 +61,9 @@ const hasStrayStream = (service: Service.Any): boolean => {
 const invalid = ({ _tag: service }: Service.Any, issue: string) =>
   new Refused(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
 
-const typedForm = (service: Service.Any, mode: TypedMode): Form => {
+const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
   const { failure, input, output, payload, success } = bodiesOf[mode](service)
-  const refusing =
+  const withRpcErrors =
     <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, Unreadable>, started: boolean) =>
     (bytes: Uint8Array) => {
       const decoded = decode(bytes)
@@ -75,19 +75,19 @@ const typedForm = (service: Service.Any, mode: TypedMode): Form => {
       })
     }
   return {
-    decode: refusing(payload.decode, false),
+    decode: withRpcErrors(payload.decode, false),
     success: success.encode,
     failure: failure.encode,
-    input: input && { decode: refusing(input.decode, true) },
+    input: input && { decode: withRpcErrors(input.decode, true) },
     output
   }
 }
 
 /**
- * The caller's own bytes. Typed errors are JSON. Of a stream, `bytes` turns each item, and the other fields
- * of the payload are the first parameter, as JSON.
+ * The codec for raw bytes (`sendData`). Typed errors are JSON. For a stream, the service's `bytes` option
+ * converts each item. With an input stream, the first parameter holds the other payload fields as JSON.
  */
-const bytesForm = (service: Service.Any): Form => {
+const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
   const toJson = Schema.encodeUnknownEffect(
     Schema.fromJsonString(Schema.toCodecJson(error)) as unknown as Schema.Codec<unknown, string>
