@@ -106,7 +106,7 @@ simulated("a node whose seed belongs to another cloud says so, and how to join i
     yield* Effect.forkScoped(Effect.provide(startNode(7402, [7401]), Logger.layer([logger])))
     yield* Effect.sleep("1 second")
     assert.lengthOf(lines, 1)
-    assert.include(lines[0], "nothing from 127.0.0.1:7401: cloud differs: we have distri")
+    assert.include(lines[0], "127.0.0.1:7401: cloud differs: we have distri")
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 

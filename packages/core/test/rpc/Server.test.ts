@@ -74,7 +74,7 @@ it.effect(
   "[LI7] clients that do not read replies use bounded memory, and block no other client",
   () => {
     const gate = Deferred.makeUnsafe<void>()
-    const Router = Server.layer(RpcGroup.make(Page), "a").pipe(
+    const ServerLayer = Server.layer(RpcGroup.make(Page), "a").pipe(
       Layer.provide(Page.toLayer(() => Effect.as(Deferred.await(gate), new Uint8Array(100)))),
       Layer.provide([Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto]),
       Layer.provide(Layer.succeed(ServiceLimits, { ...defaultLimits, heldBytesMax: 1000 }))
@@ -114,6 +114,6 @@ it.effect(
       assert.deepStrictEqual(ends.map(Deferred.isDoneUnsafe), [false, true, true, true])
       assert.deepStrictEqual(pages, [1, 16, 0, 0])
       assert.isTrue(ask(0, 500))
-    }).pipe(Effect.provide(Router))
+    }).pipe(Effect.provide(ServerLayer))
   }
 )

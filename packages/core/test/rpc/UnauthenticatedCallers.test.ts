@@ -60,7 +60,7 @@ describe("unauthenticated callers", () => {
     assert.strictEqual(enter(nothing, 2), 1)
   })
 
-  simulated("[CL10] [SE6] one too many hears why, and nodes still get in", () =>
+  simulated("[CL10] [SE6] rejects an excess client with a reason, and still accepts nodes", () =>
     Effect.gen(function* () {
       yield* startNode(7401).pipe(Effect.provide(Layer.succeed(ConnectionsMax, 66)))
       const shop = { proof: keyOf("shop") }

@@ -23,7 +23,7 @@ class Hidden {
 
 it.effect.each<readonly [name: string, part: unknown]>([
   ["plain values", { list: [1, "a", null, true, { deep: [] }], none: undefined }],
-  ["dates and what says itself how it is written", [at, new URL("http://localhost"), new Point()]],
+  ["dates and objects with toJSON", [at, new URL("http://localhost"), new Point()]],
   ["objects of no class", [Object.create(null), runInNewContext("({})")]],
   ["an absent one", undefined]
 ])("JSON keeps %s", ([, part]) => check({ at, part }))
