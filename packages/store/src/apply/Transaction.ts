@@ -1,13 +1,13 @@
 /**
- * An entry at work: the state so far, and what was changed in it.
+ * Holds the state and the list of changes while one log entry is applied.
  *
- * A draft is thrown away when its command is refused, so an operation may be half done when it
- * finds out. It need not look ahead.
+ * If the command is refused, `apply` discards the transaction. An operation can therefore fail halfway and
+ * need not check everything in advance.
  *
  * **Gotchas**
  *
- * Under `edit` trees are changed in place, those of earlier drafts of the same edit included. An
- * operation that can be refused after it changed something calls `protect` before.
+ * Tree nodes created under `edit` are mutated in place, including those of earlier transactions that share
+ * the edit. An operation that can be refused after it has written must call `savepoint` first.
  */
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
@@ -20,16 +20,16 @@ import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
 export interface Transaction {
-  /** The draft's own copy, so its fields are changed in place. */
+  /** A shallow copy owned by this transaction, so its fields can be assigned. */
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
 }
 
-/** What one operation came to. @category models */
+/** The result of one operation. @category models */
 export type Outcome = Written | OperationRefused
 
-/** A draft of the entry right after `state`. @category constructors */
+/** Begins the transaction for the entry that directly follows `state`. @category constructors */
 export const make = (
   state: State,
   { index, time }: { readonly index: LogIndex; readonly time: LogTime },
@@ -40,7 +40,11 @@ export const make = (
   return { state: { ...state, index, time }, edit, changes: [] }
 }
 
-/** What was made so far stays as it is, whatever comes of this draft. @category combinators */
+/**
+ * Starts a new edit, so that later writes copy existing tree nodes instead of mutating them.
+ *
+ * @category combinators
+ */
 export const savepoint = (tx: Transaction): void => {
   tx.edit = Tree.makeEdit()
 }
@@ -49,7 +53,7 @@ export const savepoint = (tx: Transaction): void => {
 export const collection = ({ state }: Transaction, name: string): Collection | undefined =>
   Tree.get(state.collections, name)
 
-/** Puts `changed` in the place of `before`. @category combinators */
+/** Replaces `before` with `changed`, and updates the totals of the state. @category combinators */
 export const putCollection = (
   tx: Transaction,
   before: Collection | undefined,
@@ -63,7 +67,7 @@ export const putCollection = (
   state.footprint += Footprint.ofCollection(changed) - (before ? Footprint.ofCollection(before) : 0)
 }
 
-/** Takes a collection away, with all that is in it. @category combinators */
+/** Removes a collection with its documents and indexes. @category combinators */
 export const drop = (tx: Transaction, dropped: Collection): void => {
   const { bytes, documents, name, uid } = dropped
   const { changes, edit, state } = tx
@@ -74,7 +78,7 @@ export const drop = (tx: Transaction, dropped: Collection): void => {
   changes.push({ index: state.index, op: changes.length, collection: name, uid, kind: "dropped" })
 }
 
-/** Notes what was done to one document. @category combinators */
+/** Records a change to one document, for watchers. @category combinators */
 export const recordChange = (
   { changes, state: { index } }: Transaction,
   { name: collection, uid }: Collection,
@@ -82,7 +86,7 @@ export const recordChange = (
 ): void => {
   const { _id: id } = (after ?? before)!.document
   const op = changes.length
-  // Written out: a spread of the optional fields is slow, and gives each change a second object.
+  // No spread of the optional fields: that is slow, and allocates a second object per change.
   if (before === undefined) changes.push({ index, op, collection, uid, id, kind, after: after! })
   else if (after === undefined) changes.push({ index, op, collection, uid, id, kind, before })
   else changes.push({ index, op, collection, uid, id, kind, before, after })

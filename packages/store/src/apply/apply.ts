@@ -2,8 +2,8 @@
  * Applies the entries of the log to the database: a pure function, so that every node which applies
  * the same entries has the same documents, the same results and the same changes.
  *
- * It never throws for what a command says. What cannot be done is a result as well, and it changes
- * nothing but the version and what its sender is answered.
+ * An invalid command never makes `apply` throw. The refusal is returned as a result, and changes only the
+ * database version and the result stored for the sender.
  */
 import { checkOutside, checkSender } from "../command/validate.ts"
 import type { Batch, Command, Sender, SingleOperation } from "../command/Command.ts"
@@ -18,7 +18,7 @@ import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
 import * as collections from "./collections.ts"
 import * as documents from "./documents.ts"
-import { answer, remember } from "./deduplication.ts"
+import { earlyResult, remember } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"
 import * as sessions from "./sessions.ts"
 
@@ -26,38 +26,39 @@ import * as sessions from "./sessions.ts"
 export interface Entry {
   readonly index: LogIndex
   readonly time: LogTime
-  /** None: the entry belongs to the log itself, and only moves the version. */
+  /** Undefined for an internal entry of the log, which only advances the version. */
   readonly command?: Command | undefined
 }
 
-/** What an entry did, and what its sender is told. @category models @since 0.1.0 */
+/** The changes that an entry made, and the result for its sender. @category models @since 0.1.0 */
 export interface Effects {
   readonly result?: Result | undefined
-  /** In order; the `op` of each is its place here. */
+  /** In order. The `op` of each change is its position in this array. */
   readonly changes: ReadonlyArray<Change | Dropped>
-  /** What was thrown, for the node to report: only with `ApplyFailed`, and no part of the state. */
+  /** With `ApplyFailed`: the thrown value, for the node to log. Not part of the state. */
   readonly defect?: unknown
 }
 
 /** @category models @since 0.1.0 */
 export interface Applied extends Effects {
-  /** A new root; the old one stays as it was. */
+  /** The new state. The previous state is unchanged. */
   readonly state: State
 }
 
 /**
- * The state after `entry`, which comes right after the last applied one.
+ * Applies `entry`, which must directly follow the last entry applied to `before`.
  *
  * @category combinators
  * @since 0.1.0
  */
-export const apply = (before: State, entry: Entry): Applied => Work.finish(alone(before, entry))
+export const apply = (before: State, entry: Entry): Applied =>
+  Work.finish(applyIsolated(before, entry))
 
-const alone = (before: State, entry: Entry): Work.Work<Applied> =>
+const applyIsolated = (before: State, entry: Entry): Work.Work<Applied> =>
   Work.orElse(
     () => step(before, entry, Tree.makeEdit()),
     (defect) => {
-      stopOn(defect)
+      rethrowFatal(defect)
       return failed(before, entry, defect)
     }
   )
@@ -69,7 +70,7 @@ export interface AppliedBatch {
 }
 
 /**
- * As `apply` for one entry after the other, but copies a node of a tree once for all of them.
+ * Like calling `apply` for each entry, but tree nodes copied for one entry are reused for the next.
  *
  * @category combinators
  * @since 0.1.0
@@ -78,7 +79,7 @@ export const applyBatch = (before: State, entries: ReadonlyArray<Entry>): Applie
   Work.finish(applyInSteps(before, entries))
 
 /**
- * As `applyBatch`, with pauses between entries and inside them. `before` stays readable meanwhile.
+ * Like `applyBatch`, with pauses between entries and inside them. `before` stays readable meanwhile.
  *
  * @category combinators
  * @since 0.1.0
@@ -91,9 +92,9 @@ export const applyInSteps = (
   return Work.orElse(
     () => applyAll(before, entries, (state, entry) => step(state, entry, edit)),
     (defect) => {
-      stopOn(defect)
-      // It may have been thrown halfway through a change in place: one by one, each on its own.
-      return applyAll(before, entries, alone)
+      rethrowFatal(defect)
+      // The exception may have interrupted an in-place change. Start over with a separate edit per entry.
+      return applyAll(before, entries, applyIsolated)
     }
   )
 }
@@ -101,16 +102,18 @@ export const applyInSteps = (
 const applyAll = (
   before: State,
   entries: ReadonlyArray<Entry>,
-  one: (state: State, entry: Entry) => Work.Work<Applied>
+  applyOne: (state: State, entry: Entry) => Work.Work<Applied>
 ): Work.Work<AppliedBatch> => {
   const all = { state: before, applied: [] as Array<Effects> }
-  const note = ({ changes, defect, result, state }: Applied) => {
+  const collect = ({ changes, defect, result, state }: Applied) => {
     all.state = state
     if (result === undefined) all.applied.push({ changes })
     else all.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
     return all
   }
-  return Work.reduce(entries, all, ({ state }, entry) => Work.andThen(one(state, entry), note))
+  return Work.reduce(entries, all, ({ state }, entry) =>
+    Work.andThen(applyOne(state, entry), collect)
+  )
 }
 
 const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
@@ -118,10 +121,10 @@ const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> 
   const { command } = entry
   if (command === undefined) return { state: tx.state, changes: [] }
   const { sender } = command
-  const nobody = checkSender(sender)
-  if (nobody !== undefined) return { state: tx.state, result: nobody, changes: [] }
-  const answered = answer(tx.state, sender)
-  if (answered !== undefined) return { state: tx.state, result: answered, changes: [] }
+  const invalidSender = checkSender(sender)
+  if (invalidSender !== undefined) return { state: tx.state, result: invalidSender, changes: [] }
+  const early = earlyResult(tx.state, sender)
+  if (early !== undefined) return { state: tx.state, result: early, changes: [] }
   return Work.andThen(run(tx, command), (result): Applied => {
     if (result._tag !== "Written") return refused(before, entry, sender, result, edit)
     remember(tx, sender, result)
@@ -129,7 +132,7 @@ const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> 
   })
 }
 
-/** Nothing of the command's draft is kept: it may be half done. */
+/** Stores the refusal in a fresh transaction, because the command's own may hold partial writes. */
 const refused = (
   before: State,
   entry: Entry,
@@ -145,13 +148,16 @@ const refused = (
 const failed = (before: State, entry: Entry, defect: unknown): Applied => {
   const { command } = entry
   if (command === undefined) throw defect
-  // What was thrown would read otherwise on another version of the runtime.
+  // The exception's message is not stored: it can differ between runtime versions.
   const result: Result = { _tag: "ApplyFailed", issue: "this release has a defect" }
   return { ...refused(before, entry, command.sender, result, Tree.makeEdit()), defect }
 }
 
-/** Other nodes need not run out of stack or memory where this one does, so it may not go on. */
-const stopOn = (defect: unknown): void => {
+/**
+ * Rethrows errors that must stop the node. Other nodes may not run out of stack or memory at the same
+ * entry, so continuing could make this replica diverge.
+ */
+const rethrowFatal = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
@@ -162,7 +168,7 @@ const run = (tx: Transaction.Transaction, { language, operation }: Command): Wor
   if (refused !== undefined) return refused
   switch (operation._tag) {
     case "Batch":
-      return batch(tx, operation)
+      return applyBatchOperation(tx, operation)
     case "OpenSession":
       return sessions.open(tx, operation)
     case "ExpireSessions":
@@ -173,12 +179,12 @@ const run = (tx: Transaction.Transaction, { language, operation }: Command): Wor
       tx.state.language = Math.max(tx.state.language, operation.language)
       return Transaction.written(tx, 0, 0)
     default:
-      return single(tx, operation)
+      return applySingle(tx, operation)
   }
 }
 
 /** @category combinators */
-const single = (
+const applySingle = (
   tx: Transaction.Transaction,
   op: SingleOperation
 ): Work.Work<Transaction.Outcome> => {
@@ -202,8 +208,8 @@ const single = (
   }
 }
 
-/** All or nothing; each sees what the earlier ones did. @category combinators */
-const batch = Work.fn(function* (
+/** Applies a batch atomically. Each operation sees the writes of the earlier ones. @category combinators */
+const applyBatchOperation = Work.fn(function* (
   tx: Transaction.Transaction,
   { operations }: typeof Batch.Type
 ): Work.Steps<Written | Refused> {
@@ -211,7 +217,7 @@ const batch = Work.fn(function* (
   let modified = 0
   Transaction.savepoint(tx)
   for (let position = 0; position < operations.length; position += 1) {
-    const work = single(tx, operations[position]!)
+    const work = applySingle(tx, operations[position]!)
     const outcome = Work.isReady(work) ? work : yield* Work.wait(work)
     if (outcome._tag !== "Written") return { _tag: "BatchRefused", position, reason: outcome }
     matched += outcome.matched

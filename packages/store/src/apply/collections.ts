@@ -1,4 +1,4 @@
-/** Commands on collections and their indexes. */
+/** Applies the operations that create and delete collections and indexes. */
 import type {
   CreateCollection,
   CreateIndex,
@@ -48,18 +48,18 @@ export const createIndex = Work.fn(function* (
 ): Work.Steps<Transaction.Outcome> {
   const before = Transaction.collection(tx, op.collection)
   if (before === undefined) return Transaction.noCollection(op.collection)
-  const asked = definition(op.index)
-  const { keys, name, unique } = asked
+  const requested = definition(op.index)
+  const { keys, name, unique } = requested
   const same = Collections.ownIndexes(before).find((index) => index.name === name)
-  // Whoever offers a collection may ask again: only another definition is refused.
+  // Creating an identical index again succeeds, so that applications can declare indexes at each start.
   if (same?.unique === unique && equals(same.keys, keys)) return Transaction.written(tx, 0, 0)
   const refused =
-    Collections.indexRefusal(before, asked) ??
+    Collections.indexRefusal(before, requested) ??
     Collections.buildRefusal(yield* Work.wait(countPresent(before, tx.state)))
   if (refused !== undefined) return refused
-  // Building meets every document, so what has expired goes first.
+  // The build indexes every stored document, so remove the expired ones first.
   const present = yield* Work.wait(expireUntil(tx, before, () => false))
-  const built = yield* Work.wait(Collections.withIndex(present, asked))
+  const built = yield* Work.wait(Collections.withIndex(present, requested))
   if (built._tag !== "Put") return built
   Transaction.putCollection(tx, before, built.collection)
   return Transaction.written(tx, 0, 0)

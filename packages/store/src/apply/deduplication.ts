@@ -1,10 +1,10 @@
 /**
- * What every sender was answered, so that a command which is delivered twice takes effect once and
- * gets the same answer.
+ * Stores the result of each command, so that a command delivered twice takes effect once and returns the
+ * same result.
  *
- * A session numbers its commands from 1. They may arrive in any order, and each says up to which
- * number the sender has its answers. Whoever sends a single command gives it a key instead. All
- * this is part of the state, so it outlives restarts and is the same on every node.
+ * A session numbers its commands from 1. They may arrive in any order, and each acknowledges the results up
+ * to some number. A one-shot command carries an idempotency key instead. The results are part of the
+ * replicated state, so they survive restarts and are the same on every node.
  */
 import type { Sender } from "../command/Command.ts"
 import { unacknowledgedMax } from "../command/Limits.ts"
@@ -15,12 +15,12 @@ import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { Transaction } from "./Transaction.ts"
 
-type OfKey = Extract<Sender, { readonly _tag: "Key" }>
-type OfSession = Extract<Sender, { readonly _tag: "Session" }>
+type KeySender = Extract<Sender, { readonly _tag: "Key" }>
+type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
 
 /**
- * The answer that `sender` got before. A node may give it without asking the log; if there is none,
- * the command can still stand in the log further on.
+ * Returns the stored result of the command, which a node may reply with without appending to the log. If
+ * there is none, the command may still be in a part of the log that is not applied yet.
  *
  * @category getters
  */
@@ -40,12 +40,15 @@ export const recall = (state: State, sender: Sender): Result | undefined => {
   }
 }
 
-const recallIn = ({ lowest, results }: Session, { seq, session }: OfSession): Result | undefined =>
+const recallIn = (
+  { lowest, results }: Session,
+  { seq, session }: SessionSender
+): Result | undefined =>
   seq < lowest ? { _tag: "Stale", session, seq } : Tree.get(results, seq)?.result
 
 /**
- * Refusals that nobody remembers. Each is about the one attempt that got it: another attempt of the
- * same command may have run before, or may still run.
+ * Refusals that are not stored. They apply to one attempt only: another attempt of the same command may
+ * have run already, or may still run.
  *
  * @category configuration
  */
@@ -54,33 +57,33 @@ export const unremembered: ReadonlyArray<Result["_tag"]> = [
   "TooManyUnacknowledged"
 ]
 
-/** What a command is answered that does not run: as before, or why it may not. @category getters */
-export const answer = (state: State, sender: Sender): Result | undefined => {
+/** If the command must not run, returns its stored result or its refusal. @category getters */
+export const earlyResult = (state: State, sender: Sender): Result | undefined => {
   if (sender._tag !== "Session") return recall(state, sender)
   const { ack, session: id } = sender
   const session = Tree.get(state.sessions, id)
   if (session === undefined) return { _tag: "SessionExpired", session: id }
   const known = recallIn(session, sender)
   const { results } = session
-  // What this very command acknowledges makes room for it.
+  // Results that this command acknowledges do not count towards the limit.
   if (
     known !== undefined ||
     results.size < unacknowledgedMax ||
-    after(results, ack) < unacknowledgedMax
+    countAfter(results, ack) < unacknowledgedMax
   )
     return known
   return { _tag: "TooManyUnacknowledged", session: id, max: unacknowledgedMax }
 }
 
 /**
- * Whether a command of a session lets go of a result for the one that it adds, or its session holds no
- * more than `shareBytes` of them.
+ * Whether the command acknowledges at least one stored result, or its session's results take at most
+ * `shareBytes`. The proposing node uses this to limit the memory of stored results.
  *
  * @category predicates
  */
 export const makesRoom = (
   { sessions }: State,
-  { ack, session: id }: OfSession,
+  { ack, session: id }: SessionSender,
   shareBytes: number
 ): boolean => {
   const session = Tree.get(sessions, id)
@@ -90,13 +93,13 @@ export const makesRoom = (
     : bytesOfSession(session) <= shareBytes
 }
 
-/** Keeps the answer, and forgets those that the sender says it has. @category combinators */
+/** Stores the result, and deletes the results that the sender has acknowledged. @category combinators */
 export const remember = (tx: Transaction, sender: Sender, result: Result): void => {
   if (sender._tag === "Key") rememberKey(tx, sender, result)
   if (sender._tag === "Session") rememberInSession(tx, sender, result)
 }
 
-const rememberKey = (tx: Transaction, sender: OfKey, result: Result) => {
+const rememberKey = (tx: Transaction, sender: KeySender, result: Result) => {
   const { edit, state } = tx
   const { index, time } = state
   const name = keyName(sender)
@@ -108,7 +111,7 @@ const rememberKey = (tx: Transaction, sender: OfKey, result: Result) => {
 
 const rememberInSession = (
   tx: Transaction,
-  { ack, seq, session: id }: OfSession,
+  { ack, seq, session: id }: SessionSender,
   result: Result
 ) => {
   const { edit, state } = tx
@@ -130,23 +133,28 @@ const rememberInSession = (
   state.resultBytes = bytes
 }
 
-/** How many results stand after number `ack`. */
-const after = (results: Session["results"], ack: number) => {
+/** Counts the results with a sequence number above `ack`. */
+const countAfter = (results: Session["results"], ack: number) => {
   const result = Tree.scan(results, { within: (seq) => (seq <= ack ? -1 : 0) })
   let count = 0
   while (result.next()) count += 1
   return count
 }
 
-/** An answer, what it is remembered with, and its place in a tree. */
-const emptyBytes = 200
+/** The fixed overhead of a result: the object, its `Remembered` record and its tree slot. */
+const overheadBytes = 200
 
-/** About, and of its texts a byte a character. @category getters */
+/**
+ * Estimates the memory of a stored result, at one byte per character of its strings. The proposing node
+ * limits the total, which is not part of the digest or of snapshots.
+ *
+ * @category getters
+ */
 export const bytesOfResult = ({ result }: Remembered): number =>
-  emptyBytes +
+  overheadBytes +
   (result._tag === "Written" ? (result.id?.length ?? 0) : JSON.stringify(result).length)
 
-/** Of all results of a session. @category getters */
+/** Estimates the memory of all unacknowledged results of a session. @category getters */
 export const bytesOfSession = ({ results }: Session): number => {
   let all = 0
   for (const [, kept] of Tree.entries(results)) all += bytesOfResult(kept)

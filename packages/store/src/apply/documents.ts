@@ -1,6 +1,6 @@
 /**
- * Commands on documents. What has expired counts as absent; where a command meets it, by its id or
- * as the holder of a unique key, it goes first.
+ * Applies the operations that add, update and delete documents. An expired document counts as absent. If a
+ * write needs its id or one of its unique keys, the write removes the expired document first.
  */
 import { documentOf } from "../command/validate.ts"
 import type {
@@ -35,8 +35,8 @@ export const add = (
   const document = documentOf(op) as Document
   const { _id: id } = document
   const found = Tree.get(collection.documents, id)
-  if (present(tx, found) !== undefined) return duplicate(collection, "_id", id)
-  const made = keptForm(tx, collection, document)
+  if (unlessExpired(tx, found) !== undefined) return duplicate(collection, "_id", id)
+  const made = toStored(tx, collection, document)
   return made._tag === "Stored" ? put(tx, collection, made.stored, found) : made
 }
 
@@ -49,15 +49,15 @@ export const update = (
   const collection = Transaction.collection(tx, name)
   if (collection === undefined) return Transaction.noCollection(name)
   const found = Tree.get(collection.documents, id)
-  const before = present(tx, found)
+  const before = unlessExpired(tx, found)
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before?.rev ?? start)
   if (refused !== undefined) return refused
   Work.spend(before?.bytes ?? 0)
-  return Work.andThen(changed(tx, collection, before?.document ?? { _id: id }, op), (made) => {
+  return Work.andThen(applyUpdate(tx, collection, before?.document ?? { _id: id }, op), (made) => {
     if (made._tag !== "Stored") return made
-    // What would stay as it is keeps its revision, and no watcher is told.
+    // An update that changes nothing keeps the revision and emits no change.
     if (before !== undefined && isSame(before, made.stored))
       return Transaction.written(tx, 1, 0, id)
     return put(tx, collection, made.stored, found)
@@ -72,11 +72,11 @@ export const remove = (
   const { collection: name, id, ifRev } = op
   const collection = Transaction.collection(tx, name)
   if (collection === undefined) return Transaction.noCollection(name)
-  const before = present(tx, Tree.get(collection.documents, id))
+  const before = unlessExpired(tx, Tree.get(collection.documents, id))
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
   const refused = mismatch(name, id, ifRev, before.rev)
   if (refused !== undefined) return refused
-  return Work.andThen(take(tx, collection, before), (left) => {
+  return Work.andThen(removeStored(tx, collection, before), (left) => {
     Transaction.putCollection(tx, collection, left)
     return Transaction.written(tx, 1, 1, id)
   })
@@ -96,13 +96,13 @@ export const removeMatches = Work.fn(function* (
   const matches = yield* Work.wait(find(collection, filter.node, tx.state.time, max))
   const count = matches.length
   if (count > matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
-  const taken = Work.reduce(matches, collection, (left, stored) => take(tx, left, stored))
+  const taken = Work.reduce(matches, collection, (left, stored) => removeStored(tx, left, stored))
   if (count > 0) Transaction.putCollection(tx, collection, yield* Work.wait(taken))
   return Transaction.written(tx, count, count)
 })
 
 /** The document that was found, unless it has expired. */
-const present = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
+const unlessExpired = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
   found === undefined || isExpired(found, state) ? undefined : found
 
 const mismatch = (
@@ -122,7 +122,7 @@ const duplicate = ({ name }: Collection, index: string, id: string): OperationRe
   id
 })
 
-const take = (
+const removeStored = (
   tx: Transaction.Transaction,
   from: Collection,
   stored: Stored
@@ -131,28 +131,28 @@ const take = (
   return Collections.take(from, stored, tx.edit)
 }
 
-/** What `op` makes of `before`. */
-const changed = (
+/** Returns the stored form of `before` after the update `op`. */
+const applyUpdate = (
   tx: Transaction.Transaction,
   collection: Collection,
   before: Document,
   op: typeof UpdateDocument.Type
 ) => {
   const { _id } = before
-  if (op.replace !== undefined) return keptForm(tx, collection, { ...op.replace, _id })
+  if (op.replace !== undefined) return toStored(tx, collection, { ...op.replace, _id })
   return Work.andThen(updateInSteps(before, op), (after) =>
     after._tag === "Updated" ? Collections.store(collection, after.document, tx.state.index) : after
   )
 }
 
-/** A document as it came in a command, which is only copied when nothing is wrong with it. */
-const keptForm = (tx: Transaction.Transaction, collection: Collection, document: Document) =>
+/** Validates a document from a command and, only if it is valid, copies it into its stored form. */
+const toStored = (tx: Transaction.Transaction, collection: Collection, document: Document) =>
   Collections.store(collection, document, tx.state.index, normalize)
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)
 
-/** Puts `stored` in the place of what was `found` under its id. */
+/** Writes `stored`, replacing `found`: the document with the same id, which may have expired. */
 const put = (
   tx: Transaction.Transaction,
   collection: Collection,
@@ -160,7 +160,7 @@ const put = (
   found: Stored | undefined
 ): Work.Work<Transaction.Outcome> => {
   const { _id: id } = stored.document
-  const before = present(tx, found)
+  const before = unlessExpired(tx, found)
   return Work.andThen(Collections.growth(collection, before, stored), (growth) => {
     if (growth._tag !== "Growth") return growth
     const holders = Collections.holders(collection, stored.document, growth)
@@ -170,7 +170,7 @@ const put = (
     const expired = holders.map((each) => each.stored)
     if (found !== undefined && found !== before) expired.unshift(found)
     const isFree = expired.length === 0 && hasRoom(collection, growth)
-    return Work.andThen(isFree ? collection : freed(tx, collection, expired, growth), (free) => {
+    return Work.andThen(isFree ? collection : makeRoom(tx, collection, expired, growth), (free) => {
       const done = Collections.put(free, before, stored, growth, tx.edit)
       if (done._tag !== "Put") return done
       if (before === undefined)
@@ -185,8 +185,8 @@ const put = (
 const hasRoom = (collection: Collection, growth: Collections.Growth) =>
   Collections.refusalToGrow(collection, growth) === undefined
 
-/** The collection without the `expired` documents, and without so many other expired ones that it can grow. */
-const freed = (
+/** Removes the `expired` documents, then further expired ones until the collection has room for `growth`. */
+const makeRoom = (
   tx: Transaction.Transaction,
   collection: Collection,
   expired: ReadonlyArray<Stored>,
@@ -194,7 +194,7 @@ const freed = (
 ): Work.Work<Collection> => {
   Transaction.savepoint(tx)
   return Work.andThen(
-    // One that holds several keys goes once.
+    // A document that holds several of the keys is listed several times, but is removed once.
     Work.reduce([...new Set(expired)], collection, (left, stored) => expire(tx, left, stored)),
     (free) =>
       hasRoom(free, growth) ? free : expireUntil(tx, free, (left) => hasRoom(left, growth))

@@ -1,8 +1,8 @@
 /**
- * The end of a document's life, by the time of the log.
+ * Expires documents (TTL) by log time, which is the same on every node.
  *
- * From its time on a document counts as absent, for commands and for reads alike. It is taken away
- * when a command meets it, or when the leader says so; until then it only takes space.
+ * From its expiry time on, a document counts as absent for both commands and reads. It takes up space until
+ * a write needs its id, key or room, or until the leader proposes `ExpireDocuments`.
  */
 import { expireMax } from "../command/Limits.ts"
 import type { Written } from "../command/Result.ts"
@@ -17,7 +17,7 @@ import * as Transaction from "./Transaction.ts"
 /** @category predicates */
 export const isExpired = ({ expiresMs }: Stored, { time }: State): boolean => expiresMs <= time
 
-/** Takes an expired document out of `from`. @category combinators */
+/** Removes an expired document from the collection. @category combinators */
 export const expire = (
   tx: Transaction.Transaction,
   from: Collection,
@@ -28,8 +28,7 @@ export const expire = (
 }
 
 /**
- * Takes expired documents out of `from`, those first that expired first, until what is left is
- * enough or none is due.
+ * Removes expired documents, earliest first, until `isEnough` returns true or none is left.
  *
  * @category combinators
  */
@@ -39,9 +38,9 @@ export const expireUntil = Work.fn(function* (
   isEnough: (left: Collection) => boolean
 ): Work.Steps<Collection> {
   const { time } = tx.state
-  // What is walked stays as it is while others are taken out.
+  // Removals must not mutate the tree that is being scanned.
   Transaction.savepoint(tx)
-  const entry = dated(from, time)
+  const entry = scanExpired(from, time)
   let left = from
   while (!isEnough(left) && entry?.next() === true)
     left = yield* Work.wait(expire(tx, left, entry.value))
@@ -54,7 +53,7 @@ export const countPresent = Work.fn(function* (
   { time }: State
 ): Work.Steps<number> {
   let count = collection.documents.size
-  const entry = dated(collection, time)
+  const entry = scanExpired(collection, time)
   while (entry?.next() === true) {
     count -= 1
     Work.spend(Work.entryCost)
@@ -63,12 +62,16 @@ export const countPresent = Work.fn(function* (
   return count
 })
 
-/** The leader's command: takes away what has expired, in all collections. @category combinators */
+/**
+ * Applies `ExpireDocuments`: removes up to `expireMax` expired documents across all collections.
+ *
+ * @category combinators
+ */
 export const expireDocuments = Work.fn(function* (
   tx: Transaction.Transaction
 ): Work.Steps<Written> {
   let count = 0
-  // What is walked stays as it is while others are taken out.
+  // Removals must not mutate the tree that is being scanned.
   Transaction.savepoint(tx)
   for (const [, before] of Tree.entries(tx.state.collections)) {
     const least = before.documents.size - (expireMax - count)
@@ -86,14 +89,17 @@ export const expireDocuments = Work.fn(function* (
 export const dueMs = ({ collections }: State): number => {
   let earliest = Infinity
   for (const [, collection] of Tree.entries(collections)) {
-    const entry = dated(collection, Infinity)
+    const entry = scanExpired(collection, Infinity)
     if (entry?.next() === true) earliest = Math.min(earliest, entry.value.expiresMs)
   }
   return earliest
 }
 
-/** Walks the dates of a collection that expires, up to `time`. Dates come last among the types. */
-const dated = ({ indexes }: Collection, time: number): Tree.Scan<IndexKey, Stored> | undefined => {
+/** Scans the collection's expiry index, if it has one, up to `time`. Dates sort after all other types. */
+const scanExpired = (
+  { indexes }: Collection,
+  time: number
+): Tree.Scan<IndexKey, Stored> | undefined => {
   const index = indexes.find(({ name }) => name === Collections.expiresIndex)
   if (index === undefined) return undefined
   const within = (key: IndexKey) => {

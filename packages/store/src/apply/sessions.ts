@@ -1,4 +1,4 @@
-/** Opens sessions, and forgets them, and the results of one-shot commands, when they are old. */
+/** Opens sessions, and expires idle sessions and old idempotency keys. */
 import type { ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
 import { ofKey } from "../state/resultFingerprints.ts"
@@ -9,7 +9,7 @@ import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
 import { bytesOfSession } from "./deduplication.ts"
 
-/** A session that is open already stays as it is. @category combinators */
+/** Opens a session. Does nothing if the same owner has already opened it. @category combinators */
 export const open = (
   tx: Transaction.Transaction,
   op: typeof OpenSession.Type
@@ -26,8 +26,8 @@ export const open = (
 }
 
 /**
- * Forgets at most `forgetMax` keys, the oldest, and about as many sessions and results of theirs,
- * in the order of the sessions' ids. What remains due is for the next command.
+ * Deletes up to `forgetMax` idempotency keys, oldest first, and about as many sessions and session results,
+ * in session id order. The rest is left for the next `ExpireSessions`.
  *
  * @category combinators
  */
@@ -35,7 +35,7 @@ export const expire = (
   tx: Transaction.Transaction,
   op: typeof ExpireSessions.Type
 ): Transaction.Outcome => {
-  // What is walked stays as it is while others are taken out.
+  // Removals must not mutate the trees that are being scanned.
   Transaction.savepoint(tx)
   const { edit, state } = tx
   let { keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions } = state
@@ -51,7 +51,7 @@ export const expire = (
   for (const [index, name] of Tree.entries(state.keyOrder)) {
     if (keys.size <= keysMin) break
     const kept = Tree.get(keys, name)!
-    // Time never goes back, so all that comes later is younger.
+    // Log time never decreases, so none of the remaining keys has expired.
     if (kept.time > op.keysBefore) break
     sum = Fingerprint.subtract(sum, ofKey(name, kept))
     keys = Tree.remove(keys, name, edit)

@@ -1,3 +1,4 @@
+/** Compares `apply` with a naive model on random logs. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { apply, applyBatch, applyInSteps, type Effects, type Entry } from "../../src/apply/apply.ts"
@@ -14,7 +15,7 @@ import { Model } from "../model/Model.ts"
 import { inSteps } from "../model/steps.ts"
 import { ofKeys, resultBytesOf } from "../model/sums.ts"
 
-/** More with RUNS=10000; then of other seeds each time, or of SEED. */
+/** Set RUNS=10000 for more runs, with fresh seeds or with SEED. */
 const { RUNS, SEED } = process.env
 const runs = Number(RUNS ?? 150)
 
@@ -43,11 +44,11 @@ describe("apply", () => {
 interface Log {
   readonly entries: ReadonlyArray<Entry>
   readonly effects: ReadonlyArray<Pick<Effects, "changes" | "result">>
-  /** After so many entries. */
+  /** The state after each number of entries. */
   readonly states: ReadonlyArray<State.State>
 }
 
-/** Writes a log of `steps`, and holds each of its entries against the model. */
+/** Builds a log from `steps`, and compares each entry's effects with the model. */
 function written(steps: ReadonlyArray<Step>): Log {
   const model = new Model()
   const commands: Array<Command> = []
@@ -91,7 +92,7 @@ function agree(model: Model, state: State.State) {
   assert.strictEqual(state.resultBytes, resultBytesOf(state))
 }
 
-/** Another node, which has the commands from their bytes, and applies some at a time. */
+/** A second node decodes the commands from bytes and applies them in batches. */
 function inBatches(log: Log, sizes: ReadonlyArray<number>) {
   let state = State.empty
   for (let turn = 0; state.index < log.entries.length; turn += 1) {

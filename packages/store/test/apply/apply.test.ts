@@ -1,3 +1,4 @@
+/** Tests entry order, exceptions and immutability in `apply`. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { apply, applyBatch } from "../../src/apply/apply.ts"
@@ -15,7 +16,7 @@ import { add, batch, create, Node, update, type Op } from "../model/node.ts"
 const runs = Number(process.env["RUNS"] ?? 700)
 
 describe("apply", () => {
-  it("[ST4] entries come in order, and one of the log itself moves the version only", () => {
+  it("[ST4] requires entries in order; an entry without a command only advances the version", () => {
     const node = new Node()
     node.run(create())
     const entry = node.entry(add("1"))
@@ -35,7 +36,7 @@ describe("apply", () => {
     )
   })
 
-  it("[ST2] what is thrown unexpectedly is a result, and nothing of the command is left", () => {
+  it("[ST2] turns an unexpected exception into a result, and rolls the command back", () => {
     const { before, node, sender } = broken(() => new TypeError("a bug"))
     const entries = [add("2"), add("3")].map((op, at) => ({
       ...node.entry(op, at === 1 ? sender : undefined),
@@ -47,13 +48,13 @@ describe("apply", () => {
     assert.deepStrictEqual(results, ["Written", "ApplyFailed"])
     assert.instanceOf(applied[1]!.defect, TypeError)
     assert.deepStrictEqual(new Node(state).ids(), { a: ["2"] })
-    // It is remembered, whatever the message of the error is on this node.
+    // The stored result does not depend on this node's error message.
     const again = new Node(mended(state))
     assert.deepStrictEqual(again.run(add("3"), sender), applied[1]!.result)
     assert.deepStrictEqual(again.ids(), { a: ["2"] })
   })
 
-  it("[ST1] what was thrown is no part of the state, since it reads otherwise elsewhere", () => {
+  it("[ST1] keeps the exception out of the state, because its message can differ between nodes", () => {
     const [one, two] = ["x is undefined", "cannot read x"].map((message) => {
       const { node, sender } = broken(() => new Error(message), add("1"))
       return Describe.describe(node.apply(node.entry(add("2"), sender)).state)
@@ -72,7 +73,7 @@ describe("apply", () => {
     }
   })
 
-  it("[ST21] a language that is not allowed yet is refused, and none is ever taken back", () => {
+  it("[ST21] refuses a language version that is not enabled, and never lowers the version", () => {
     const node = new Node()
     const set = (language: number) => node.run({ _tag: "SetLanguage", language })
     const create2 = () => node.apply(node.entry(create(), undefined, 2)).result
@@ -84,7 +85,7 @@ describe("apply", () => {
     assert.deepInclude<any>(create2(), { _tag: "Written" })
   })
 
-  it("[ST3] a root that is kept stays as it was, however many batches come after it", () => {
+  it("[ST3] leaves a retained state unchanged by later batches", () => {
     const node = new Node()
     node.run(create({ indexes: [{ name: "byN", keys: ["n"] }] }))
     let state = node.state
@@ -116,7 +117,7 @@ describe("apply", () => {
         assert.isFalse(isUnchecked(raw) && applied.result?._tag === "Written")
         const known = decoded(raw)
         if (known === undefined) return
-        // What a log can hold does not even surprise it.
+        // A command that can be in a log never causes a defect.
         const { result, state } = apply(node.state, { ...entry, command: known })
         assert.notStrictEqual(result?._tag, "ApplyFailed")
         if (result?._tag !== "Written") assert.strictEqual(state.documents, node.state.documents)
@@ -127,7 +128,7 @@ describe("apply", () => {
   })
 })
 
-/** Whether whoever proposes it would have refused it. */
+/** Whether the proposer would have refused the command. */
 function isUnchecked({ operation }: Command): boolean {
   try {
     return Validate.check(operation) !== undefined
@@ -136,7 +137,7 @@ function isUnchecked({ operation }: Command): boolean {
   }
 }
 
-/** Replaces the part that the numbers lead to. */
+/** Replaces the nested value that the numbers select. */
 interface Mutation {
   readonly way: ReadonlyArray<number>
   readonly value: unknown
@@ -185,7 +186,7 @@ function replaced(inside: unknown, [step, ...way]: ReadonlyArray<number>, value:
   return { ...inside, [name]: member }
 }
 
-/** As it would come from a log, if it could get there. */
+/** The command as decoded from a log, if it can be encoded. */
 function decoded(command: Command): Command | undefined {
   let data: Uint8Array
   try {

@@ -1,3 +1,4 @@
+/** Tests creating and deleting collections and indexes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as collections from "../../src/apply/collections.ts"
 import * as Transaction from "../../src/apply/Transaction.ts"
@@ -14,7 +15,7 @@ const on = (name: string, ...keys: ReadonlyArray<string>) =>
   ({ _tag: "CreateIndex", collection: "a", index: { name, keys } }) as const
 
 describe("collections", () => {
-  it("[ST22] one that is dropped and created again is another one", () => {
+  it("[ST22] a dropped and recreated collection has a new identity", () => {
     const node = new Node()
     const uid = () => Tree.get(node.state.collections, "a")!.uid
     node.run(create())
@@ -32,7 +33,7 @@ describe("collections", () => {
     assert.strictEqual(node.state.bytes, 0)
   })
 
-  it("there are at most 1,000, and none of the system's names", () => {
+  it("refuses more than 1,000 collections, and reserved names", () => {
     const node = new Node()
     const exists = { _tag: "CollectionExists", collection: "a" }
     node.run(create())
@@ -45,7 +46,7 @@ describe("collections", () => {
     assert.deepInclude<any>(node.run(create({ collection: "more" })), { _tag: "Written" })
   })
 
-  it("an index is built from what is there, or refused", () => {
+  it("builds an index over existing documents, or refuses it", () => {
     const node = new Node()
     node.run(create({ expires: "at" }))
     node.run(batch(add("1", { n: 1 }), add("2", { n: 1 }), add("3")))
@@ -71,7 +72,7 @@ describe("collections", () => {
     assert.deepInclude<any>(node.run(createIndex("more")), { _tag: "LimitReached", max: 16 })
   })
 
-  it("an index that cannot be is refused before anything is done for it", () => {
+  it("refuses an invalid index before doing any work", () => {
     const node = new Node()
     const indexes = Array.from({ length: 15 }, (_, at) => ({ name: `i${at}`, keys: [`n${at}`] }))
     node.run(create({ expires: "at", indexes }))
@@ -90,7 +91,7 @@ describe("collections", () => {
     assert.deepStrictEqual(done(createIndex("new")), ["LimitReached", 0])
   })
 
-  it("an index of the paths of another is refused, in that order", () => {
+  it("refuses an index with the same paths in the same order as another", () => {
     const node = new Node()
     node.run(create({ expires: "at", indexes: [on("a", "x", "y").index] }))
     assert.deepStrictEqual<unknown>(node.run(on("b", "x", "y")), {

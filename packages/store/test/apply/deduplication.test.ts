@@ -1,3 +1,4 @@
+/** Tests that sessions and idempotency keys make a command take effect once. */
 import { assert, describe, it } from "@effect/vitest"
 import { makesRoom, recall } from "../../src/apply/deduplication.ts"
 import * as Validate from "../../src/command/validate.ts"
@@ -24,7 +25,7 @@ const key = (op: Op, key = "k", owner = "o"): Sender => ({
 const written = { _tag: "Written" }
 
 describe("a session", () => {
-  it("[ST7] gets the same answer again, and nothing runs", () => {
+  it("[ST7] returns the stored result for a retry, without running it", () => {
     const node = opened()
     const first = node.run(add("1"), session(1))
     assert.deepInclude<any>(first, { _tag: "Written", version: 3 })
@@ -42,7 +43,7 @@ describe("a session", () => {
     assert.isUndefined(recall(node.state, session(3)))
   })
 
-  it("[ST7] may send its commands in any order; what it acknowledged is stale", () => {
+  it("[ST7] accepts commands in any order, and refuses acknowledged ones as stale", () => {
     const node = opened()
     for (const seq of [3, 1, 2])
       assert.deepInclude<any>(node.run(add(`${seq}`), session(seq)), written)
@@ -56,7 +57,7 @@ describe("a session", () => {
     assert.deepInclude<any>(node.run(add("0"), session(0)), { _tag: "Stale" })
   })
 
-  it("[ST7] has at most 1,024 unacknowledged results, and may then send again", () => {
+  it("[ST7] holds at most 1,024 unacknowledged results, and accepts a retry after an acknowledgement", () => {
     const node = opened()
     for (let seq = 1; seq <= 1024; seq += 1)
       assert.deepInclude<any>(node.run(add(`${seq}`), session(seq)), written)
@@ -81,7 +82,7 @@ describe("a session", () => {
     node.time = 200
     const first = node.run(add("1"), session(1))
     node.time = 300
-    // Opening it again, as a repeated entry would, forgets nothing.
+    // Reopening the session, as a duplicate entry would, keeps its results.
     node.run(open())
     assert.deepInclude<any>(node.run(open("s", "another")), { _tag: "InvalidCommand" })
     node.run(expire(199, 0))
@@ -96,11 +97,11 @@ describe("a session", () => {
 })
 
 describe("a one-shot command", () => {
-  it("[ST7] takes effect once under its key, and another one is refused there", () => {
+  it("[ST7] takes effect once, and a different command with its key is refused", () => {
     const node = opened()
     const first = node.run(made("1", "red"), key(made("1", "red")))
     assert.deepInclude<any>(first, { _tag: "Written", id: "1" })
-    // Sent again it has another made-up id, and is the same command.
+    // The retry has a new generated id, but is the same command.
     assert.deepStrictEqual(node.run(made("2", "red"), key(made("2", "red"))), first)
     assert.deepStrictEqual(recall(node.state, key(made("2", "red"))), first)
     const reused = { _tag: "IdempotencyKeyReused", key: "k" }
@@ -113,7 +114,7 @@ describe("a one-shot command", () => {
     assert.deepStrictEqual(node.ids(), { a: ["1", "2", "3"] })
   })
 
-  it("[ST7] is remembered until the leader says so, also if it was refused", () => {
+  it("[ST7] keeps its result until ExpireSessions, even if it was refused", () => {
     const node = opened()
     node.time = 100
     const absent: Op = { _tag: "DeleteDocument", collection: "a", id: "1" }
@@ -130,7 +131,7 @@ describe("a one-shot command", () => {
 })
 
 describe("ExpireSessions", () => {
-  it("[ST8] forgets 10,000 keys at most, the oldest first, and the rest when it comes again", () => {
+  it("[ST8] deletes at most 10,000 keys, oldest first, and the rest on the next run", () => {
     const node = opened()
     for (let at = 0; at < 10_001; at += 1) node.run(add("1"), key(add("1"), `${at}`))
     node.run(expire(0, 0))
@@ -141,14 +142,14 @@ describe("ExpireSessions", () => {
     assert.deepStrictEqual([node.state.keys.size, node.state.keysSum], [0, 0])
   })
 
-  it("[ST8] forgets sessions, by their ids, until there are 10,000 of them and their results", () => {
+  it("[ST8] deletes sessions in id order, up to 10,000 sessions and results", () => {
     const node = new Node()
     for (let at = 10_001; at >= 0; at -= 1) node.run(open(`${at}`.padStart(5, "0")))
     const before = node.state
     node.run(add("1"), { _tag: "Session", session: "00000", seq: 1, ack: 0 })
     node.run(expire(0, -1))
     assert.deepStrictEqual([...names(node.state.sessions)], ["09999", "10000", "10001"])
-    // Those who still read what was before find it whole.
+    // Readers of the previous state are unaffected.
     assert.strictEqual([...names(before.sessions)].length, 10_002)
     node.run(expire(0, -1))
     assert.strictEqual(node.state.sessions.size, 0)
@@ -156,7 +157,7 @@ describe("ExpireSessions", () => {
 })
 
 describe("the digest", () => {
-  it("[ST1] covers what is remembered, whenever it is asked for: its values are frozen", () => {
+  it("[ST1] covers stored results, and has fixed values regardless of when it is computed", () => {
     const node = opened()
     const steps: ReadonlyArray<readonly [Op, Sender?]> = [
       [add("1"), session(1)],
@@ -193,13 +194,13 @@ describe("the digest", () => {
   })
 })
 
-describe("the size of what is remembered", () => {
-  it("[DB29] follows what sessions are answered, acknowledge and lose", () => {
+describe("the size of stored results", () => {
+  it("[DB29] tracks new, acknowledged and expired results", () => {
     const node = opened()
     node.run(add("1"), session(2))
     const one = node.state.resultBytes
     assert.isAbove(one, 100)
-    // A refusal counts with its texts.
+    // The size of a refusal includes its strings.
     assert.deepInclude<any>(node.run(add("1"), session(3)), { _tag: "DuplicateKey" })
     assert.isAbove(node.state.resultBytes, 2 * one)
     assert.strictEqual(node.state.resultBytes, resultBytesOf(node.state))
@@ -209,12 +210,12 @@ describe("the size of what is remembered", () => {
     assert.strictEqual(node.state.resultBytes, 0)
   })
 
-  it("[DB29] does not grow by a command that lets go of a result, and hardly by one of a session that has few", () => {
+  it("[DB29] makesRoom admits a command that acknowledges a result, or whose session holds few", () => {
     const { state } = opened()
     assert.isTrue(makesRoom(state, session(1) as never, 0))
     const node = opened()
     node.run(add("1"), session(7))
-    // What is acknowledged was never answered here.
+    // The acknowledged number has no stored result.
     assert.isFalse(makesRoom(node.state, session(8, 6) as never, 0))
     assert.isTrue(makesRoom(node.state, session(8, 7) as never, 0))
     assert.isTrue(makesRoom(node.state, session(8, 6) as never, node.state.resultBytes))
@@ -224,7 +225,7 @@ describe("the size of what is remembered", () => {
 
 const names = <A>(tree: Tree.Tree<string, A>) => Array.from(Tree.entries(tree), ([name]) => name)
 
-/** An add that leaves the id to whoever proposes it. */
+/** An add whose id the proposer generates. */
 function made(newId: string, color: string): Op {
   return { _tag: "AddDocument", collection: "a", document: { color }, newId }
 }

@@ -1,3 +1,4 @@
+/** Tests adding, updating and deleting documents, alone and in batches. */
 import { assert, describe, it } from "@effect/vitest"
 import { applyBatch } from "../../src/apply/apply.ts"
 import * as Tree from "../../src/tree/Tree.ts"
@@ -7,7 +8,7 @@ import { add, batch, create, Node, remove, removeMatches, update, type Op } from
 const byName = { name: "byName", keys: ["name"], unique: true }
 
 describe("documents", () => {
-  it("[ST12] of two that race for a unique key the first in the log has it", () => {
+  it("[ST12] the first write in the log wins a unique key", () => {
     const node = new Node()
     node.run(create({ indexes: [byName] }))
     assert.deepInclude<any>(node.run(add("1", { name: "x" })), { _tag: "Written", matched: 0 })
@@ -21,14 +22,14 @@ describe("documents", () => {
     assert.deepInclude<any>(node.run(add("3", { name: "x" })), { _tag: "Written" })
   })
 
-  it("[ST12] what is missing or null is not unique", () => {
+  it("[ST12] missing and null values do not violate a unique index", () => {
     const node = new Node()
     node.run(create({ indexes: [byName] }))
     for (const [id, fields] of [["1"], ["2"], ["3", { name: null }]] as const)
       assert.deepInclude<any>(node.run(add(id, fields)), { _tag: "Written" })
   })
 
-  it("[ST2] a batch is done whole or not at all, and says where it failed", () => {
+  it("[ST2] a batch is atomic, and reports which operation failed", () => {
     const node = new Node()
     node.run(create())
     node.run(add("1"))
@@ -45,7 +46,7 @@ describe("documents", () => {
     assert.deepStrictEqual(node.ids(), before)
   })
 
-  it("[ST2] a refused batch leaves nothing behind in what was applied together with it", () => {
+  it("[ST2] a refused batch does not affect the entries applied together with it", () => {
     const node = new Node()
     node.run(create({ indexes: [{ name: "n", keys: ["n"] }] }))
     const entries = [add("1"), batch(add("2"), remove("1"), add("2")), add("3")].map((op, at) => ({
@@ -61,7 +62,7 @@ describe("documents", () => {
     assert.strictEqual(Tree.get(state.collections, "a")!.indexes[0]!.entries.size, 2)
   })
 
-  it("[ST4] a batch has one version, and its changes are numbered through", () => {
+  it("[ST4] a batch has one version, and its changes are numbered consecutively", () => {
     const node = new Node()
     node.run(create())
     node.run(add("1"))
@@ -120,7 +121,7 @@ describe("documents", () => {
     })
   })
 
-  it("an upsert of what is absent takes revision 0 for none", () => {
+  it("an upsert treats a missing document as revision 0", () => {
     const node = new Node()
     node.run(create())
     const change = { set: { "b.c": 1 }, upsert: true }
@@ -143,14 +144,14 @@ describe("documents", () => {
     })
   })
 
-  it("deletes the matches of the lowest ids, and none where too many match", () => {
+  it("deletes the matches with the lowest ids, and nothing if too many match", () => {
     const node = new Node()
     node.run(create({ indexes: [{ name: "n", keys: ["n"] }] }))
     for (let from = 0; from < 10_000; from += 100)
       node.run(
         batch(...Array.from({ length: 100 }, (_, at) => add(id(from + at), { n: -from - at })))
       )
-    // The index finds them the other way round.
+    // The index returns them in reverse order.
     const low = removeMatches({ n: { $lte: 0 } }, { limit: 2 })
     assert.deepStrictEqual(node.changes(low), [`deleted ${id(0)}`, `deleted ${id(1)}`])
     for (const at of [0, 1, 10_000]) node.run(add(id(at), { n: -at }))
@@ -162,7 +163,7 @@ describe("documents", () => {
     assert.strictEqual(node.state.documents, 1)
   })
 
-  it("[ST20] a collection holds as many documents and bytes as it may, exactly", () => {
+  it("[ST20] enforces a collection's document and byte limits exactly", () => {
     const node = new Node()
     const index = { name: "n", keys: ["n"] }
     const bytes = `{"_id":"1","n":1}`.length + "#12345678".length + "1".length
@@ -184,7 +185,7 @@ describe("documents", () => {
     assert.deepInclude<any>(node.run(more), { _tag: "CollectionFull", what: "bytes" })
   })
 
-  it("what cannot be stored is refused, before it is copied", () => {
+  it("refuses an invalid document before copying it", () => {
     const node = new Node()
     node.run(create())
     const inherited = JSON.parse(`{"__proto__":1}`)
@@ -199,7 +200,7 @@ describe("documents", () => {
       assert.deepInclude<any>(node.run(update("1", { ...change, upsert: true })), tooLarge)
   })
 
-  it("what a caller keeps of a document does not change it", () => {
+  it("mutating the caller's object does not change the stored document", () => {
     const node = new Node()
     node.run(create())
     const document = { _id: "1", bytes: new Uint8Array([1]), none: undefined, zero: -0 }

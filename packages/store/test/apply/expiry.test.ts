@@ -1,3 +1,4 @@
+/** Tests how commands treat expired documents. */
 import { assert, describe, it } from "@effect/vitest"
 import { applyBatch } from "../../src/apply/apply.ts"
 import * as documents from "../../src/apply/documents.ts"
@@ -24,7 +25,7 @@ const unique = { indexes: [{ name: "byName", keys: ["name"], unique: true }] }
 const sweep = { _tag: "ExpireDocuments" } as const
 
 describe("expiry", () => {
-  it("[ST17] a document is there until its time, and from then on absent", () => {
+  it("[ST17] a document is absent from its expiry time on", () => {
     for (const [time, there] of [
       [99, true],
       [100, false],
@@ -50,7 +51,7 @@ describe("expiry", () => {
     }
   })
 
-  it("[ST17] an add or an upsert over it takes it away first", () => {
+  it("[ST17] an add or upsert first removes an expired document with the same id", () => {
     const node = at(100, {}, add("1", { at: date(100), n: 1 }), add("2", { at: date(50) }))
     assert.deepStrictEqual(node.changes(add("1", { n: 2 })), ["expired 1", "added 1"])
     const upsert = update("2", { set: { n: 2 }, upsert: true, ifRev: 0 })
@@ -58,7 +59,7 @@ describe("expiry", () => {
     assert.strictEqual(node.state.documents, 2)
   })
 
-  it("[ST17] it holds no unique key any more", () => {
+  it("[ST17] an expired document releases its unique keys", () => {
     const index = { indexes: [...unique.indexes, { name: "byN", keys: ["n"], unique: true }] }
     const gone = [add("1", { name: "x", at: date(100) }), add("2", { n: 1, at: date(100) })]
     const node = at(100, index, ...gone, add("4"))
@@ -72,18 +73,18 @@ describe("expiry", () => {
     ])
   })
 
-  it("[ST17] a new unique index does not see it", () => {
+  it("[ST17] a new unique index ignores expired documents", () => {
     const node = at(100, {}, add("1", { name: "x", at: date(100) }), add("2", { name: "x" }))
     const createIndex = { _tag: "CreateIndex", collection: "a", index: unique.indexes[0] } as const
     assert.deepStrictEqual(node.changes(createIndex), ["expired 1"])
   })
 
-  it("[ST2] a refused command takes nothing away, also none that expired", () => {
+  it("[ST2] a refused command does not remove expired documents", () => {
     const documents = [add("1", { name: "x", at: date(100) }), add("2", { n: 1 })]
     const index = { indexes: [...unique.indexes, { name: "z", keys: ["n"], unique: true }] }
     const node = at(100, index, ...documents)
     const refused = [
-      // The expired holder of the name is met first, then the other key is taken.
+      // The name's holder has expired, but the other key still conflicts.
       add("3", { name: "x", n: 1 }),
       add("1", { n: 1 }),
       update("1", { set: { n: 2 } }),
@@ -97,7 +98,7 @@ describe("expiry", () => {
     assert.deepStrictEqual(new Node(state).ids(), { a: ["1", "2"] })
   })
 
-  it("a full collection takes away what has expired until there is room, and is full if that is not enough", () => {
+  it("a full collection removes expired documents to make room, and refuses the write if that is not enough", () => {
     const limits = { documentsMax: 3, bytesMax: 250 }
     const documents = [add("3", { at: date(50) }), add("1", { at: date(100) }), add("2")]
     const node = at(100, limits, ...documents)
@@ -114,7 +115,7 @@ describe("expiry", () => {
     assert.deepStrictEqual(new Node(state).ids(), { a: ["1", "2", "3"] })
   })
 
-  it("[ST17] a full collection takes away as many as it must, however many are due", () => {
+  it("[ST17] a full collection removes as many expired documents as it needs to", () => {
     const size = 1200
     const node = filled({ documentsMax: size, bytesMax: 100_000 }, size, () => ({ at: date(5) }))
     node.time = 5
@@ -125,7 +126,7 @@ describe("expiry", () => {
     assert.isAbove(node.state.documents, 2)
   })
 
-  it("[ST17] the expired holders of many keys go in one pass", () => {
+  it("[ST17] the expired holders of many keys are removed in one pass", () => {
     const size = 400
     const index = { name: "tags", keys: ["tags"], unique: true }
     const node = filled({ indexes: [index] }, size, (n) => ({ at: date(5), tags: tagsOf(n) }))
@@ -146,7 +147,7 @@ describe("expiry", () => {
     assert.strictEqual(edits.size, 2)
   })
 
-  it("ExpireDocuments removes 1,000 at most, collection by collection, by their time", () => {
+  it("ExpireDocuments removes at most 1,000 documents, by collection and then by expiry time", () => {
     const node = new Node()
     node.run(create({ collection: "b", ...expires }))
     node.run(create(expires))
@@ -182,7 +183,7 @@ describe("expiry", () => {
   })
 })
 
-/** A node with so many documents that are there until a time. */
+/** A node with the given number of expiring documents. */
 function filled(options: object, size: number, fields: (at: number) => object) {
   const node = new Node()
   node.run(create({ ...expires, ...options }))

@@ -1,3 +1,4 @@
+/** Tests edge cases in the identity of senders, collections and indexes. */
 import { assert, it } from "@effect/vitest"
 import { apply } from "../../src/apply/apply.ts"
 import type { Operation, Sender } from "../../src/command/Command.ts"
@@ -26,7 +27,7 @@ const node = () => {
 
 const create = (collection: string): Operation => ({ _tag: "CreateCollection", collection })
 
-it("[ST18] whatever a session acknowledges, a snapshot of it can be read back", () => {
+it("[ST18] a snapshot can be restored after any acknowledgement", () => {
   const { run, state } = node()
   run({ _tag: "OpenSession", session: "s", owner: "o" })
   for (const ack of [1, 2, Number.MAX_SAFE_INTEGER]) {
@@ -46,7 +47,7 @@ it("[ST18] whatever a session acknowledges, a snapshot of it can be read back", 
   assert.strictEqual(decoder.finish()._tag, "State")
 })
 
-it("[ST2] a sender without a name is refused, and nothing is remembered for it", () => {
+it("[ST2] a sender with an invalid id is refused, and no result is stored", () => {
   const { run, state } = node()
   const keys: ReadonlyArray<Sender> = [
     { _tag: "Key", owner: "", key: "k", fingerprint: 1 },
@@ -57,7 +58,7 @@ it("[ST2] a sender without a name is refused, and nothing is remembered for it",
   assert.strictEqual(state().collections.size, 0)
 })
 
-it("[ST22] collections of one batch have cursors of their own", () => {
+it("[ST22] collections created in one batch do not share cursors", () => {
   const { run, state } = node()
   run({ _tag: "Batch", operations: [create("a"), create("b")] as never })
   for (const collection of ["a", "b"])
@@ -69,7 +70,7 @@ it("[ST22] collections of one batch have cursors of their own", () => {
   assert.strictEqual(read(state(), "b", resume)._tag, "CursorInvalid")
 })
 
-it("an index is the same only path by path", () => {
+it("index definitions are compared path by path", () => {
   const { run } = node()
   run(create("a"))
   assert.strictEqual(run(index("a\nb"))?._tag, "Written")
