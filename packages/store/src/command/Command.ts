@@ -1,7 +1,7 @@
 /**
- * What can be asked of the database, and by whom.
+ * Defines the commands in the log: a write operation together with its sender.
  *
- * Ids and times are made by whoever proposes a command, since applying it may not draw any.
+ * The proposer generates ids and timestamps, because applying a command must be deterministic.
  */
 import * as Schema from "effect/Schema"
 import { isFields } from "../value/Compare.ts"
@@ -9,7 +9,7 @@ import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /**
- * An object of values. What is inside is checked when it is used (`Canonical`), with its path.
+ * Accepts any object. `Canonical` validates the contents later, and reports the path of an invalid value.
  *
  * @category schemas
  */
@@ -26,8 +26,8 @@ const isDefined = (value: unknown, depth = 0): boolean => {
 }
 
 /**
- * A filter as it is written; see `filter/Filter.ts`. On the way an `undefined` would vanish, and a
- * number that is not finite would become null: the filter would match what it was not to.
+ * An unparsed filter; see `filter/Filter.ts`. Rejects `undefined` and non-finite numbers, because JSON
+ * would drop the former and turn the latter into null, so the filter would match other documents.
  *
  * @category schemas
  */
@@ -47,7 +47,7 @@ export const IndexSchema = Schema.Struct({
 export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
   collection: Schema.String,
   indexes: Schema.optionalKey(Schema.Array(IndexSchema)),
-  /** The field whose date ends a document's life. */
+  /** The path of the date field at which a document expires. */
   expires: Schema.optionalKey(Schema.String),
   documentsMax: Schema.optionalKey(Schema.Natural),
   bytesMax: Schema.optionalKey(Schema.Natural)
@@ -71,8 +71,7 @@ export const DeleteIndex = Schema.TaggedStruct("DeleteIndex", {
 })
 
 /**
- * `newId` is the `_id` of a document that has none; it is not part of what makes two commands the
- * same.
+ * Adds a document. `newId` becomes its `_id` if it has none. Deduplication ignores `newId`.
  *
  * @category models
  */
@@ -85,7 +84,7 @@ export const AddDocument = Schema.TaggedStruct("AddDocument", {
 /**
  * Changes the document `id`: either all of it (`replace`), or the fields under dotted paths.
  *
- * `upsert` adds the document if there is none. `ifRev`: only if that is its revision.
+ * `upsert` adds the document if it is missing. With `ifRev`, the document must be at that revision.
  *
  * @category models
  */
@@ -107,7 +106,7 @@ export const DeleteDocument = Schema.TaggedStruct("DeleteDocument", {
   ifRev: Schema.optionalKey(LogIndex)
 })
 
-/** Deletes every match, or the `limit` ones of the lowest `_id`s. @category models */
+/** Deletes all matching documents or, with `limit`, those with the lowest `_id`s. @category models */
 export const DeleteDocuments = Schema.TaggedStruct("DeleteDocuments", {
   collection: Schema.String,
   filter: FilterSchema,
@@ -125,7 +124,7 @@ const single = [
   DeleteDocuments
 ] as const
 
-/** What may stand in a batch. @category schemas */
+/** An operation that a batch may contain. @category schemas */
 export const SingleOperation = Schema.Union(single)
 /** @category models */
 export type SingleOperation = typeof SingleOperation.Type
@@ -135,15 +134,15 @@ export const Batch = Schema.TaggedStruct("Batch", {
   operations: Schema.Array(SingleOperation)
 })
 
-/** `session` is made by the proposer. @category models */
+/** Opens a session. The proposer generates the `session` id. @category models */
 export const OpenSession = Schema.TaggedStruct("OpenSession", {
   session: Schema.String,
   owner: Schema.String
 })
 
 /**
- * Forgets sessions that were last heard of at `sessionsBefore` or earlier, and the results of
- * one-shot commands of `keysBefore` or earlier. Proposed by the leader.
+ * Deletes sessions last used at or before `sessionsBefore`, and idempotency keys stored at or before
+ * `keysBefore`. Proposed by the leader.
  *
  * @category models
  */
@@ -152,24 +151,24 @@ export const ExpireSessions = Schema.TaggedStruct("ExpireSessions", {
   keysBefore: LogTime
 })
 
-/** Removes documents whose time has come, at most 1,000. Proposed by the leader. @category models */
+/** Removes up to 1,000 expired documents. Proposed by the leader. @category models */
 export const ExpireDocuments = Schema.TaggedStruct("ExpireDocuments", {})
 
 /** Allows commands up to this language version. Proposed by the leader. @category models */
 export const SetLanguage = Schema.TaggedStruct("SetLanguage", { language: Schema.Natural })
 
-/** What a user may ask for. @category schemas */
+/** The operations that applications may send. @category schemas */
 export const UserOperation = Schema.Union([...single, Batch])
 /** @category models */
 export type UserOperation = typeof UserOperation.Type
 
-const ofUsers: ReadonlySet<string> = new Set(
+const userTags: ReadonlySet<string> = new Set(
   UserOperation.members.map(({ fields }) => fields._tag.schema.literal)
 )
 
-/** Whether users may ask for it. @category guards */
+/** Whether applications may send the operation. @category guards */
 export const isUserOperation = (operation: { readonly _tag: string }): operation is UserOperation =>
-  ofUsers.has(operation._tag)
+  userTags.has(operation._tag)
 
 /** @category schemas */
 export const Operation = Schema.Union([
@@ -184,12 +183,12 @@ export const Operation = Schema.Union([
 export type Operation = typeof Operation.Type
 
 /**
- * Who sends a command, which decides how it takes effect once.
+ * Identifies the sender of a command, and determines how the command is deduplicated.
  *
- * - `Session`: number `seq` of an open session; results up to `ack` may be forgotten.
- * - `Key`: a one-shot command of `owner` under `key`. `fingerprint`: of the operation without made
- *   up ids, to tell another command under the same key.
- * - `System`: the leader's own; taking effect twice does no harm.
+ * - `Session`: command number `seq` of an open session. Results up to `ack` may be deleted.
+ * - `Key`: a one-shot command of `owner` with the idempotency key `key`. `fingerprint` is a hash of the
+ *   operation without generated ids, and detects reuse of the key for a different command.
+ * - `System`: a maintenance command of the leader, which is safe to apply twice.
  *
  * @category models
  */
@@ -219,7 +218,7 @@ export const Command = Schema.Struct({
 /** @category models */
 export type Command = typeof Command.Type
 
-/** The language version that this release writes, and the highest that it knows. */
+/** The version of the filter and update language that this release writes, and the highest it supports. */
 export const language = 1
 
 /** @category models */

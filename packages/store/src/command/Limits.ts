@@ -1,6 +1,6 @@
 /**
- * The limits that applying a command must know. They belong to language version 1, so every node
- * has the same; a node's configuration may only be stricter, before it proposes.
+ * The fixed limits of the database. They are part of language version 1, so they are the same on every
+ * node. A node's configuration can only add stricter limits, which it checks before proposing.
  */
 
 /** Canonical size of a document. @category configuration */
@@ -13,19 +13,31 @@ export const commandMaxBytes = 900 * 1024
 export const batchMax = 100
 /** @category configuration */
 export const collectionsMax = 1000
-/** Of one collection. @category configuration */
+/** Indexes of one collection. @category configuration */
 export const indexesMax = 16
 /** Paths of one index. @category configuration */
 export const indexKeysMax = 4
-/** Entries of one document in one index: each is a change of a tree, while others wait. @category configuration */
+/**
+ * Entries of one document in one index. Each is a tree update that delays other commands.
+ *
+ * @category configuration
+ */
 export const indexEntriesMax = 1000
-/** Documents in a collection that is given an index: building it holds up all other commands. @category configuration */
+/**
+ * Documents in a collection at `CreateIndex`. The build blocks all other commands.
+ *
+ * @category configuration
+ */
 export const indexBuildMax = 100_000
 /** Documents that `DeleteDocuments` without a limit deletes. @category configuration */
 export const matchesMax = 10_000
 /** Documents that one `ExpireDocuments` removes. @category configuration */
 export const expireMax = 1000
-/** Keys, and sessions with their results, that one `ExpireSessions` forgets. @category configuration */
+/**
+ * Idempotency keys, and sessions plus their results, that one `ExpireSessions` deletes.
+ *
+ * @category configuration
+ */
 export const forgetMax = 10_000
 /** Results that a session may leave unacknowledged. @category configuration */
 export const unacknowledgedMax = 1024
@@ -47,11 +59,11 @@ export const pageDefault = 100
 export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index. @category configuration */
 export const sortMax = 10_000
-/** Characters of one key of an index, but for that of a whole array. @category configuration */
+/** Characters of one index key. The key for an array as a whole is exempt. @category configuration */
 export const indexKeyMax = 4 * 1024
 /** Bytes of one document's keys in one index. @category configuration */
 export const indexEntriesMaxBytes = 256 * 1024
-/** Entries of an index that is built of what is there. @category configuration */
+/** Entries of an index that is built over existing documents. @category configuration */
 export const indexBuildEntriesMax = 1_000_000
-/** Bytes of its keys. @category configuration */
+/** Total key bytes of an index that is built over existing documents. @category configuration */
 export const indexBuildMaxBytes = 256 * 1024 * 1024

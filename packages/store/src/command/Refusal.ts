@@ -1,6 +1,6 @@
 /**
- * Why a command, a read or a watch is refused. A refused command changes nothing but the version
- * and what its sender is answered.
+ * Defines the errors of commands, reads and watches. A refused command changes only the database version
+ * and the result stored for its sender.
  *
  * Inside the state a refusal is plain data (`Refused`): an error object carries a stack, which
  * differs from node to node.
@@ -13,7 +13,7 @@ export class CollectionExists extends Schema.TaggedError<CollectionExists>()("Co
   collection: Schema.String
 }) {
   override get message() {
-    return `there is a collection "${this.collection}" already`
+    return `the collection "${this.collection}" already exists`
   }
 }
 
@@ -27,13 +27,13 @@ export class CollectionNotFound extends Schema.TaggedError<CollectionNotFound>()
   }
 }
 
-/** There is one of this name with another definition. @category errors @since 0.1.0 */
+/** An index with this name and a different definition exists. @category errors @since 0.1.0 */
 export class IndexExists extends Schema.TaggedError<IndexExists>()("IndexExists", {
   collection: Schema.String,
   index: Schema.String
 }) {
   override get message() {
-    return `"${this.collection}" has an index "${this.index}" with another definition; delete it first, or take another name`
+    return `"${this.collection}" has an index "${this.index}" with another definition; delete it first, or use another name`
   }
 }
 
@@ -61,7 +61,7 @@ export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateK
   override get message() {
     const { collection, id, index } = this
     return index === "_id"
-      ? `"${collection}" has a document "${id}" already`
+      ? `"${collection}" already has a document "${id}"`
       : `the document "${id}" of "${collection}" has this key in the unique index "${index}" already`
   }
 }
@@ -76,7 +76,7 @@ export class DocumentNotFound extends Schema.TaggedError<DocumentNotFound>()("Do
   }
 }
 
-/** The document was changed since: read it again. @category errors @since 0.1.0 */
+/** The document has changed since it was read. Read it again. @category errors @since 0.1.0 */
 export class RevisionMismatch extends Schema.TaggedError<RevisionMismatch>()("RevisionMismatch", {
   collection: Schema.String,
   id: Schema.String,
@@ -89,7 +89,12 @@ export class RevisionMismatch extends Schema.TaggedError<RevisionMismatch>()("Re
   }
 }
 
-/** `path` names the place in the document, as in `address.lines[2]`; empty: all of it. @category errors @since 0.1.0 */
+/**
+ * `path` locates the error, as in `address.lines[2]`. It is empty for the document as a whole.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class InvalidDocument extends Schema.TaggedError<InvalidDocument>()("InvalidDocument", {
   path: Schema.String,
   issue: Schema.String
@@ -109,7 +114,7 @@ export class DocumentTooLarge extends Schema.TaggedError<DocumentTooLarge>()("Do
   }
 }
 
-/** A name, an id or a combination of fields breaks the rules. @category errors @since 0.1.0 */
+/** A name, an id or a combination of fields is invalid. @category errors @since 0.1.0 */
 export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("InvalidCommand", {
   path: Schema.String,
   issue: Schema.String
@@ -119,17 +124,17 @@ export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("Invali
   }
 }
 
-/** `path` names the place in the filter, as in `$or[1].age.$gt`. @category errors @since 0.1.0 */
+/** `path` locates the error in the filter, as in `$or[1].age.$gt`. @category errors @since 0.1.0 */
 export class FilterError extends Schema.TaggedError<FilterError>()("FilterError", {
   path: Schema.String,
   issue: Schema.String
 }) {
   override get message() {
-    return `the filter is not right: ${at(this)}`
+    return `invalid filter: ${at(this)}`
   }
 }
 
-/** The collection has as much as it may hold. @category errors @since 0.1.0 */
+/** The write would exceed the collection's `documentsMax` or `bytesMax`. @category errors @since 0.1.0 */
 export class CollectionFull extends Schema.TaggedError<CollectionFull>()("CollectionFull", {
   collection: Schema.String,
   what: Schema.Literals(["documents", "bytes"]),
@@ -150,12 +155,12 @@ export class LimitReached extends Schema.TaggedError<LimitReached>()("LimitReach
   }
 }
 
-/** Nothing was deleted: take a narrower filter, or a limit. @category errors @since 0.1.0 */
+/** Nothing was deleted. Use a narrower filter or a limit. @category errors @since 0.1.0 */
 export class TooManyMatches extends Schema.TaggedError<TooManyMatches>()("TooManyMatches", {
   max: Schema.Natural
 }) {
   override get message() {
-    return `more than ${this.max} documents match; take a narrower filter, or a limit`
+    return `more than ${this.max} documents match; use a narrower filter or a limit`
   }
 }
 
@@ -168,7 +173,12 @@ export class SessionExpired extends Schema.TaggedError<SessionExpired>()("Sessio
   }
 }
 
-/** The result of this number was acknowledged before, so it is forgotten. @category errors @since 0.1.0 */
+/**
+ * The sender has already acknowledged this sequence number, so its result was deleted.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class Stale extends Schema.TaggedError<Stale>()("Stale", {
   session: Schema.String,
   seq: Schema.Natural
@@ -178,7 +188,12 @@ export class Stale extends Schema.TaggedError<Stale>()("Stale", {
   }
 }
 
-/** Not run and not remembered: send it again after acknowledging. @category errors @since 0.1.0 */
+/**
+ * The command did not run, and no result is stored. Acknowledge earlier results, then retry.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class TooManyUnacknowledged extends Schema.TaggedError<TooManyUnacknowledged>()(
   "TooManyUnacknowledged",
   { session: Schema.String, max: Schema.Natural }
@@ -194,11 +209,16 @@ export class IdempotencyKeyReused extends Schema.TaggedError<IdempotencyKeyReuse
   { key: Schema.String }
 ) {
   override get message() {
-    return `"${this.key}" was used for another command: a repeat must be the same, with the same values for defaults; take a new key for each`
+    return `"${this.key}" was used for another command: a retry must be identical, including default values; use a new key for each command`
   }
 }
 
-/** A bug in this release: it threw, on every node alike. Nothing was changed. @category errors @since 0.1.0 */
+/**
+ * A bug made `apply` throw, in the same way on every node. Nothing was changed.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class ApplyFailed extends Schema.TaggedError<ApplyFailed>()("ApplyFailed", {
   issue: Schema.String
 }) {
@@ -227,7 +247,12 @@ const single = [
 /** Why one operation is refused. @category schemas */
 export const OperationRefusal = Schema.Union(single)
 
-/** The operation at `position`, from 0, is why nothing of the batch was done. @category errors @since 0.1.0 */
+/**
+ * The operation at the zero-based `position` was refused, so the whole batch had no effect.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class BatchRefused extends Schema.TaggedError<BatchRefused>()("BatchRefused", {
   position: Schema.Natural,
   reason: OperationRefusal
@@ -253,7 +278,12 @@ export type Refused = typeof Refusal.Encoded
 /** @category models */
 export type OperationRefused = typeof OperationRefusal.Encoded
 
-/** More would be sorted in memory than is allowed: add an index on the sort. @category errors @since 0.1.0 */
+/**
+ * Too many documents match to sort them in memory. Add an index on the sort paths.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class SortTooLarge extends Schema.TaggedError<SortTooLarge>()("SortTooLarge", {
   max: Schema.Natural
 }) {
@@ -263,8 +293,7 @@ export class SortTooLarge extends Schema.TaggedError<SortTooLarge>()("SortTooLar
 }
 
 /**
- * The cursor is of another query, or of a collection that was deleted since, or was altered. Read
- * from the start.
+ * The cursor belongs to another query or to a deleted collection, or was altered. Read from the start.
  *
  * @category errors @since 0.1.0
  */
@@ -274,7 +303,7 @@ export class CursorInvalid extends Schema.TaggedError<CursorInvalid>()("CursorIn
   }
 }
 
-/** A projection or sort breaks the rules. @category errors @since 0.1.0 */
+/** The projection, sort or limit is invalid. @category errors @since 0.1.0 */
 export class InvalidQuery extends Schema.TaggedError<InvalidQuery>()("InvalidQuery", {
   path: Schema.String,
   issue: Schema.String

@@ -1,12 +1,12 @@
-/** What a command came to. */
+/** Defines the result of a command: `Written` or a refusal. */
 import * as Schema from "effect/Schema"
 import { LogIndex } from "../value/LogIndex.ts"
 import { Refusal, type Refused } from "./Refusal.ts"
 
 /**
- * - `version`: the place in the log where it took effect.
- * - `matched`: documents it met. `modified`: documents it added, changed or deleted.
- * - `id`: of the document that was added or addressed. Commands on many documents give counts only.
+ * - `version`: the log index at which the command took effect.
+ * - `matched`: the number of documents found. `modified`: the number added, changed or deleted.
+ * - `id`: the id of the affected document. Absent for commands on several documents.
  *
  * @category models
  * @since 0.1.0
@@ -23,5 +23,5 @@ export type Written = typeof Written.Type
 /** A refused command is a result too. @category schemas */
 export const Result = Schema.Union([Written, Refusal])
 
-/** As it stands in the state: plain data. @category models */
+/** The result as plain data, which is how the state stores it. @category models */
 export type Result = Written | Refused

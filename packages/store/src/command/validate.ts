@@ -1,8 +1,8 @@
 /**
- * What can be said against an operation without knowing the state: names, ids, sizes, contents.
+ * Validates an operation without reading the state: names, ids, sizes and contents.
  *
- * Whoever proposes a command checks it first, so that nothing invalid gets into the log; every node
- * checks again what it applies, since the log is what all of them share.
+ * The proposer validates a command to keep invalid ones out of the log. Every node validates it again when
+ * applying it, so that the result depends on the log alone.
  */
 import { parse as parseFilter } from "../filter/Filter.ts"
 import { own, parsePath } from "../filter/Path.ts"
@@ -17,17 +17,17 @@ import type * as Command from "./Command.ts"
 import { batchMax, documentMaxBytes, indexesMax } from "./Limits.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
-/** Why `operation` is refused on its own. @category predicates */
+/** Returns the refusal for an invalid operation, or undefined for a valid one. @category predicates */
 export const check = (operation: Command.Operation): Refused | undefined =>
   Work.finish(checkInSteps(operation))
 
-/** As `check`, with pauses. @category predicates */
+/** Like `check`, with pauses. @category predicates */
 export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | undefined> =>
   run(operation, "all")
 
 /**
- * As `check`, without what applying `operation` looks at anyway: the contents of documents
- * (`Collections.store`), the changes of an update (`update`) and filters (`Filter.parse`).
+ * Like `check`, but skips the parts that applying the operation validates anyway: document contents
+ * (`Collections.store`), update paths and values (`update`) and filters (`Filter.parse`).
  *
  * @category predicates
  */
@@ -54,7 +54,7 @@ const run = (operation: Command.Operation, depth: Depth): Work.Work<Refused | un
   }
 }
 
-/** Why nobody can be answered under this name. @category predicates */
+/** Returns a refusal if the sender's ids or its `ack` are invalid. @category predicates */
 export const checkSender = (sender: Command.Sender): OperationRefused | undefined => {
   switch (sender._tag) {
     case "Session":
@@ -72,15 +72,15 @@ export const checkSender = (sender: Command.Sender): OperationRefused | undefine
 }
 
 /**
- * Equal for equal operations, whatever the order of their keys. Ids that were made up are left out:
- * sent again, a command has others. The operation passed `check`.
+ * Hashes an operation that passed `check`. Ignores key order, and also generated ids, because a retry
+ * generates new ones.
  *
  * @category getters
  */
 export const fingerprint = (operation: Command.Operation): number =>
   Fingerprint.of(operationText(operation))
 
-/** The document that `AddDocument` adds, if it is right. @category getters */
+/** The document to add, with `newId` as its `_id` if it has none. Does not validate it. @category getters */
 export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type): Fields =>
   own(document, "_id") === undefined && newId !== undefined ? { ...document, _id: newId } : document
 
@@ -106,7 +106,7 @@ const checkBatch = (
   })
 }
 
-/** Each of these may go through a whole collection, while all other commands wait. */
+/** Allowed once per batch, because each may scan a whole collection while all other commands wait. */
 const onceInBatch: ReadonlySet<Command.SingleOperation["_tag"]> = new Set([
   "CreateIndex",
   "DeleteDocuments"

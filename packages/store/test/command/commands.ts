@@ -1,4 +1,4 @@
-/** Random commands of every kind, with whatever a schema lets through. */
+/** Generates commands of every kind, with any values that the schema accepts. */
 import * as fc from "fast-check"
 import type { Command, Operation, Sender, SingleOperation } from "../../src/command/Command.ts"
 import type { LogIndex, LogTime } from "../../src/value/LogIndex.ts"

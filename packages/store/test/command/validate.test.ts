@@ -1,3 +1,4 @@
+/** Tests the validation and fingerprinting of operations. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Validate from "../../src/command/validate.ts"
@@ -30,7 +31,7 @@ const create = (asked: object): SingleOperation => ({
 
 const ofSize = (bytes: number) => ({ _id: "i", a: "x".repeat(bytes - '{"_id":"i","a":""}'.length) })
 
-describe("what is right", () => {
+describe("valid operations", () => {
   const right: ReadonlyArray<Operation> = [
     create({}),
     create({ indexes: [index, { name: "b", keys: ["a.b", "c"] }], expires: "at.end" }),
@@ -85,7 +86,7 @@ const refused = (op: Operation, check = Validate.check) => {
   ]
 }
 
-describe("what is refused", () => {
+describe("invalid operations", () => {
   const outside: ReadonlyArray<readonly [string, Operation, ReadonlyArray<unknown>]> = [
     [
       "a name with a space",
@@ -196,7 +197,7 @@ describe("what is refused", () => {
       ["FilterError", "a.$near"]
     ]
   ]
-  it.each(inside)("[ST2] %s, unless applying looks at it", (_, op, expected) => {
+  it.each(inside)("[ST2] %s, which checkOutside leaves to apply", (_, op, expected) => {
     assert.deepStrictEqual(refused(op), expected)
     assert.isUndefined(Validate.checkOutside(op))
     const batch: Operation = { _tag: "Batch", operations: [op as SingleOperation] }
@@ -204,7 +205,7 @@ describe("what is refused", () => {
     assert.isUndefined(Validate.checkOutside(batch))
   })
 
-  it("[ST2] senders by names that nobody can have", () => {
+  it("[ST2] senders with invalid ids", () => {
     const session = { _tag: "Session", session: "s", seq: 1, ack: 0 } as const
     const key = { _tag: "Key", owner: "o", key: "k", fingerprint: 0 } as const
     for (const sender of [session, key, { _tag: "System" } as const])
@@ -217,7 +218,7 @@ describe("what is refused", () => {
       assert.strictEqual(Validate.checkSender(sender)?._tag, "InvalidCommand")
   })
 
-  it("[ST2] nothing that a schema lets through makes it throw", () => {
+  it("[ST2] check never throws for an operation that the schema accepts", () => {
     fc.assert(
       fc.property(operation, (some) => {
         const all = Validate.check(some)
@@ -247,7 +248,7 @@ describe("the fingerprint of an operation", () => {
     )
   })
 
-  it("[ST7] leaves out ids that were made up, also in a batch", () => {
+  it("[ST7] ignores generated ids, also in a batch", () => {
     assert.deepStrictEqual(print("a"), print("b"))
     assert.notStrictEqual(print("a")[0], print("a")[1])
   })
