@@ -1,8 +1,8 @@
 /**
- * What a test asks of one value, compiled to a closure.
+ * Compiles each filter operator to a predicate on a single value.
  *
- * It runs for every document of a scan: no allocation, and each closure sees one type of operand,
- * so that the engine keeps its comparison fast.
+ * The predicates run for every document of a scan. They avoid allocation, and each closure handles one
+ * operand type so that the JavaScript engine can optimize its comparison.
  */
 import { compare, equals, isFields, rank, typeNames } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
@@ -14,11 +14,11 @@ export type Predicate = (value: Value | undefined) => boolean
 
 /** @category models */
 export interface Check {
-  /** Asks the value itself. */
+  /** Tests the value as a whole. */
   readonly self: Predicate
-  /** Whether it is enough that an element of the value is so. */
+  /** Whether an array also passes if one of its elements passes. */
   readonly elements: boolean
-  /** Present in a check of a range. */
+  /** Set for range checks only. */
   readonly interval?: Interval
 }
 
@@ -35,7 +35,7 @@ export const equal = (operand: Value): Check => ({ self: equalTo(operand), eleme
 const equalTo = (operand: Value): Predicate => {
   if (operand === null) return (value) => value === null || value === undefined
   if (typeof operand !== "object") return (value) => value === operand
-  // The operand is taken apart once, and not again for each element of a long list.
+  // Compile the operand once, instead of traversing it for each element of a long array.
   if (Array.isArray(operand)) {
     const items = operand.map(equalTo)
     return (value) =>
@@ -84,13 +84,13 @@ export const size = (length: number): Check => ({
 /** @category constructors */
 export const exists: Check = { self: (value) => value !== undefined, elements: false }
 
-/** Of an array in which `element` is true of some element. @category constructors */
+/** Matches an array with at least one item that passes `element`. @category constructors */
 export const elemMatch = (element: Predicate): Check => ({
   self: (value) => Array.isArray(value) && value.some(element),
   elements: false
 })
 
-/** As `elemMatch`, for elements that are objects. @category constructors */
+/** Like `elemMatch`, for elements that are objects. @category constructors */
 export const elemFields = (element: Predicate): Check =>
   elemMatch((item) => isFields(item) && element(item))
 
@@ -111,7 +111,7 @@ export const range = (op: RangeOperator, value: RangeValue): Check => {
   return inside(op === "$gt" || op === "$gte" ? { low: bound } : { high: bound })
 }
 
-/** What is in both, if both are over values of one type. @category combinators */
+/** Intersects two intervals. Returns undefined if their bounds have different types. @category combinators */
 export const intersection = (a: Interval, b: Interval): Interval | undefined => {
   if (rank((a.low ?? a.high)?.value) !== rank((b.low ?? b.high)?.value)) return undefined
   const low = tighter(a.low, b.low, 1)
@@ -137,7 +137,7 @@ const insideOf = ({ high, low }: Interval): Predicate => {
   const belowHigh = high?.open === true
   const operand = (low ?? high)!.value
   if (typeof operand === "number") {
-    // Numbers of documents are finite.
+    // Numbers in documents are finite, so an infinity can replace a missing bound.
     const least = (low?.value ?? -Infinity) as number
     const most = (high?.value ?? Infinity) as number
     return (value) =>

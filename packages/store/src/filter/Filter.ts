@@ -1,14 +1,13 @@
 /**
- * A filter as it is written, read into the tree that the compiler, the planner and tests walk.
+ * Parses a MongoDB-style filter into the syntax tree that the compiler and the query planner use.
  *
- * Whatever a caller can send is either a filter or a `FilterError` that names the place, as in
- * `$or[1].age.$gt`. What could be mistaken for something else is an error too: an operator that
- * does not exist, operators beside plain fields, a field that is `undefined`.
+ * Any input yields either a filter or a `FilterError` with a path such as `$or[1].age.$gt`. Ambiguous input
+ * is an error too: an unknown operator, operators mixed with plain fields, or an `undefined` field.
  *
  * **Gotchas**
  *
- * The language is frozen once it is released: the verdict on a document decides what a command
- * changes, and all nodes must come to the same (ST9).
+ * A released language version must never change. Filters decide which documents a command modifies, so all
+ * nodes must match the same documents (ST9).
  */
 import { filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
@@ -31,12 +30,12 @@ export type FilterRefused = typeof FilterError.Encoded
 export interface Filter {
   readonly _tag: "Filter"
   readonly node: Node
-  /** Its canonical text, the same for filters that differ in the order of fields only. */
+  /** The canonical JSON of the filter, which does not depend on field order. */
   readonly text: string
 }
 
 /**
- * Reads `filter`. What it gives shares nothing with `filter` that can change.
+ * Parses `filter`. The result shares no mutable data with the input.
  *
  * @category constructors
  */
@@ -55,12 +54,12 @@ const refused = ({ issue, path }: Issue.Issue): FilterRefused => ({
   issue
 })
 
-/** Counts the operators on fields, and the fields without. */
+/** Counts clauses: one per field operator, and one per field that has a plain value. */
 interface Count {
   clauses: number
 }
 
-// In the order of names: filters with the same canonical text have the same tree, or the same issue.
+// Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
 const readFilter = (filter: unknown, depth: number, count: Count): Node | Issue.Issue => {
   if (!isFields(filter)) return Issue.make("a filter is an object")
   if (depth > filterDepthMax)
@@ -109,7 +108,7 @@ const readField = (
   if (path._tag === "Issue") return Issue.make(path.issue)
   const tests = hasOperators(value)
     ? readTests(value, depth, count)
-    : (counted(count) ?? Operand.value(value) ?? equal(value as Value))
+    : (countClause(count) ?? Operand.value(value) ?? equal(value as Value))
   if ("_tag" in tests) return tests
   return and(tests.map((test): Node => ({ _tag: "Field", path, test })))
 }
@@ -119,7 +118,7 @@ const equal = (value: Value): ReadonlyArray<Test> => [{ _tag: "Eq", value: norma
 const hasOperators = (value: unknown): value is Fields =>
   isFields(value) && Object.keys(value).some((name) => name.startsWith("$"))
 
-/** The tests of an object of operators. */
+/** Parses an object of operators, such as `{ $gt: 1, $lt: 5 }`. */
 const readTests = (
   operators: Fields,
   depth: number,
@@ -127,7 +126,7 @@ const readTests = (
 ): ReadonlyArray<Test> | Issue.Issue => {
   const tests: Array<Test> = []
   for (const name of sortedNames(operators)) {
-    const test = counted(count) ?? readTest(name, operators[name], depth, count)
+    const test = countClause(count) ?? readTest(name, operators[name], depth, count)
     if (test._tag === "Issue") return Issue.inField(test, name)
     tests.push(test)
   }
@@ -153,7 +152,7 @@ const readTest = (
 
 const readNot = (operand: unknown, depth: number, count: Count): Test | Issue.Issue => {
   if (!hasOperators(operand)) return Issue.make("it takes an object of operators")
-  const tests = nested(depth) ?? readTests(operand, depth + 1, count)
+  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, count)
   return "_tag" in tests ? tests : { _tag: "Not", tests }
 }
 
@@ -162,18 +161,18 @@ const readElemMatch = (operand: unknown, depth: number, count: Count): Test | Is
     const node = readFilter(operand, depth + 1, count)
     return node._tag === "Issue" ? node : { _tag: "ElemMatch", node }
   }
-  const tests = nested(depth) ?? readTests(operand, depth + 1, count)
+  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, count)
   return "_tag" in tests ? tests : { _tag: "ElemMatch", tests }
 }
 
 const isList = (name: string) => name === "$and" || name === "$or" || name === "$nor"
 
-const nested = (depth: number): Issue.Issue | undefined =>
+const checkDepth = (depth: number): Issue.Issue | undefined =>
   depth < filterDepthMax
     ? undefined
     : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
 
-const counted = (count: Count): Issue.Issue | undefined => {
+const countClause = (count: Count): Issue.Issue | undefined => {
   count.clauses += 1
   return count.clauses > filterClausesMax
     ? Issue.make(`a filter has at most ${filterClausesMax} clauses`)

@@ -1,10 +1,10 @@
 /**
- * Asks a filter about stored documents, and counts the work.
+ * Matches stored documents against a filter, and charges the cost to the current `Work` step.
  *
- * A clause walks a document once at most, so a filter costs up to its clauses times the bytes of the
- * document. Where that fits into a step, the compiled filter answers. Otherwise the filter is taken apart,
- * with pauses between its clauses. Inside `$elemMatch` each clause selects from all elements at once, so
- * that it is one walk there too.
+ * A clause traverses a document at most once, so a filter costs at most its clauses times the document's
+ * bytes. If that fits into a step, the compiled filter runs. Otherwise the clauses run one by one, with
+ * pauses between them. Inside `$elemMatch`, each clause filters all elements at once, so it is one
+ * traversal too.
  */
 import type { Stored } from "../state/State.ts"
 import { isFields } from "../value/Compare.ts"
@@ -19,11 +19,11 @@ const { entryCost, spend, stepCost } = Work
 
 /** @category models */
 export interface Matcher {
-  /** The verdict, in one piece. */
+  /** Tests a document without pausing. */
   readonly matches: (document: Document) => boolean
-  /** How often the filter may walk a document. */
+  /** The maximum number of times that the filter traverses a document. */
   readonly walks: number
-  /** The same verdict, clause by clause. */
+  /** Returns the same result as `matches`, but can pause between clauses. */
   readonly inSteps: (stored: Stored) => Work.Work<boolean>
 }
 
@@ -38,7 +38,7 @@ export const make = (node: Node): Matcher => {
   }
 }
 
-/** Of a function whose work is not counted. @category constructors */
+/** Wraps a predicate whose cost is not counted. @category constructors */
 export const of = (matches: Matcher["matches"]): Matcher => ({
   matches,
   walks: 0,
@@ -56,7 +56,7 @@ export const test = (matcher: Matcher, stored: Stored): Work.Work<boolean> => {
   return matcher.matches(stored.document)
 }
 
-// Lists count too: a filter may have thousands of empty ones, which are no clauses.
+// `And`, `Or` and `Nor` nodes count too: the clause limit does not prevent thousands of empty ones.
 const walksOf = (part: Node | Test): number => {
   if ("test" in part) return walksOf(part.test)
   if ("node" in part) return 1 + walksOf(part.node)
@@ -68,7 +68,7 @@ const walksOf = (part: Node | Test): number => {
 
 type Values = ReadonlyArray<Value>
 
-/** Those of `values` that pass, in their order. One walk over all of them costs at most `bytes`. */
+/** Returns the `values` that pass, in order. Traversing all of them once costs at most `bytes`. */
 type Select = (values: Values, bytes: number) => Work.Work<Values>
 
 const ofNode = (node: Node): Select => {
@@ -79,13 +79,14 @@ const ofNode = (node: Node): Select => {
   return node._tag === "Nor" ? none : not(none)
 }
 
-const ofTest = (segments: ReadonlyArray<Segment>, asked: Test): Select => {
-  if (asked._tag === "Not") return not(all(asked.tests.map((each) => ofTest(segments, each))))
-  if (asked._tag !== "ElemMatch") return where(ofTests(segments, [asked]))
+const ofTest = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
+  if (condition._tag === "Not")
+    return not(all(condition.tests.map((each) => ofTest(segments, each))))
+  if (condition._tag !== "ElemMatch") return where(ofTests(segments, [condition]))
   const parts =
-    "node" in asked
-      ? [where(isFields), ofNode(asked.node)]
-      : asked.tests.map((each) => ofTest([], each))
+    "node" in condition
+      ? [where(isFields), ofNode(condition.node)]
+      : condition.tests.map((each) => ofTest([], each))
   return withElement(segments, all(parts))
 }
 

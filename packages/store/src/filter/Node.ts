@@ -4,7 +4,7 @@ import type { Value } from "../value/Value.ts"
 import type { Path } from "./Path.ts"
 
 /**
- * `And` of none is true of every document. An `And` never stands directly in an `And`.
+ * An empty `And` matches every document. Directly nested `And` nodes are flattened.
  *
  * @category models
  */
@@ -20,10 +20,10 @@ export interface Field {
 }
 
 /**
- * What is asked of the values that a path leads to.
+ * A condition on the values at a path.
  *
- * `Not` is true unless all of `tests` are. `ElemMatch` has either a `node`, for elements that are
- * objects, or `tests`, each asked of an element as if it were a field.
+ * `Not` is true unless all of `tests` are. `ElemMatch` has either a `node`, which applies to object
+ * elements, or `tests`, which apply to each element as if it were a field's value.
  *
  * @category models
  */
@@ -43,7 +43,7 @@ export type Test =
 /** @category models */
 export type RangeOperator = "$gt" | "$gte" | "$lt" | "$lte"
 
-/** Only values of the same type are in a range. @category models */
+/** A range matches only values of the same type as its operand. @category models */
 export type RangeValue = number | string | boolean | Date | Uint8Array
 
 /** @category models */

@@ -1,4 +1,4 @@
-/** What each operator on a field takes, and the test that it makes of it. */
+/** Validates the operand of each field operator, and builds the operator's `Test`. */
 import { filterListMax } from "../command/Limits.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isDate, typeNames } from "../value/Compare.ts"
@@ -7,7 +7,11 @@ import { normalizeValue } from "../value/Normal.ts"
 import type { Value } from "../value/Value.ts"
 import type { RangeValue, Test, TypeName } from "./Node.ts"
 
-/** The test of all operators but those that have filters in them. @category constructors */
+/**
+ * Parses any field operator except `$not` and `$elemMatch`, which contain nested filters.
+ *
+ * @category constructors
+ */
 export const test = (name: string, operand: unknown): Test | Issue.Issue => {
   switch (name) {
     case "$eq":
@@ -45,12 +49,12 @@ export const test = (name: string, operand: unknown): Test | Issue.Issue => {
 }
 
 /**
- * What is wrong with a value to compare with. It was checked as a part of a filter before.
+ * Validates a comparison operand. The enclosing filter has already passed `Canonical.ofFilter`.
  *
  * @category predicates
  */
 export const value = (operand: unknown): Issue.Issue | undefined => {
-  // Left out, it would make a filter that matches more than whoever wrote it had in mind.
+  // Ignoring the clause would make the filter match more documents than its author intended.
   if (operand === undefined) return Issue.make("it is undefined; what is missing matches null")
   if (typeof operand !== "object") return undefined
   const canonical = Canonical.of(operand)

@@ -1,12 +1,12 @@
 /**
- * A dotted path, and what it leads to in a document. Filters, index keys, sorts and projections all
- * walk by these rules, so that none of them can see what another does not.
+ * Parses dotted paths and resolves them in documents. Filters, index keys, sorts and projections share
+ * these rules, so that they agree on the values at a path.
  *
- * - A segment of digits takes that element of an array.
+ * - A numeric segment selects that element of an array.
  * - Any other segment passes through an array to the objects in it, one level deep.
  * - Only own fields count: `a.length` and `a.constructor` lead nowhere.
- * - Where an object lacks the field, the path leads to `undefined`; so it does below a value that
- *   can have no fields. An element that can have none is passed over.
+ * - A missing field resolves to `undefined`, and so does a path below a scalar. Array elements that are not
+ *   objects are skipped.
  */
 import { pathMax } from "../command/Limits.ts"
 import { isWellFormed } from "../value/Canonical.ts"
@@ -16,9 +16,9 @@ import type { Fields, Value } from "../value/Value.ts"
 /** @category models */
 export interface Segment {
   readonly name: string
-  /** The element that it takes of an array; -1 if it is no number. */
+  /** The array index that the segment selects, or -1 if the segment is not a number. */
   readonly index: number
-  /** Some value has a field of that name which is not its own. */
+  /** Whether a built-in prototype has a property of this name, so that lookups need `Object.hasOwn`. */
   readonly inherited: boolean
 }
 
@@ -55,8 +55,8 @@ export const parsePath = (text: string): Path | PathIssue => {
 }
 
 /**
- * All that `path` leads to. It is empty where the path ends in an array without objects; an array
- * at the end itself is one value.
+ * Returns all values at `path`: none if the path passes through an array without objects. An array at the
+ * end of the path counts as one value.
  *
  * @category getters
  */
@@ -70,7 +70,7 @@ export const values = (document: Fields, path: Path): ReadonlyArray<Value | unde
 }
 
 /**
- * Whether `check` is true of something that `segments`, from the one at `from`, lead to.
+ * Whether `check` is true for any value at `segments`, starting with the segment at `from`.
  *
  * @category predicates
  */
@@ -94,12 +94,12 @@ export const some = (
   return check(reached)
 }
 
-/** What one segment leads to, unless it passes through an array. @category getters */
+/** Resolves one segment, without descending into the objects of an array. @category getters */
 export const step = (value: Value | undefined, segment: Segment): Value | undefined => {
   if (typeof value !== "object" || value === null) return undefined
   if (segment.index < 0) return member(value as Fields, segment)
   if (Array.isArray(value)) return (value as ReadonlyArray<Value>)[segment.index]
-  // Bytes have their numbers as own fields.
+  // The indexes of a `Uint8Array` are own properties, but they are not document fields.
   return value instanceof Uint8Array ? undefined : member(value as Fields, segment)
 }
 
@@ -111,7 +111,7 @@ export const own = (fields: Fields, name: string): Value | undefined =>
 export const member = (fields: Fields, { inherited, name }: Segment): Value | undefined =>
   inherited ? own(fields, name) : fields[name]
 
-/** The number that `name` writes, as no other text would: not `01`. */
+/** Parses an array index. Returns -1 unless `name` is all digits without a leading zero. */
 const indexOf = (name: string) => {
   if (name.length > 1 && name.startsWith("0")) return -1
   let index = 0
@@ -123,7 +123,7 @@ const indexOf = (name: string) => {
   return index
 }
 
-/** To ask for each value whether the field is its own takes as long as to fetch it. */
+/** Computed once per segment, because `Object.hasOwn` on every lookup would double its cost. */
 const isInherited = (name: string) => prototypes.some((prototype) => name in prototype)
 
 const prototypes: ReadonlyArray<object> = [{}, [], date(0), new Uint8Array()]

@@ -1,14 +1,12 @@
 /**
- * The type of filters on documents of a known type: paths that exist, and operators that fit what
- * is there.
+ * Types a filter by its document type: paths must exist, and operators must fit the field's type.
  *
- * A path has up to four segments, which may be numbers of elements, as in `lines.0.price`, or pass
- * through an array to the fields of its elements, as in `lines.price`. Every path takes null, which
- * is what a missing field matches.
+ * A path has up to four segments. It may index an array, as in `lines.0.price`, or pass through an array to
+ * the fields of its elements, as in `lines.price`. Every path accepts null, which matches a missing field.
  *
  * **Gotchas**
  *
- * The document is as it is stored. For a schema that is its encoded side.
+ * `Doc` is the type of the stored document. For a schema, that is its `Encoded` type.
  */
 import type { TypeName } from "./Node.ts"
 
@@ -23,7 +21,7 @@ export type FilterOf<Doc> = {
     ValueAt<Doc, Path>
   >
 } & {
-  // An index signature cannot be optional; with a question mark it would take undefined.
+  // An index signature cannot be optional: with a question mark it would accept undefined.
   readonly [Path in PathOf<Doc> as IsPattern<Path> extends true ? Path : never]: ConditionOf<
     ValueAt<Doc, Path>
   >
@@ -34,7 +32,7 @@ export type FilterOf<Doc> = {
 }
 
 /**
- * What a field of type `V` is compared with: itself or one of its elements, or operators.
+ * A condition on a field of type `V`: a value, an array element, or an object of operators.
  *
  * @category models
  * @since 0.1.0
@@ -42,7 +40,7 @@ export type FilterOf<Doc> = {
 export type ConditionOf<V> = Operand<V> | OperatorsOf<V>
 
 /**
- * The operators on a field of type `V`. One that takes `never` does not fit the field.
+ * The operators on a field of type `V`. Operators that do not apply to `V` have the type `never`.
  *
  * @category models
  * @since 0.1.0
@@ -52,10 +50,10 @@ export type OperatorsOf<V> = {
   readonly $ne?: Operand<V>
   readonly $in?: ReadonlyArray<Operand<V>>
   readonly $nin?: ReadonlyArray<Operand<V>>
-  readonly $gt?: Limit<V | ElementOf<V>>
-  readonly $gte?: Limit<V | ElementOf<V>>
-  readonly $lt?: Limit<V | ElementOf<V>>
-  readonly $lte?: Limit<V | ElementOf<V>>
+  readonly $gt?: RangeOperand<V | ElementOf<V>>
+  readonly $gte?: RangeOperand<V | ElementOf<V>>
+  readonly $lt?: RangeOperand<V | ElementOf<V>>
+  readonly $lte?: RangeOperand<V | ElementOf<V>>
   readonly $prefix?: [Extract<V | ElementOf<V>, string>] extends [never] ? never : string
   readonly $all?: ReadonlyArray<Operand<V>>
   readonly $size?: [Extract<V, List>] extends [never] ? never : number
@@ -74,7 +72,7 @@ export type OperatorsOf<V> = {
 export type PathOf<Doc> = PathIn<Doc, [1, 1, 1, 1]>
 
 /**
- * What a path leads to. Where it passes through an array, that is what it leads to in an element.
+ * The type at a path. If the path passes through an array, it is resolved in the element type.
  *
  * @category models
  * @since 0.1.0
@@ -82,7 +80,7 @@ export type PathOf<Doc> = PathIn<Doc, [1, 1, 1, 1]>
 export type ValueAt<Doc, Path extends string> = Doc extends Leaf
   ? never
   : Doc extends ReadonlyArray<infer Item>
-    ? // In this order: 0.1 is a number, too.
+    ? // Test this pattern first, because "0.1" also matches `${number}`.
       Path extends `${number}.${infer Rest}`
       ? ValueAt<Item, Rest>
       : Path extends `${number}`
@@ -103,8 +101,8 @@ type ElementOf<V> = V extends ReadonlyArray<infer Item> ? Item : never
 
 type Operand<V> = V | ElementOf<V> | null
 
-/** Other members of the field's type too: a range over `"a" | "b"` may begin at any text. */
-type Limit<V> = V extends number
+/** Widens literal types: a range over `"a" | "b"` may be bounded by any string. */
+type RangeOperand<V> = V extends number
   ? number
   : V extends string
     ? string
@@ -117,10 +115,10 @@ type ElementTest<Item> = [Item] extends [never]
   : | OperatorsOf<Item>
     | ([Exclude<Item, Leaf | List>] extends [never] ? never : FilterOf<Exclude<Item, Leaf | List>>)
 
-/** Whether it stands for many paths, as `lines.${number}` does. */
+/** Whether `Path` is a template for many paths, such as `lines.${number}`. */
 type IsPattern<Path extends string> = {} extends Record<Path, 1> ? true : false
 
-/** `Left` has as many members as a path may have segments. */
+/** The length of the tuple `Left` is the number of segments still allowed. */
 type PathIn<Doc, Left> = Left extends [1, ...infer Next]
   ? Doc extends Leaf | List
     ? never

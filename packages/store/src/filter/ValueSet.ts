@@ -1,4 +1,4 @@
-/** The values of `$in` or `$all`. Finding a value among them walks it once, however many they are. */
+/** A hash set for the operands of `$in` and `$all`. A lookup traverses the value once, at any set size. */
 import * as KeyText from "../state/KeyText.ts"
 import { isDate, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
@@ -7,7 +7,7 @@ import type { Value } from "../value/Value.ts"
 export interface ValueSet {
   /** How many different values there are. */
   readonly size: number
-  /** The number of the member that equals `value`, from 0. What is missing equals null. */
+  /** Returns the zero-based index of the member that equals `value`. A missing value equals null. */
   readonly find: (value: Value | undefined) => number | undefined
 }
 
@@ -23,7 +23,7 @@ export const make = (values: ReadonlyArray<Value>): ValueSet => {
   return { size, find: (value) => byRank[rank(value)]?.get(keyOf(value ?? null)) }
 }
 
-/** The same for equal values of one type. */
+/** A `Map` key that is identical for equal values of one type. */
 const keyOf = (value: Value): unknown => {
   if (typeof value !== "object" || value === null) return value
   return isDate(value) ? value.getTime() : KeyText.of(value)

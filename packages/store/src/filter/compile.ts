@@ -1,9 +1,9 @@
 /**
- * Compiles a filter to a function of a document.
+ * Compiles a filter's syntax tree to a predicate on documents.
  *
- * A chain of closures is as fast as generated code, and needs none. Nearly every path leads to one
- * value that is no array: that way is short, and tests on the same path go it once. Where there
- * are arrays, each test is asked by itself, since different elements may satisfy different tests.
+ * A chain of closures is as fast as generated code. Nearly every path resolves to a single non-array value;
+ * this is the fast path, and tests on the same path share one lookup. With arrays each test runs
+ * separately, because different elements may satisfy different tests.
  */
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
@@ -11,7 +11,7 @@ import type { Node, Test } from "./Node.ts"
 import { member, own, some, step, type Segment } from "./Path.ts"
 import * as ValueSet from "./ValueSet.ts"
 
-/** Whether `node` is true of a document. @category constructors */
+/** Returns a predicate for the documents that match `node`. @category constructors */
 export const compile = (node: Node): ((document: Fields) => boolean) => ofNode(node)
 
 const ofNode = (node: Node): Check.Predicate => {
@@ -40,14 +40,18 @@ const ofConjunction = (nodes: ReadonlyArray<Node>): Check.Predicate => {
     if (same === undefined) byPath.set(path.text, { segments: path.segments, tests: [test] })
     else same.tests.push(test)
   }
-  // The cheaper ones first.
+  // Shorter paths are cheaper, so test them first.
   const fields = Array.from(byPath.values())
     .toSorted((a, b) => a.segments.length - b.segments.length)
     .map(({ segments, tests }) => ofTests(segments, tests))
   return all([...fields, ...predicates])
 }
 
-/** No segments: the value itself is tested. @category constructors */
+/**
+ * Compiles the tests on one path. With no segments, they apply to the value itself.
+ *
+ * @category constructors
+ */
 export const ofTests = (
   segments: ReadonlyArray<Segment>,
   tests: ReadonlyArray<Test>
@@ -57,31 +61,31 @@ export const ofTests = (
   for (const test of tests) {
     if (test._tag === "Not") others.push(not(ofTests(segments, test.tests)))
     else if (test._tag === "Exists" && !test.exists)
-      others.push(not(reaches(segments, [Check.exists])))
+      others.push(not(checkPath(segments, [Check.exists])))
     else if (test._tag === "All" && test.values.length > separateMax)
-      others.push(reachesAll(segments, test.values))
+      others.push(containsAll(segments, test.values))
     else checks.push(...checksOf(test))
   }
-  return all(checks.length === 0 ? others : [reaches(segments, checks), ...others])
+  return all(checks.length === 0 ? others : [checkPath(segments, checks), ...others])
 }
 
-/** Up to so many values of `$all`, a walk for each is faster than one walk with a set. */
+/** Up to this many `$all` values, one traversal per value is faster than a single traversal with a set. */
 const separateMax = 4
 
-/** Whether each of `values` equals something that `segments` lead to, or an element of it. */
-const reachesAll = (
+/** Compiles `$all`: each of `values` must equal a value at `segments`, or one of its elements. */
+const containsAll = (
   segments: ReadonlyArray<Segment>,
   values: ReadonlyArray<Value>
 ): Check.Predicate => {
   const { find, size } = ValueSet.make(values)
-  /** For each value, the last walk that met it: nothing has to be cleared between walks. */
-  const metIn = new Float64Array(size)
+  /** For each value, the number of the last traversal that found it. Avoids a reset between documents. */
+  const foundIn = new Float64Array(size)
   let walk = 0
   let missing = 0
   const completes: Check.Predicate = (value) => {
     const at = find(value)
-    if (at === undefined || metIn[at] === walk) return false
-    metIn[at] = walk
+    if (at === undefined || foundIn[at] === walk) return false
+    foundIn[at] = walk
     missing -= 1
     return missing === 0
   }
@@ -121,8 +125,8 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
   }
 }
 
-/** Whether each of `checks` is true of something that `segments` lead to. */
-const reaches = (
+/** Returns a predicate that is true if each check passes for some value at `segments`. */
+const checkPath = (
   segments: ReadonlyArray<Segment>,
   checks: ReadonlyArray<Check.Check>
 ): Check.Predicate => {
@@ -161,7 +165,7 @@ const reaches = (
   }
 }
 
-/** For one value that is no array, the ranges are one range. */
+/** Merges all range checks into one interval. Valid only for a single non-array value. */
 const merged = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> => {
   const ranges = checks.filter(({ interval }) => interval !== undefined)
   const interval = ranges
@@ -171,7 +175,7 @@ const merged = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> 
   return [Check.inside(interval), ...checks.filter((check) => check.interval === undefined)]
 }
 
-// Without the short forms, a scan takes half as long again.
+// Without the unrolled cases, a scan takes 50% longer.
 const all = (predicates: ReadonlyArray<Check.Predicate>): Check.Predicate => {
   const [first, second, third] = predicates
   if (first === undefined) return () => true

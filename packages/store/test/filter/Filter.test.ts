@@ -1,3 +1,4 @@
+/** Tests the parsing of filters and paths. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { parse, type FilterRefused } from "../../src/filter/Filter.ts"
@@ -120,9 +121,9 @@ const bad: ReadonlyArray<readonly [what: string, filter: unknown, path: string]>
   ]
 ]
 
-describe("[ST9] a filter that is refused", () => {
+describe("[ST9] an invalid filter", () => {
   for (const [what, filter, path] of bad)
-    it(`names the place of ${what}`, () => {
+    it(`reports the path of ${what}`, () => {
       assert.strictEqual(refused(filter).path, path)
     })
 
@@ -138,7 +139,7 @@ describe("[ST9] a filter that is refused", () => {
       assert.isAtMost(path.length, 257)
     })
 
-  it("is refused in words, whatever it is", () => {
+  it("is refused with a message, for any input", () => {
     fc.assert(
       fc.property(
         fc.anything({ withDate: true, withTypedArray: true, withNullPrototype: true }),
@@ -167,9 +168,9 @@ describe("the limits of a filter", () => {
     })
 })
 
-describe("a filter that is read", () => {
+describe("a parsed filter", () => {
   it(
-    "has one text, and one tree, whatever the order of its names",
+    "has the same canonical JSON and tree for any field order",
     () => {
       fc.assert(
         fc.property(filter, (filter) => {
@@ -181,7 +182,7 @@ describe("a filter that is read", () => {
     timeout
   )
 
-  it("joins what is and-ed in one list", () => {
+  it("flattens nested conjunctions", () => {
     const { node } = read({ a: { $gt: 1, $lt: 3 }, $and: [{ b: 1, $and: [{ c: 1 }] }, {}] })
     assert.strictEqual(node._tag, "And")
     if (node._tag !== "And") return
@@ -189,12 +190,12 @@ describe("a filter that is read", () => {
     assert.deepStrictEqual(paths, ["c", "b", "a", "a"])
   })
 
-  it("is one field by itself, and nothing for every document", () => {
+  it("is a bare field node for one clause, and an empty conjunction for none", () => {
     assert.strictEqual(read({ $and: [{ $and: [{ a: 1 }] }] }).node._tag, "Field")
     assert.deepStrictEqual(read({ $and: [{}] }).node, { _tag: "And", nodes: [] })
   })
 
-  it("takes an empty object for a value, and an object of operators for tests", () => {
+  it("treats an empty object as a value, and an object of operators as tests", () => {
     const tests = [{ a: {} }, { a: { $exists: true } }].map((filter) => {
       const { node } = read(filter)
       return node._tag === "Field" ? node.test._tag : node._tag
@@ -202,7 +203,7 @@ describe("a filter that is read", () => {
     assert.deepStrictEqual(tests, ["Eq", "Exists"])
   })
 
-  it("[ST9] does not change with the object it was read from", () => {
+  it("[ST9] is unaffected by later mutation of its input", () => {
     const when = date(5)
     const list = [1]
     const inside = { b: [1] }
@@ -223,7 +224,7 @@ describe("a filter that is read", () => {
 
 describe("a path", () => {
   it(
-    "leads to what the interpreter finds",
+    "resolves to the same values as in the interpreter",
     () => {
       fc.assert(
         fc.property(document, path, (document, path) => {
@@ -295,14 +296,14 @@ const parsed = (text: string) => {
   return path._tag === "Path" ? path : assert.fail(path.issue)
 }
 
-/** `make`, that many times, around `inner`; under `field` if there is one. */
+/** Wraps `inner` in `make` repeatedly, under `field` if given. */
 function deep(times: number, make: (inner: unknown) => unknown, inner: unknown, field?: string) {
   let made = inner
   for (let time = 0; time < times; time += 1) made = make(made)
   return field === undefined ? made : { [field]: made }
 }
 
-/** The same, with all names in another order. */
+/** Returns an equal value with its fields reordered. */
 const reversed = (value: Value): Value => {
   if (Array.isArray(value)) return value.map(reversed)
   if (typeof value !== "object" || value === null) return value

@@ -1,3 +1,4 @@
+/** Tests which filters the compiler accepts for a document type. */
 // What the type checker refuses is checked with the tests' types; here run the filters it accepts.
 import { assert, expectTypeOf, it } from "@effect/vitest"
 import { parse } from "../../src/filter/Filter.ts"
@@ -44,25 +45,25 @@ const accepted: ReadonlyArray<FilterOf<Order>> = [
   { total: { $type: ["null", "number"] } }
 ]
 
-it("[ST9] what the type of a filter accepts is a filter", () => {
+it("[ST9] filters that FilterOf accepts also parse", () => {
   for (const filter of accepted) assert.strictEqual(parse(filter)._tag, "Filter")
 })
 
-it("the type of a filter refuses what does not fit the documents", () => {
+it("FilterOf rejects filters that do not fit the document type", () => {
   const refused: ReadonlyArray<FilterOf<Order>> = [
     // @ts-expect-error there is no such field
     { totl: 1 },
-    // @ts-expect-error nor such a path
+    // @ts-expect-error there is no such path
     { "buyer.age": 1 },
-    // @ts-expect-error nor one through an array
+    // @ts-expect-error there is no such path through an array
     { "lines.prize": 1 },
     // @ts-expect-error five segments
     { "deep.a.b.c.d": 1 },
     // @ts-expect-error another type
     { total: "1" },
-    // @ts-expect-error none of the texts
+    // @ts-expect-error not one of the string literals
     { state: "closed" },
-    // @ts-expect-error nor in a list
+    // @ts-expect-error not one of the string literals, in a list
     { state: { $in: ["closed"] } },
     // @ts-expect-error undefined matches nothing
     { note: undefined },
@@ -76,7 +77,7 @@ it("the type of a filter refuses what does not fit the documents", () => {
     { rating: { $gte: null } },
     // @ts-expect-error a prefix of a number
     { total: { $prefix: "1" } },
-    // @ts-expect-error the size of a text
+    // @ts-expect-error the size of a string
     { note: { $size: 1 } },
     // @ts-expect-error elements of a number
     { total: { $elemMatch: { $gt: 1 } } },
@@ -90,13 +91,13 @@ it("the type of a filter refuses what does not fit the documents", () => {
     { total: { $not: 1 } },
     // @ts-expect-error one filter where there must be many
     { $or: { total: 1 } },
-    // @ts-expect-error the same inside
+    // @ts-expect-error nested filters are checked too
     { $or: [{ totl: 1 }] }
   ]
   assert.strictEqual(refused.length, 21)
 })
 
-it("paths and what they lead to have types", () => {
+it("paths and their values are typed", () => {
   expectTypeOf<PathOf<{ a: 1; b?: { c: null; d: Date } }>>().toEqualTypeOf<
     "a" | "b" | "b.c" | "b.d"
   >()
@@ -116,7 +117,7 @@ it("paths and what they lead to have types", () => {
   expectTypeOf<ValueAt<Order, "ordered.getTime">>().toEqualTypeOf<never>()
 })
 
-it("documents that contain their own kind, or of no known type, have filters too", () => {
+it("recursive and untyped documents have filter types too", () => {
   interface Tree {
     readonly name: string
     readonly children: ReadonlyArray<Tree>
@@ -126,6 +127,6 @@ it("documents that contain their own kind, or of no known type, have filters too
     { "a.b.c.d.e.f": { $gt: 1 }, $or: [{ a: null }, { b: { c: 1 } }] }
   ]
   for (const filter of filters) assert.strictEqual(parse(filter)._tag, "Filter")
-  // So that a typed filter can be sent as one of no known type.
+  // A typed filter must be assignable to an untyped one.
   expectTypeOf<FilterOf<{ a: number; b: Array<{ c: string }> }>>().toExtend<Fields>()
 })

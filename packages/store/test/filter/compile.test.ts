@@ -1,3 +1,4 @@
+/** Compares compiled filters with the reference interpreter. */
 import { assert, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { compile } from "../../src/filter/compile.ts"
@@ -10,7 +11,7 @@ import { inSteps } from "../model/steps.ts"
 import { interpret } from "./interpret.ts"
 import { numRuns, someCase, timeout } from "./random.ts"
 
-it("[ST10][LI10] compiled, in steps and interpreted, a filter has one verdict", { timeout }, () => {
+it("[ST10][LI10] the compiled, stepwise and interpreted filters agree", { timeout }, () => {
   let trues = 0
   let all = 0
   fc.assert(
@@ -27,12 +28,12 @@ it("[ST10][LI10] compiled, in steps and interpreted, a filter has one verdict", 
     }),
     { numRuns }
   )
-  // Random things that never meet would prove nothing.
+  // The test would prove nothing if the random filters never matched.
   assert.isAbove(trues / all, 0.2)
   assert.isBelow(trues / all, 0.8)
 })
 
-it("[ST10] ranges on one path are joined as they are when each is asked by itself", () => {
+it("[ST10] merged ranges on one path match the same documents as separate ranges", () => {
   const operators = ["$gt", "$gte", "$lt", "$lte"]
   const kinds: ReadonlyArray<ReadonlyArray<Value>> = [
     [0, 1, 2, 3],

@@ -1,9 +1,7 @@
 /**
- * Where mingo and this language come to different verdicts: why, and an example of each.
- *
- * What random filters are compared on is everything else (`outside`). Most reasons are one: mingo
- * first makes a list of all that a path finds below an array, then asks the list as if it were a
- * field; here each thing found is asked by itself, as in MongoDB.
+ * Lists the cases where mingo and this filter language disagree, each with a reason and an example. The
+ * random comparison skips these cases (`outside`). Most share one cause: mingo collects all values below an
+ * array into a list and tests the list, whereas this language tests each value, as MongoDB does.
  */
 import { date } from "../../src/value/Compare.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
@@ -106,7 +104,7 @@ export const rows: ReadonlyArray<Row> = [
   row("zeros", { "a.01": 2 }, { a: [1, 2] }, true, false)
 ]
 
-/** Why `filter` and `document` are outside of what both languages agree on. */
+/** The known disagreement that applies to `filter` and `document`, if any. */
 export const outside = (filter: Fields, document: Fields): Reason | undefined =>
   first(Object.entries(filter), ([name, asked]) => {
     if (filters.includes(name))

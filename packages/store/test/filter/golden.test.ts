@@ -17,7 +17,7 @@ interface Golden {
 
 const golden: Golden = JSON.parse(readFileSync(new URL("golden-1.json", import.meta.url), "utf8"))
 
-it("[ST9] the verdicts of version 1 are those that were released", () => {
+it("[ST9] the golden file of language version 1 is unchanged", () => {
   const hash = createHash("sha256").update(JSON.stringify(golden)).digest("hex")
   assert.strictEqual(hash, "d0f52ef03cb08f5bd4bbe2e9f857a697880c30d5576785476da591c9da567ebe")
 })

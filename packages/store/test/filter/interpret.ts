@@ -1,7 +1,4 @@
-/**
- * The filter language, read off its table: slow, obvious, and without a line of the code it checks.
- * It takes a filter as it is written.
- */
+/** A slow, simple reference interpreter for unparsed filters. Shares no code with the implementation. */
 import { isDeepStrictEqual } from "node:util"
 import type { Fields, Value } from "../../src/value/Value.ts"
 
@@ -17,7 +14,7 @@ export const interpret = (filter: Fields, document: Fields): boolean =>
     return holds(asked, reach(document, name.split(".")))
   })
 
-/** Where a path leads. */
+/** Resolves a path. */
 export const reach = (value: Some, [name, ...rest]: ReadonlyArray<string>): ReadonlyArray<Some> => {
   if (name === undefined) return [value]
   if (Array.isArray(value)) {
@@ -102,7 +99,7 @@ const isObject = (value: Some): value is Fields => typeOf(value) === "object"
 export const isOperators = (asked: Value): asked is Fields =>
   isObject(asked) && Object.keys(asked).some((name) => name.startsWith("$"))
 
-/** Of two values of one type. */
+/** Compares two values of the same type. */
 const order = (a: any, b: any): number => {
   if (a instanceof Uint8Array) return Buffer.compare(a, b)
   return a < b ? -1 : a > b ? 1 : 0

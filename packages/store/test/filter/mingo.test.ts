@@ -1,3 +1,4 @@
+/** Compares filters with mingo, an implementation of MongoDB's query language. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { Query } from "mingo"
@@ -8,31 +9,27 @@ import { outside, reasons, rows, type Row } from "./disagreements.ts"
 import { filters, isOperators } from "./interpret.ts"
 import { numRuns, someCase, timeout } from "./random.ts"
 
-it(
-  "[ST10] a filter means what it means to mingo, outside the known disagreements",
-  { timeout },
-  () => {
-    let cases = 0
-    let compared = 0
-    let trues = 0
-    fc.assert(
-      fc.property(someCase, ({ documents, filter }) => {
-        for (const document of documents) {
-          cases += 1
-          if (outside(filter, document) !== undefined) continue
-          compared += 1
-          const verdict = ours(filter, document)
-          if (verdict === true) trues += 1
-          assert.strictEqual(verdict, mingo(filter, document))
-        }
-      }),
-      { numRuns }
-    )
-    // Else the comparison would prove little.
-    assert.isAbove(compared / cases, 0.6)
-    assert.isAbove(trues / compared, 0.2)
-  }
-)
+it("[ST10] filters agree with mingo, except for the known disagreements", { timeout }, () => {
+  let cases = 0
+  let compared = 0
+  let trues = 0
+  fc.assert(
+    fc.property(someCase, ({ documents, filter }) => {
+      for (const document of documents) {
+        cases += 1
+        if (outside(filter, document) !== undefined) continue
+        compared += 1
+        const verdict = ours(filter, document)
+        if (verdict === true) trues += 1
+        assert.strictEqual(verdict, mingo(filter, document))
+      }
+    }),
+    { numRuns }
+  )
+  // Else the comparison would prove little.
+  assert.isAbove(compared / cases, 0.6)
+  assert.isAbove(trues / compared, 0.2)
+})
 
 describe("[ST10] the known disagreements with mingo", () => {
   for (const [at, row] of rows.entries())
@@ -63,7 +60,7 @@ const mingo = (filter: Fields, document: Fields): Row["mingo"] => {
   }
 }
 
-/** As mingo writes it: it has no `$prefix`. */
+/** Translates a filter for mingo, which has no `$prefix`. */
 const translated = (filter: Fields): Record<string, unknown> =>
   Object.fromEntries(
     Object.entries(filter).map(([name, asked]) => [

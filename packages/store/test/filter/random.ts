@@ -1,6 +1,6 @@
 /**
- * Random documents and filters of few names and few values. Most clauses are aimed at something
- * that the first document has: else nearly nothing would match.
+ * Generates documents and filters from a few names and values. Most clauses target a value of the first
+ * document, because otherwise almost nothing would match.
  */
 import * as fc from "fast-check"
 import { date, typeNames } from "../../src/value/Compare.ts"
@@ -8,7 +8,7 @@ import type { Fields, Value } from "../../src/value/Value.ts"
 import { filters, isOperators, typeOf } from "./interpret.ts"
 
 export const numRuns = Number(process.env["RUNS"] ?? 2000)
-/** In ms; more than enough for that many. */
+/** The timeout in ms, generous for the number of runs. */
 export const timeout = 10_000 + 10 * numRuns
 
 const scalar: fc.Arbitrary<Value> = fc.oneof(
@@ -70,7 +70,7 @@ const entry = (weight: number, names: ReadonlyArray<string>, operand: fc.Arbitra
   arbitrary: fc.tuple(fc.constantFrom(...names), operand as fc.Arbitrary<Value>)
 })
 
-/** One operator and what it takes, as entries of an object. */
+/** One operator and its operand, as object entries. */
 const operator = (filter: fc.Arbitrary<Fields>, operators: fc.Arbitrary<Fields>) => {
   return fc.oneof(
     { depthSize: "small" },
@@ -136,7 +136,7 @@ export const someCase: fc.Arbitrary<Case> = fc
     documents: [document, ...others]
   }))
 
-/** With clauses that ask for something in `document`, as `picks` choose. */
+/** Adds clauses that target values in `document`, selected by `picks`. */
 const aim = (filter: Fields, document: Fields, picks: Iterator<number>): Fields => {
   const places = placesOf(document)
   const clauses = Object.entries(filter).map(([name, asked]): readonly [string, Value] => {
