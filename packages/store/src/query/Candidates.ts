@@ -1,8 +1,8 @@
 /**
- * The documents that an access leads to, one at a time, before the filter has been asked.
+ * Iterates over the documents of an access path (see `plan.ts`), before the filter is applied.
  *
- * A query that goes on after an earlier page begins at its place in the index if the access has the
- * order of the sort. The place is known by values, so it is found in an index that was made since.
+ * If the access path is in sort order, the next page seeks to the cursor's position. The position consists
+ * of sort values, so it also works in an index that was created after the previous page.
  */
 import { beginsWith } from "../state/Indexes.ts"
 import * as KeyText from "../state/KeyText.ts"
@@ -10,7 +10,7 @@ import type { Collection, Index, IndexKey, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { compare } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
-import { stretch, stretches, type Access } from "./plan.ts"
+import { rangePrefix, rangeCount, type Access } from "./plan.ts"
 import type { Position } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
@@ -18,7 +18,7 @@ import type { Sort } from "./Sort.ts"
 export type Candidates = () => Stored | undefined
 
 /**
- * With `after`, only what comes after it in the order of the sort. Only an ordered access takes it.
+ * Opens the iterator. `after` resumes past a cursor position, and requires an ordered access path.
  *
  * @category constructors
  */
@@ -64,21 +64,21 @@ const inIndex = (
   passed: ((key: IndexKey) => boolean) | undefined
 ): Candidates => {
   const { reverse } = access
-  const count = stretches(access)
+  const count = rangeCount(access)
   let at = 0
   let scan: Tree.Scan<IndexKey, Stored> | undefined
   return () => {
     for (;;) {
       if (scan !== undefined && scan.next()) return scan.value
       if (at === count) return undefined
-      const values = stretch(access, reverse ? count - 1 - at : at)
+      const values = rangePrefix(access, reverse ? count - 1 - at : at)
       scan = Tree.scan(entries, { within: withinKeys(values, access, passed), reverse })
       at += 1
     }
   }
 }
 
-/** What was passed is before the range: below it, or above it when the way is back. */
+/** The key range to scan. Keys that the cursor has passed count as below it, or above it in reverse. */
 const withinKeys = (
   values: ReadonlyArray<Value>,
   { bounds, reverse }: Access,
@@ -86,9 +86,9 @@ const withinKeys = (
 ): Tree.Within<IndexKey> => {
   const edge = reverse ? 1 : -1
   const start = values.map(KeyText.of).join("")
-  const isInStretch = beginsWith(start)
+  const compareToPrefix = beginsWith(start)
   return (key) => {
-    const side = isInStretch(key)
+    const side = compareToPrefix(key)
     if (side !== 0) return side
     const order = bounds.length === 0 ? 0 : within(bounds, KeyText.outlineAt(key, start.length))
     return order === 0 && passed !== undefined && passed(key) ? edge : order
@@ -107,7 +107,7 @@ const withinIds = (
   }
 }
 
-/** Of bounds that exclude each other nothing is inside, and still the order goes up. */
+/** Compares `value` with all bounds. Stays monotonic, as scans require, even if the bounds are disjoint. */
 const within = (bounds: Access["bounds"], value: Value): number => {
   let order = 0
   for (let at = 0; at < bounds.length; at += 1) {
@@ -118,7 +118,7 @@ const within = (bounds: Access["bounds"], value: Value): number => {
   return order
 }
 
-/** Whether a key of an index that gives the order comes before `after`, or is its own. */
+/** Returns a test for whether a key of an ordered index is at or before the position `after`. */
 const passedKeys = (index: Index, { idSign, keys }: Sort, after: Position) => {
   const places = keys.map(({ path }) => index.keys.indexOf(path.text))
   return (key: IndexKey): boolean => {

@@ -1,19 +1,18 @@
 /**
- * What a filter says about single paths, as far as an index can make use of it: the values that one
- * of must be there (points), and ranges that something there must be in (bounds).
+ * Extracts the conditions of a filter that an index can serve. For each path these are points (the field
+ * must equal one of these values) and bounds (the field must be in this range).
  *
- * Only what must hold for the whole filter counts, and only tests that are true of a document
- * solely because of a value that stands in the index: a missing field, too, stands there as null.
- * What is negated (`$ne`, `$nin`, `$not`, `$nor`), asks for a shape (`$exists`, `$type`, `$size`) or
- * looks at elements by itself (`$elemMatch`) says nothing here. Every document that is found is
- * checked by the whole filter, so a clause that is left out costs time and nothing else.
+ * Only conditions that every match must meet are used, and only those that an index key can decide; a
+ * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
+ * `$type`, `$size`) and `$elemMatch` are ignored. Every candidate is checked against the whole filter
+ * afterwards, so ignoring a condition costs only time.
  */
 import type { Node, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 
-/** A range of values, which never leaves the type of its operand. @category models */
+/** A range of values that have the same type as the operand. @category models */
 export interface Bound {
   readonly test: Extract<Test, { readonly _tag: "Range" | "Prefix" }>
   /** Below 0 for values before the range, 0 inside, above 0 after it. */
@@ -22,12 +21,12 @@ export interface Bound {
 
 /** @category models */
 export interface Clause {
-  /** In order, each once; the shortest such list that the filter has. */
+  /** Sorted and distinct. If the filter has several lists for the path, this is the shortest. */
   readonly points: ReadonlyArray<Value> | undefined
   readonly bounds: ReadonlyArray<Bound>
 }
 
-/** By the text of the path. @category models */
+/** Keyed by dotted path. @category models */
 export type Clauses = ReadonlyMap<string, Clause>
 
 /** @category constructors */
@@ -45,19 +44,19 @@ export const of = (node: Node): Clauses => {
   return clauses
 }
 
-/** Values of the operand's type on one side of it. @category constructors */
+/** Builds the bound for `$gt`, `$gte`, `$lt` or `$lte`. @category constructors */
 export const range = (op: RangeOperator, operand: RangeValue): Bound => ({
   test: { _tag: "Range", op, value: operand },
   order: orderOf(op, operand)
 })
 
-/** As people read it. @category getters */
+/** Formats a bound for `explain`. @category getters */
 export const describe = (path: string, { test }: Bound): string =>
   test._tag === "Prefix"
     ? `${path} starts with ${show(test.prefix)}`
     : `${path} ${symbols[test.op]} ${show(test.value)}`
 
-/** The canonical text of a value of a filter. @category getters */
+/** Formats an operand as canonical JSON. @category getters */
 export const show = (value: Value): string => {
   const canonical = Canonical.of(value)
   return canonical._tag === "Canonical" ? canonical.text : "?"
@@ -73,12 +72,12 @@ const add = (clause: Clause, test: Test): Clause | undefined => {
     case "In":
       return { bounds, points: fewer(points, inOrder(test.values)) }
     case "All":
-      // Each of them must be there; to find the documents, one is enough.
+      // A match contains all of the values, so looking up one of them is enough.
       return { bounds, points: fewer(points, test.values.slice(0, 1)) }
     case "Range":
       return { points, bounds: [...bounds, range(test.op, test.value)] }
     case "Prefix":
-      // First: it is bounded at both ends.
+      // A prefix goes first because it is bounded at both ends, and a `multi` index uses only one bound.
       return { points, bounds: [{ test, order: prefixOrder(test.prefix) }, ...bounds] }
     default:
       return undefined
@@ -91,7 +90,7 @@ const fewer = (a: ReadonlyArray<Value> | undefined, b: ReadonlyArray<Value>) =>
 const inOrder = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   values.toSorted(compare).filter((value, at, all) => at === 0 || compare(all[at - 1], value) !== 0)
 
-// What is of another type is outside, on the side where that type stands.
+// Values of another type are outside the range, on the side where that type sorts.
 const orderOf = (op: RangeOperator, operand: RangeValue): Bound["order"] => {
   const type = rank(operand)
   switch (op) {

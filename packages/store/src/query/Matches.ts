@@ -1,7 +1,7 @@
 /**
- * The documents of an access that have not expired and that the whole filter is true of, each once.
+ * Iterates over the candidates that match the filter and have not expired, without duplicates.
  *
- * Stops after as many as it is allowed to look at, or when a pause is due, so that others can run.
+ * Stops when its budget of candidates is used up or a pause is due, so that other work can run.
  */
 import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
@@ -12,19 +12,19 @@ import type { Candidates } from "./Candidates.ts"
 /** @category models */
 export interface Options {
   readonly matcher: Matcher
-  /** Of the state: what has expired by then is not there. */
+  /** The log time of the state. Documents that have expired by then are skipped. */
   readonly time: LogTime
-  /** Whether a document can come several times. */
+  /** Whether the candidates can contain a document more than once. */
   readonly multi: boolean
 }
 
 /** @category models */
 export class Matches {
-  /** The document that the last `next` came to. */
+  /** The current document, after `next` has returned true. */
   value!: Stored
-  /** How many candidates there were until now. */
+  /** The number of candidates examined so far. */
   scanned = 0
-  /** There will be no more. */
+  /** Whether the candidates are exhausted. */
   ended = false
 
   private readonly candidates: Candidates
@@ -42,12 +42,12 @@ export class Matches {
     this.seen = multi ? new Set() : undefined
   }
 
-  /** From here on `next` may look at so many candidates. */
+  /** Sets how many more candidates `next` may examine. */
   allow(budget: number): void {
     this.left = budget
   }
 
-  /** False at the end, when as many were looked at as is allowed, or when a pause is due. */
+  /** Advances to the next match. Returns false at the end, without budget, or when a pause is due. */
   next(): boolean {
     const { pending } = this
     if (pending !== undefined) {
@@ -60,7 +60,7 @@ export class Matches {
       if (stored === undefined) return false
       this.left -= 1
       this.scanned += 1
-      // The filter first: few pass it, and `expiresMs` stands elsewhere in memory.
+      // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
       const verdict = test(this.matcher, stored)
       if (verdict !== false && this.accepts(stored, verdict)) return true
     }

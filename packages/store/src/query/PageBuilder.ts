@@ -1,4 +1,4 @@
-/** A page that is being filled: up to its limit, or to as many bytes as fit into a message. */
+/** Collects the documents of one page, up to the query's limit or the size of a message. */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Stored } from "../state/State.ts"
@@ -9,7 +9,7 @@ import type { Page } from "./Query.ts"
 import type { Located } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
-/** Of the values that a cursor holds: it has to fit into a message beside its page. */
+/** The maximum size of a cursor's sort values. The cursor must fit into one message with its page. */
 const positionMaxBytes = 64 * 1024
 
 /** @category models */
@@ -25,7 +25,7 @@ export class PageBuilder {
     this.limit = limit
   }
 
-  /** False if there is no room for it. For the first there is: no document is as large as a page. */
+  /** Returns false if the page is full. The first document always fits: a page is larger than any document. */
   add(stored: Stored): boolean {
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
@@ -39,7 +39,7 @@ export class PageBuilder {
     return true
   }
 
-  /** `isMore`: documents come after these. */
+  /** Finishes the page. If `isMore` is true, adds the cursor for the next page. */
   end(isMore: boolean): Work.Work<Ended> {
     const { found, last, located } = this
     if (!isMore || last === undefined) return { _tag: "Page", page: { found } }
@@ -54,7 +54,7 @@ export class PageBuilder {
 
 type Ended = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
 
-/** Stops at the first value that is too much. In a list each is followed by a comma or a bracket. */
+/** Measures the values as a JSON array (one comma or bracket each), and stops once over the limit. */
 const isTooLong = (values: ReadonlyArray<Value>): boolean => {
   let bytes = 1
   return values.some((value) => (bytes += size(value) + 1) > positionMaxBytes)
@@ -63,7 +63,7 @@ const isTooLong = (values: ReadonlyArray<Value>): boolean => {
 const tooLong: ReadRefused = {
   _tag: "InvalidQuery",
   path: "sort",
-  issue: `a document has more than ${positionMaxBytes} bytes there, too much for a cursor`
+  issue: `a document's sort values exceed ${positionMaxBytes} bytes, the limit for a cursor`
 }
 
 const size = (value: Value): number => {

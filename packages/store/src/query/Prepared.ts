@@ -1,7 +1,4 @@
-/**
- * A query, checked and compiled. It depends on no state, so whoever asks the same again and again
- * keeps it.
- */
+/** Validates and compiles a query. The result does not depend on the state, so callers can reuse it. */
 import type { ReadRefused } from "../command/Refusal.ts"
 import * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
@@ -21,7 +18,7 @@ export interface Prepared {
   readonly matcher: Matcher.Matcher
   readonly sort: Sort.Sort
   readonly project: ((document: Fields) => Fields) | undefined
-  /** Of filter, sort and projection: a cursor belongs to one such combination. Most reads need none. */
+  /** Hashes the query, to bind a cursor to it. Lazy, because most reads need no cursor. */
   readonly fingerprint: () => number
 }
 
@@ -33,7 +30,7 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
   if (sort._tag !== "Sort") return sort
   const projection = query.projection === undefined ? undefined : Projection.parse(query.projection)
   if (projection?._tag === "InvalidQuery") return projection
-  // The collection too: those that one batch creates have the same uid.
+  // The hash includes the collection's name, because collections created in one batch share a uid.
   const parts = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
   return {
     _tag: "Prepared",

@@ -1,13 +1,12 @@
 /**
- * Leaves in a document what a reader asked for.
+ * Applies a query's projection: keeps only the `include` paths, or removes the `exclude` paths.
  *
- * Paths pass through arrays to the objects in them. Of what is included, everything else in such an
- * array goes; of what is excluded, everything else stays.
+ * Paths pass through arrays to the objects in them. `include` drops the array's non-object elements, and
+ * `exclude` keeps them.
  *
  * **Gotchas**
  *
- * A segment of digits names a field here, never an element: what is left of an array has no such
- * places any more.
+ * A numeric segment always names a field, never an array index, because projection can shift elements.
  */
 import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, type Path } from "../filter/Path.ts"
@@ -21,7 +20,7 @@ export interface Projection {
   readonly project: (document: Fields) => Fields
 }
 
-/** What is named below a field; `undefined`: the field itself, with all of it. */
+/** The projected paths as a tree of field names. `undefined` marks the end of a path: the whole field. */
 type Names = Map<string, Names | undefined>
 
 const pathsMax = 200
@@ -45,21 +44,21 @@ export const parse = (
   return { _tag: "Projection", project: (document) => walk(document, names) }
 }
 
-/** What is wrong with the path, if anything. */
+/** Adds the path to `names`. Returns an error message if the path is not allowed. */
 const add = (names: Names, { segments }: Path, isInclude: boolean): string | undefined => {
-  if (segments[0]!.name === "_id" && !isInclude) return "_id always stays"
+  if (segments[0]!.name === "_id" && !isInclude) return "_id cannot be excluded"
   let level = names
   for (const { name } of segments.slice(0, -1)) {
     let below = level.get(name)
     if (below === undefined) {
-      if (level.has(name)) return "a path before it covers this one"
+      if (level.has(name)) return "an earlier path already covers this path"
       below = new Map()
       level.set(name, below)
     }
     level = below
   }
   const last = segments.at(-1)!.name
-  if (level.has(last)) return "it covers a path before it"
+  if (level.has(last)) return "this path covers an earlier path"
   level.set(last, undefined)
   return undefined
 }

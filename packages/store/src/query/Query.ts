@@ -1,4 +1,4 @@
-/** What a read asks for, and what it gives. */
+/** Defines queries and their results: pages, cursors and plans. */
 import * as Schema from "effect/Schema"
 import { FilterSchema } from "../command/Command.ts"
 import type { Stored } from "../state/State.ts"
@@ -7,9 +7,9 @@ import type { Fields, Value } from "../value/Value.ts"
 
 /**
  * - `filter`: default all documents.
- * - `sort`: up to eight paths, each `1` (ascending) or `-1`; `_id` decides between equals, in the
- *   direction of the last path. Default by `_id`.
- * - `projection`: paths to keep, or paths to leave out; `_id` always stays.
+ * - `sort`: up to eight paths, each `1` (ascending) or `-1`. `_id` breaks ties, in the direction of the
+ *   last path. The default is by `_id`.
+ * - `projection`: paths to include or to exclude. `_id` is always included.
  *
  * @category schemas
  */
@@ -28,8 +28,8 @@ export const Query = Schema.Struct({
 export type Query = typeof Query.Type
 
 /**
- * Where a page ended: the sort values and the id of its last document. It names no offset, so
- * documents that come and go between two pages neither repeat nor hide others.
+ * Where a page ended: the sort values and id of its last document (keyset pagination). Unlike with an
+ * offset, writes between two pages cannot cause other documents to be repeated or skipped.
  *
  * @category models
  */
@@ -38,7 +38,7 @@ export interface Position {
   readonly id: string
 }
 
-/** What a cursor must hold for the next page to be of the same query. @category models */
+/** The contents of a cursor: a position, and the collection and query that it belongs to. @category models */
 export interface Resume {
   readonly uid: LogIndex
   /** Fingerprint of sort, filter and projection. */
@@ -50,16 +50,16 @@ export interface Resume {
 export interface Page {
   /** The documents, projected, each with its revision. */
   readonly found: ReadonlyArray<{ readonly document: Fields; readonly rev: LogIndex }>
-  /** Absent when there is no more. */
+  /** Absent on the last page. */
   readonly next?: Resume
 }
 
 /**
- * How a query is answered.
+ * Describes how a query is executed.
  *
- * - `index`: its name; `_id` for the primary one.
- * - `bounds`: readable, one for each stretch of the index that is read.
- * - `sorted`: documents come in the order of the sort by themselves.
+ * - `index`: the name of the index, or `_id` for the primary index.
+ * - `bounds`: a readable description of each key range that is scanned.
+ * - `sorted`: whether the scan is already in sort order.
  *
  * @category models
  */
@@ -72,7 +72,7 @@ export const Plan = Schema.Struct({
 /** @category models */
 export type Plan = typeof Plan.Type
 
-/** A plan, and the documents it looked at and found. @category models */
+/** A plan, with the numbers of documents scanned and matched. @category models */
 export const Explained = Schema.Struct({
   ...Plan.fields,
   scanned: Schema.Natural,

@@ -1,13 +1,12 @@
 /**
- * Reads a query page by page, and each page in portions, so that others can run in between.
+ * Reads one page of a query incrementally, so that other work can run in between.
  *
- * A page ends where the order of the sort names it, not at a count: whatever is written between two
- * pages, and whatever index the next one is read by, a document that stays as it is comes exactly
- * once.
+ * A cursor holds sort values, not an offset. An unchanged document is therefore returned exactly once,
+ * regardless of writes between pages and of the index that each page uses.
  *
- * Without an index that gives the order, all matches are sorted. That is refused when there are
- * more than `sortMax`, whatever the limit and the page: else a long list would cost a full sort
- * for each page. If the filter's index finds too many, one that gives the order is read instead.
+ * If the chosen index does not provide the sort order, the matches are sorted in memory. With more than
+ * `sortMax` matches, the reader falls back to an index that does. If there is none, it refuses the query
+ * regardless of the limit, because every page would cost a full sort.
  */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
@@ -21,7 +20,7 @@ import type { Page, Query, Resume } from "./Query.ts"
 import { locate, run, type Located } from "./locate.ts"
 import { TopK } from "./TopK.ts"
 
-/** Nothing to tell yet: call again. @category models */
+/** The result is not ready. Call `next` again. @category models */
 export interface More {
   readonly _tag: "More"
 }
@@ -30,8 +29,8 @@ export interface More {
 export interface Reader<A> {
   readonly _tag: "Reader"
   /**
-   * Looks at up to `budget` documents, and stops sooner when a pause is due (`Work`). Not to be called again
-   * once it gave something else than `More`.
+   * Examines up to `budget` documents, or fewer if a pause is due (`Work`). Call it again only if it
+   * returned `More`.
    */
   readonly next: (budget: number) => More | A | ReadRefused
 }
@@ -46,7 +45,7 @@ export interface PageRead {
 export interface ReadOptions {
   /** Documents on the page; default 100, at most 1,000. */
   readonly limit?: number | undefined
-  /** `next` of the page before, of the same query. */
+  /** The `next` of the previous page of the same query. */
   readonly resume?: Resume | undefined
 }
 
@@ -59,9 +58,9 @@ export const open = (
   const located = locate(state, query)
   if (located._tag !== "Located") return located
   if (!Number.isInteger(limit) || limit < 1)
-    return { _tag: "InvalidQuery", path: "limit", issue: "a page has one document at least" }
+    return { _tag: "InvalidQuery", path: "limit", issue: "the limit must be a positive integer" }
   if (resume !== undefined && !belongs(resume, located)) return { _tag: "CursorInvalid" }
-  return new Pages(located, Math.min(limit, Limits.pageMax), resume)
+  return new PageReader(located, Math.min(limit, Limits.pageMax), resume)
 }
 
 export const more: More = { _tag: "More" }
@@ -71,9 +70,9 @@ const belongs = ({ position, query, uid }: Resume, { prepared, search }: Located
   query === prepared.fingerprint() &&
   position.values.length === prepared.sort.keys.length
 
-type Portion = More | PageRead | ReadRefused
+type Progress = More | PageRead | ReadRefused
 
-class Pages implements Reader<PageRead> {
+class PageReader implements Reader<PageRead> {
   readonly _tag = "Reader"
 
   private readonly located: Located
@@ -81,10 +80,10 @@ class Pages implements Reader<PageRead> {
   private readonly page: PageBuilder
   private fallback: Access | undefined
   private matches: Matches
-  /** If the matches do not come in order. */
+  /** Set if the matches must be sorted in memory. */
   private top: TopK | undefined
   private matched = 0
-  private paused: Work.Paused<Portion> | undefined
+  private paused: Work.Paused<Progress> | undefined
 
   constructor(located: Located, limit: number, resume: Resume | undefined) {
     const { prepared, search } = located
@@ -98,21 +97,22 @@ class Pages implements Reader<PageRead> {
     this.top = access.ordered ? undefined : new TopK(prepared.sort, limit + 1, after)
   }
 
-  next(budget: number): Portion {
+  next(budget: number): Progress {
     this.matches.allow(Math.max(1, budget))
     const { paused, top } = this
-    const portion = paused?.resume() ?? (top === undefined ? this.take() : this.choose(top))
-    this.paused = Work.isPaused(portion) ? portion : undefined
-    return Work.isPaused(portion) ? more : portion
+    const progress =
+      paused?.resume() ?? (top === undefined ? this.readOrdered() : this.readAndSort(top))
+    this.paused = Work.isPaused(progress) ? progress : undefined
+    return Work.isPaused(progress) ? more : progress
   }
 
-  private take(): Work.Work<Portion> {
+  private readOrdered(): Work.Work<Progress> {
     const { page, matches } = this
     while (matches.next()) if (!page.add(matches.value)) return page.end(true)
     return matches.ended ? page.end(false) : more
   }
 
-  private choose(top: TopK): Work.Work<Portion> {
+  private readAndSort(top: TopK): Work.Work<Progress> {
     const { page, matches } = this
     while (matches.next()) {
       this.matched += 1

@@ -1,15 +1,14 @@
 /**
- * The order of a query's documents. It is total, so a place in it is named by values, not by a
- * count: the sort's values, then `_id`.
+ * Defines the sort order of a query. The order is total, so the sort values plus `_id` identify a position.
  *
  * `_id` goes in the direction of the last path, ascending without any, so that an index read
  * backwards gives a descending sort.
  *
  * **Gotchas**
  *
- * Where a path leads to several values, or to an array, the least of them (of the elements, too)
- * counts in an ascending sort and the greatest in a descending one. An index has one entry for each
- * of them, which is why a `multi` index never gives the order of a sort.
+ * If a path resolves to several values or to an array, an ascending sort uses the smallest value or
+ * element, and a descending sort the largest. A `multi` index has an entry for each, so it cannot provide a
+ * sort order.
  */
 import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, values, type Path } from "../filter/Path.ts"
@@ -21,7 +20,7 @@ import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type { Position } from "./Query.ts"
 
-/** 1 goes up, -1 goes down. @category models */
+/** 1 is ascending, -1 is descending. @category models */
 export type Sign = 1 | -1
 
 /** @category models */
@@ -33,13 +32,13 @@ export interface SortKey {
 /** @category models */
 export interface Sort {
   readonly _tag: "Sort"
-  /** Never `_id`: what would come after it decides nothing. */
+  /** The paths before `_id`. Paths after `_id` are dropped, because ids are unique. */
   readonly keys: ReadonlyArray<SortKey>
-  /** Of `_id`, which decides between equals. */
+  /** The direction of `_id`, which breaks ties. */
   readonly idSign: Sign
 }
 
-/** Paths of one sort: an index has four at most. */
+/** The maximum number of sort paths. An index covers at most four. */
 const keysMax = 8
 
 /** @category constructors */
@@ -63,7 +62,7 @@ export const parse = (
   return { _tag: "Sort", keys, idSign: idSign ?? keys.at(-1)?.sign ?? 1 }
 }
 
-/** Where a document stands in the order. @category getters */
+/** Computes a document's position in the sort order. @category getters */
 export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Work<Position> => {
   const { _id: id } = document
   if (keys.length === 0) return { values: [], id }
@@ -74,7 +73,11 @@ export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Wo
   return Work.andThen(found, (all) => ({ values: all, id }))
 }
 
-/** The position, if each path leads to one value that is compared in no time. @category getters */
+/**
+ * Fast path of `positionOf`. Returns undefined unless every sort value is a short scalar.
+ *
+ * @category getters
+ */
 export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
   const { _id: id } = document
   const found = keys.map(({ path }) => reach(document, path) ?? null)
@@ -97,7 +100,7 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
   return a.id === b.id ? 0 : a.id < b.id ? -idSign : idSign
 }
 
-/** As `compare`, where comparing the values of one path may cost `bytes`. @category comparing */
+/** Like `compare`, where comparing the values of one path may cost `bytes`. @category comparing */
 export const compareInSteps = (
   sort: Sort,
   a: Position,
@@ -114,7 +117,7 @@ export const compareInSteps = (
 
 const valueOf = (document: Document, { path, sign }: SortKey): Value => {
   let found: Value | undefined
-  /** Objects and arrays meet as texts, so that a large one is not walked again for each rival. */
+  /** Objects and arrays are compared as key strings, so that a large `found` is traversed only once. */
   let foundText: string | undefined
   const offer = (value: Value = null) => {
     const text = isNested(found) && isNested(value) ? KeyText.of(value) : undefined

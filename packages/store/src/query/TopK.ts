@@ -1,11 +1,11 @@
 /**
- * Keeps the first few of many documents, in the order of a sort.
+ * Selects the first `wanted` documents in sort order from unordered input (top-k).
  *
- * It keeps up to twice as many as are wanted, then sorts and drops the rest. What comes after the
- * last that is kept is dropped at once, which is most of it.
+ * Buffers up to twice that many, then sorts and truncates the buffer. From then on, a document that sorts
+ * after the last one kept is dropped at once, which is the common case.
  *
- * That sort cannot pause, so it takes only documents whose sort values are short. The others are inserted
- * into a list of their own, one comparison at a time.
+ * `toSorted` cannot pause, so the buffer holds only documents with short sort values. The others go into a
+ * separate list by binary insertion, which can pause after each comparison.
  */
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
@@ -13,7 +13,7 @@ import * as Work from "../Work.ts"
 import type { Position } from "./Query.ts"
 import * as Sort from "./Sort.ts"
 
-interface Placed {
+interface Entry {
   readonly position: Position
   readonly stored: Stored
 }
@@ -24,13 +24,13 @@ export class TopK {
   private readonly wanted: number
   private readonly after: Position | undefined
   private readonly afterBytes: number
-  private readonly order: (a: Placed, b: Placed) => number
-  private placed: Array<Placed> = []
-  /** In order, and no more than are wanted. */
-  private readonly long: Array<Placed> = []
+  private readonly order: (a: Entry, b: Entry) => number
+  private buffer: Array<Entry> = []
+  /** The documents with long sort values: sorted, and at most `wanted`. */
+  private readonly long: Array<Entry> = []
   private last: Position | undefined
 
-  /** With `after`, of the documents that come after it. */
+  /** Documents at or before the position `after` are ignored. */
   constructor(sort: Sort.Sort, wanted: number, after?: Position) {
     this.sort = sort
     this.wanted = wanted
@@ -45,17 +45,17 @@ export class TopK {
     if (position === undefined) return this.addLong(stored)
     if (after !== undefined && Sort.compare(sort, position, after) <= 0) return
     if (last !== undefined && Sort.compare(sort, position, last) >= 0) return
-    this.placed.push({ position, stored })
-    if (this.placed.length < 2 * wanted) return
-    this.placed = this.placed.toSorted(this.order).slice(0, wanted)
-    this.last = this.placed.at(-1)!.position
+    this.buffer.push({ position, stored })
+    if (this.buffer.length < 2 * wanted) return
+    this.buffer = this.buffer.toSorted(this.order).slice(0, wanted)
+    this.last = this.buffer.at(-1)!.position
   }
 
-  /** In the order of the sort; at least as many as are wanted, if there are. */
+  /** Returns the kept documents in sort order. There may be more than `wanted`. */
   sorted(): Work.Work<ReadonlyArray<Stored>> {
-    const { long, order, placed } = this
-    if (long.length === 0) return placed.toSorted(order).map(storedOf)
-    const merged = Work.reduce<Placed, void>(placed, undefined, (_, each) => this.insert(each))
+    const { long, order, buffer } = this
+    if (long.length === 0) return buffer.toSorted(order).map(storedOf)
+    const merged = Work.reduce<Entry, void>(buffer, undefined, (_, each) => this.insert(each))
     return Work.andThen(merged, () => long.map(storedOf))
   }
 
@@ -71,8 +71,8 @@ export class TopK {
     )
   }
 
-  /** A binary search between `low` and `high` that tries `at` next: the last one first. */
-  private insert(one: Placed, low = 0, high = this.long.length, at = high - 1): Work.Work<void> {
+  /** Inserts into `long` by binary search. `at` is the next probe, initially the last element. */
+  private insert(one: Entry, low = 0, high = this.long.length, at = high - 1): Work.Work<void> {
     const { long, sort, wanted } = this
     if (low === high) {
       long.splice(low, 0, one)
@@ -88,4 +88,4 @@ export class TopK {
   }
 }
 
-const storedOf = ({ stored }: Placed) => stored
+const storedOf = ({ stored }: Entry) => stored

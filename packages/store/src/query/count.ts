@@ -41,7 +41,7 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
     return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  // What is found through several entries is remembered, to count it once; not without a limit.
+  // A `multi` index needs a set of seen ids to count each document once. The fallback bounds that set.
   const choice = { access, fallback: access.index?.multi === true ? fallback : undefined }
   return new CountingReader(search, choice, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
@@ -50,10 +50,9 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
 }
 
 /**
- * How all documents of the query are found, with what that costs.
+ * Runs the query, and returns its plan with the numbers of documents scanned and matched.
  *
- * If they are not found in the order of the sort and there are more than `sortMax`, reading them is
- * refused.
+ * If the plan is not `sorted` and more than `sortMax` documents match, a read of the query is refused.
  *
  * @category constructors
  */

@@ -1,4 +1,4 @@
-/** Finds documents for a command: in the order of their ids, whatever indexes there are. */
+/** Finds the documents for `DeleteDocuments`, in id order regardless of which index is used. */
 import * as Limits from "../command/Limits.ts"
 import type { Node } from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
@@ -11,7 +11,7 @@ import { run, type Search } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /**
- * Of the documents that match and have not expired at `time`, up to `max` with the lowest `_id`s.
+ * Returns up to `max` documents that match and have not expired at `time`, lowest `_id` first.
  *
  * @category getters
  */
@@ -25,7 +25,7 @@ export const find = Work.fn(function* (
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
   if (access.ordered) return yield* first(search, access, max)
   const found = yield* first(search, access, Limits.sortMax + 1)
-  // The documents themselves are in the order of their ids, so there is always a fallback.
+  // The primary index is in id order, so there is always a fallback.
   if (found.length > Limits.sortMax) return yield* first(search, fallback!, max)
   return found.toSorted((a, b) => byText(a.document["_id"], b.document["_id"])).slice(0, max)
 })

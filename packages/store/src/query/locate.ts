@@ -1,4 +1,4 @@
-/** What is looked for, and where: everything about a query but its order and its pages. */
+/** Locates a query's collection in a state and starts the search in it. Also gets a document by id. */
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Matcher } from "../filter/Matcher.ts"
 import type { Collection, State, Stored } from "../state/State.ts"
@@ -17,7 +17,7 @@ export interface Search {
   readonly collection: Collection
   readonly clauses: Clauses.Clauses
   readonly matcher: Matcher
-  /** What has expired by then is not there. */
+  /** Documents that have expired by this time are skipped. */
   readonly time: LogTime
 }
 
@@ -39,7 +39,11 @@ export const locate = (state: State, query: Query | Prepared): Located | ReadRef
   return { _tag: "Located", search: { collection, clauses, matcher, time: state.time }, prepared }
 }
 
-/** With `after`, of an ordered access, what comes after it. @category constructors */
+/**
+ * Starts iterating over the matches. `after` resumes past a position, and requires an ordered access path.
+ *
+ * @category constructors
+ */
 export const run = (search: Search, access: Access, sort: Sort, after?: Position): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
     matcher: search.matcher,
@@ -47,7 +51,11 @@ export const run = (search: Search, access: Access, sort: Sort, after?: Position
     multi: access.index?.multi === true
   })
 
-/** The document, if it is there and has not expired. @category getters */
+/**
+ * Gets a document by id. `stored` is undefined if the document is missing or has expired.
+ *
+ * @category getters
+ */
 export const get = (
   state: State,
   collection: string,

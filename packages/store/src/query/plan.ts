@@ -1,16 +1,17 @@
 /**
- * Chooses how the documents of a query are found, from the filter, the sort and the indexes alone:
- * by ids; else by the index with the most leading paths that have points, then one with a range
- * behind them, then one that gives the sort, then by name; else all documents, by id.
+ * The query planner: chooses an access path from the filter, the sort and the index definitions. A lookup
+ * by id is best. Next is the index with the most leading paths that have points (equality conditions). Ties
+ * go to an index with a range on the next path, then to one that provides the sort order, then to the first
+ * by name. The last resort is a full scan in id order.
  *
- * An index gives the order of a sort if its paths, apart from those that have one point, are those
- * of the sort, all in one direction. `_id` decides in both.
+ * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
+ * and these all have the same direction. `_id` breaks ties in both.
  *
  * **Gotchas**
  *
- * In a `multi` index two bounds may be met by two elements of an array: `[0, 3]` is both over 1 and
- * under 2. So only one bound is used there. It has several entries of a document, which must count
- * once, and never gives an order.
+ * In a `multi` index, different array elements may satisfy different bounds: `[0, 3]` is both over 1 and
+ * under 2. So only one bound is used. Such an index also yields duplicates, and never provides a sort
+ * order.
  */
 import type { Collection, Index } from "../state/State.ts"
 import type { Value } from "../value/Value.ts"
@@ -18,13 +19,13 @@ import * as Clauses from "./Clauses.ts"
 import type { Plan } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
-/** One way to find the documents. @category models */
+/** An access path: an index and the key ranges to scan in it. @category models */
 export interface Access {
-  /** None: the documents themselves, by id. */
+  /** Undefined for the primary index, which is keyed by id. */
   readonly index: Index | undefined
-  /** For each of the first paths, the values of which one must be there, in order. */
+  /** For each leading path of the index, the sorted values to look up. */
   readonly points: ReadonlyArray<ReadonlyArray<Value>>
-  /** Of the path after those. */
+  /** The bounds on the first path that has no points. */
   readonly bounds: ReadonlyArray<Clauses.Bound>
   /** Whether documents come in the order of the sort. */
   readonly ordered: boolean
@@ -35,12 +36,12 @@ export interface Access {
 /** @category models */
 export interface Choice {
   readonly access: Access
-  /** One that gives the order, for when there are too many documents to sort. */
+  /** An access path in sort order, used if too many documents match to sort them in memory. */
   readonly fallback: Access | undefined
 }
 
-/** Stretches of an index that one query reads. */
-const stretchesMax = 100
+/** The maximum number of key ranges that one query scans in a secondary index. */
+const rangesMax = 100
 
 /** @category constructors */
 export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): Choice => {
@@ -57,12 +58,12 @@ export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: So
   return { access, fallback: access.ordered ? undefined : fallback }
 }
 
-/** How many stretches are read. @category getters */
-export const stretches = ({ points }: Access): number =>
+/** The number of key ranges to scan: one per combination of points. @category getters */
+export const rangeCount = ({ points }: Access): number =>
   points.reduce((product, values) => product * values.length, 1)
 
-/** The leading values of the stretch at `at`, counted in the order of the index. @category getters */
-export const stretch = ({ points }: Access, at: number): ReadonlyArray<Value> => {
+/** The leading key values of range number `at`, counted in index order. @category getters */
+export const rangePrefix = ({ points }: Access, at: number): ReadonlyArray<Value> => {
   const values: Array<Value> = []
   let rest = at
   for (let place = points.length - 1; place >= 0; place -= 1) {
@@ -81,8 +82,8 @@ export const describe = (access: Access): Plan => {
   if (index === undefined && points.length + bounds.length === 0)
     return { _tag: "Scan", bounds: [], sorted }
   const ranges = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))
-  const texts = Array.from({ length: stretches(access) }, (_, at) => {
-    const equal = stretch(access, at).map(
+  const texts = Array.from({ length: rangeCount(access) }, (_, at) => {
+    const equal = rangePrefix(access, at).map(
       (value, place) => `${paths[place]} = ${Clauses.show(value)}`
     )
     return [...equal, ...ranges].join(", ") || "all"
@@ -120,7 +121,7 @@ const secondary = (index: Index, clauses: Clauses.Clauses, sort: Sort): Access =
   let product = 1
   for (const path of index.keys) {
     const values = clauses.get(path)?.points
-    if (values === undefined || product * values.length > stretchesMax) break
+    if (values === undefined || product * values.length > rangesMax) break
     product *= values.length
     points.push(values)
   }

@@ -1,3 +1,4 @@
+/** Tests pagination while the collection changes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Limits from "../../src/command/Limits.ts"
@@ -15,7 +16,7 @@ import * as Model from "./model.ts"
 
 const { collectionOf, contents, finish, naive, readAll, readPage, stateOf } = Model
 
-// Steps that come to a collection between the pages of a cursor.
+// Changes applied to a collection between the pages of a cursor.
 const until = fc.option(fc.integer({ min: 1, max: 40 }).map(date), { nil: undefined, freq: 2 })
 const mortal = fc.tuple(Model.document, until).map(([document, ends]) => ending(document, ends))
 const some = Model.indexes.filter((all) => all.length > 0)
@@ -44,7 +45,7 @@ const live = fc
   }))
 
 describe("live pages", () => {
-  it("[ST14] a live cursor gives every document that stays as it is exactly once", () => {
+  it("[ST14] a live cursor returns every unchanged document exactly once", () => {
     fc.assert(
       fc.property(live, ({ documents, indexes, limit, query, steps }) => {
         const first = collectionOf(documents, indexes, { expires: "until" })
@@ -53,7 +54,7 @@ describe("live pages", () => {
         let collection = first
         let timeMs = 0
         let resume: Resume | undefined
-        // What follows the steps reads to the end.
+        // After the last step, read the remaining pages.
         const rest = Array.from({ length: 200 }, (): Step => ({ _tag: "Read" }))
         for (const step of [...steps, ...rest]) {
           if (step._tag === "Wait") timeMs += step.ms
@@ -78,7 +79,7 @@ describe("live pages", () => {
     )
   }, 600_000)
 
-  it("[ST15] the pages of one state are one read of it, whatever the budget", () => {
+  it("[ST15] the pages of one state add up to a single read, for any budget", () => {
     fc.assert(
       fc.property(live, fc.integer({ min: 1, max: 9 }), (asked, budget) => {
         const { documents, indexes, limit, query } = asked
@@ -94,7 +95,7 @@ describe("live pages", () => {
     )
   }, 600_000)
 
-  it("[ST17] nobody sees a document that has expired", () => {
+  it("[ST17] reads never return an expired document", () => {
     fc.assert(
       fc.property(live, fc.nat({ max: 40 }), ({ documents, indexes, limit, query }, timeMs) => {
         const collection = collectionOf(documents, indexes, { expires: "until" })

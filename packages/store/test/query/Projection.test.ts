@@ -1,3 +1,4 @@
+/** Tests `include` and `exclude` projections. */
 import { assert, describe, it } from "@effect/vitest"
 import { parse } from "../../src/query/Projection.ts"
 import type { Query } from "../../src/query/Query.ts"
@@ -20,13 +21,13 @@ const include = (...paths: ReadonlyArray<string>) => project({ include: paths })
 const exclude = (...paths: ReadonlyArray<string>) => project({ exclude: paths })
 
 describe("include", () => {
-  it("keeps what is named, and `_id`", () => {
+  it("keeps the listed paths and `_id`", () => {
     assert.deepStrictEqual<unknown>(include("name", "missing"), { _id: "1", name: "Ada" })
     assert.deepStrictEqual<unknown>(include(), { _id: "1" })
     assert.deepStrictEqual<unknown>(include("_id", "none"), { _id: "1", none: null })
   })
 
-  it("keeps parts of objects, in the order in which they stand", () => {
+  it("keeps nested fields in their original order", () => {
     assert.deepStrictEqual<unknown>(include("address.geo.lat", "address.city"), {
       _id: "1",
       address: { city: "London", geo: { lat: 1 } }
@@ -35,7 +36,7 @@ describe("include", () => {
     assert.deepStrictEqual<unknown>(include("name.first"), { _id: "1" })
   })
 
-  it("keeps, of an array, parts of the objects in it", () => {
+  it("keeps fields of the objects in an array", () => {
     const pets = [{ name: "Rex" }, {}]
     assert.deepStrictEqual<unknown>(include("pets.name"), { _id: "1", pets })
     assert.deepStrictEqual<unknown>(include("pets.0"), { _id: "1", pets: [{}, {}] })
@@ -43,7 +44,7 @@ describe("include", () => {
 })
 
 describe("exclude", () => {
-  it("leaves out what is named", () => {
+  it("removes the listed paths", () => {
     const { name: _name, none: _none, ...rest } = document
     assert.deepStrictEqual<unknown>(exclude("name", "none", "missing"), rest)
     assert.deepStrictEqual<unknown>(exclude(), document)
@@ -60,18 +61,18 @@ describe("exclude", () => {
 })
 
 describe("a projection", () => {
-  it("is refused where it contradicts itself or the rules, with the place", () => {
+  it("reports the position of an invalid or overlapping path", () => {
     assert.deepStrictEqual(refused({ include: ["a", "a.b"] }), [
       "projection.include[1]",
-      "a path before it covers this one"
+      "an earlier path already covers this path"
     ])
     assert.deepStrictEqual(refused({ exclude: ["a.b.c", "a.b"] }), [
       "projection.exclude[1]",
-      "it covers a path before it"
+      "this path covers an earlier path"
     ])
     assert.deepStrictEqual(refused({ exclude: ["_id"] }), [
       "projection.exclude[0]",
-      "_id always stays"
+      "_id cannot be excluded"
     ])
     assert.deepStrictEqual(refused({ include: ["b", "__proto__.a"] })[0], "projection.include[1]")
     const many = Array.from({ length: 201 }, (_, n) => `f${n}`)
@@ -79,7 +80,7 @@ describe("a projection", () => {
     assert.deepStrictEqual(refused({ include: many.slice(1) }), [])
   })
 
-  it("leaves the document as it was, and takes inherited names for plain ones", () => {
+  it("does not mutate the document, and treats inherited names as ordinary fields", () => {
     const before = structuredClone(document)
     include("pets.name", "constructor.name", "toString")
     exclude("pets.name", "constructor.name", "toString")

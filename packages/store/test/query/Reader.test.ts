@@ -1,3 +1,4 @@
+/** Tests page limits, cursors and in-memory sorts. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Limits from "../../src/command/Limits.ts"
 import type { Query, Resume } from "../../src/query/Query.ts"
@@ -13,7 +14,7 @@ import * as Model from "./model.ts"
 const { collectionOf, contents, finish, naive, readAll, readPage, stateOf } = Model
 
 describe("pages", () => {
-  it("a page ends at its limit, and the last one says so", () => {
+  it("a page ends at its limit, and the last page has no cursor", () => {
     const state = stateOf(collectionOf(numbered(4), []))
     const query = { collection: "things" }
     const first = readPage(state, query, { limit: 2 })
@@ -25,7 +26,7 @@ describe("pages", () => {
     assert.strictEqual(readPage(state, query, { limit: 5000 }).found.length, 4)
   })
 
-  it("a page ends at 768 KiB of what is on it, and has one document at least", () => {
+  it("a page holds at most 768 KiB, and at least one document", () => {
     const text = "x".repeat(300 * 1024)
     const large = [..."abcde"].map((id) => ({ _id: id, text, small: 1 }))
     const state = stateOf(collectionOf(large, []))
@@ -45,7 +46,7 @@ describe("pages", () => {
     assert.deepStrictEqual(sizes(small), [5])
   })
 
-  it("refuses to end a page at values that no cursor can hold", () => {
+  it("refuses sort values that are too large for a cursor", () => {
     const long = [..."abc"].map((id) => ({ _id: id, text: id.repeat(64 * 1024) }))
     const state = stateOf(collectionOf(long, []))
     const read = (size: number) =>
@@ -54,7 +55,7 @@ describe("pages", () => {
     assert.strictEqual(read(3), "Page")
   })
 
-  it("looks at no more documents than it is allowed to", () => {
+  it("examines no more documents than its budget", () => {
     const state = stateOf(collectionOf(numbered(10), []))
     const reader = open(state, { collection: "things", filter: { n: 9 } })
     assert.ok(reader._tag === "Reader")
@@ -88,7 +89,7 @@ describe("pages", () => {
     assert.strictEqual(resumed(query, again), "CursorInvalid")
   })
 
-  it("refuses what is not a query", () => {
+  it("refuses an invalid query", () => {
     const state = stateOf(collectionOf([], []))
     const refused = (query: Partial<Query>, size = 1) =>
       open(state, { collection: "things", ...query }, { limit: size })
@@ -107,7 +108,7 @@ describe("pages", () => {
   })
 })
 
-it("[ST11] goes on in an index behind a path that has one value", () => {
+it("[ST11] resumes in an index whose leading path is fixed to one value", () => {
   const documents = numbered(9).map((document, n) => ({ ...document, a: n % 2, b: n % 3 }))
   const indexes = [{ name: "a-b", keys: ["a", "b"], unique: false }]
   const state = stateOf(collectionOf(documents, indexes))
@@ -134,7 +135,7 @@ describe("a sort without an index", () => {
     tag: n % 2 === 0 ? [1, 3] : [2, 3]
   }))
 
-  it("is refused when more documents match than are sorted, and not for one less", () => {
+  it("is refused only if more than sortMax documents match", () => {
     const refusal = { _tag: "SortTooLarge", max: Limits.sortMax }
     const state = stateOf(restored(many, []))
     const read = open(state, tagged([["n", -1]]), { limit: 2 })
@@ -174,7 +175,7 @@ describe("a sort without an index", () => {
     assert.deepStrictEqual<unknown>(finish(count(state, tagged())), counted(many.length))
   })
 
-  it("[ST11] a command finds as many documents as there are, in order", () => {
+  it("[ST11] find returns any number of matches, in order", () => {
     const collection = restored(many, [{ name: "by tag", keys: ["tag"], unique: false }])
     assert.deepStrictEqual(Model.findAll(collection, { tag: { $gte: 1 } }), contents(collection))
   })

@@ -1,3 +1,4 @@
+/** Tests the sort order of queries. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Query } from "../../src/query/Query.ts"
 import * as Sort from "../../src/query/Sort.ts"
@@ -26,7 +27,7 @@ const having = (values: Record<string, Value>) =>
   Object.entries(values).map(([_id, a]): Document => ({ _id, a }))
 
 describe("a sort", () => {
-  it("is by type first, then by value; what is missing is null", () => {
+  it("orders by type, then by value, and treats a missing field as null", () => {
     const all = having({
       date: date(0),
       yes: true,
@@ -47,7 +48,7 @@ describe("a sort", () => {
     )
   })
 
-  it("takes the least of several values going up, and the greatest going down", () => {
+  it("uses the smallest of several values ascending, and the largest descending", () => {
     const all = having({ two: 2, "one or four": [1, 4], "3": [3], none: [] })
     assert.strictEqual(sorted(all, ["a", 1]), "none one or four two 3")
     assert.strictEqual(sorted(all, ["a", -1]), "one or four 3 two none")
@@ -56,7 +57,7 @@ describe("a sort", () => {
     assert.strictEqual(sorted(inside, ["a.b", -1]), "x z y")
   })
 
-  it("has `_id` decide between equals, in the direction of the last path", () => {
+  it("breaks ties by `_id`, in the direction of the last path", () => {
     const all: ReadonlyArray<Document> = [
       { _id: "1", a: 1, b: 2 },
       { _id: "2", a: 1, b: 2 },
@@ -71,7 +72,7 @@ describe("a sort", () => {
     assert.strictEqual(sorted(all, ["a", -1], ["_id", 1], ["b", -1]), "1 2 3 4")
   })
 
-  it("is refused where it breaks the rules, with the place", () => {
+  it("reports the position of an invalid path", () => {
     assert.deepStrictEqual(refused(["a", 1], ["b.$c", 1])[0], "sort[1]")
     assert.deepStrictEqual(refused(["a", 1], ["a", -1]), ["sort[1]", "the path is given twice"])
     const many = [..."abcdefghi"].map((name): By[number] => [name, 1])

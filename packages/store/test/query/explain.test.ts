@@ -1,3 +1,4 @@
+/** Tests which plan the planner chooses for each query. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Plan, Query } from "../../src/query/Query.ts"
 import { explain } from "../../src/query/count.ts"
@@ -54,10 +55,10 @@ const cases: ReadonlyArray<Case> = [
     10,
     10
   ],
-  // What nothing can match.
+  // Filters that cannot match.
   [{ filter: { _id: 7 } }, ["Nothing", undefined, true], 0, 0],
   [{ filter: { other: { $in: [] } } }, ["Nothing", undefined, true], 0, 0],
-  // As many leading paths as have points, then a range; by name among equals.
+  // Prefer the most leading paths with points, then a range, then the first name.
   [{ filter: { age: 3 } }, ["Index", "age", true, "age = 3"], 4, 4],
   [
     { filter: { age: 3, name: "name 1" } },
@@ -87,7 +88,7 @@ const cases: ReadonlyArray<Case> = [
     2,
     2
   ],
-  // An index that gives the sort, too, among equals.
+  // On a tie, prefer an index that provides the sort order.
   [{ filter: { age: 3 }, sort: [["name", 1]] }, ["Index", "age-name", true, "age = 3"], 4, 4],
   [
     {
@@ -122,7 +123,7 @@ const cases: ReadonlyArray<Case> = [
     40
   ],
   [{ sort: [["tags", 1]] }, ["Scan", undefined, false], 40, 40],
-  // One bound, and every entry of a document, where there are arrays.
+  // A multi index uses one bound, and scans every entry of a document.
   [{ filter: { tags: "t1" } }, ["Index", "tags", false, 'tags = "t1"'], 8, 8],
   [
     { filter: { tags: { $in: ["t1", "u1"] } } },
@@ -138,7 +139,7 @@ const cases: ReadonlyArray<Case> = [
     40,
     40
   ],
-  // What an index cannot tell.
+  // Conditions that an index cannot serve.
   [{ filter: { age: { $ne: 3 } } }, ["Scan", undefined, true], 40, 36],
   [{ filter: { age: { $not: { $gt: 3 } } } }, ["Scan", undefined, true], 40, 16],
   [{ filter: { age: { $exists: false } } }, ["Scan", undefined, true], 40, 0],
@@ -157,7 +158,7 @@ describe("explain", () => {
     assert.deepStrictEqual(explanation.explained, expected)
   })
 
-  it("a list of more than 100 values is no reason to read an index", () => {
+  it("does not use an index for a list of more than 100 values", () => {
     const $in = Array.from({ length: 101 }, (_, n) => n)
     assert.strictEqual(tagOf({ age: { $in } }), "Scan")
     assert.strictEqual(tagOf({ age: { $in: $in.slice(1) } }), "Index")

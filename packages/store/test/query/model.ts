@@ -21,7 +21,7 @@ import * as Documents from "../state/documents.ts"
 /** How often a property is tried. */
 export const runs = (few: number) => Number(process.env["RUNS"] ?? few)
 
-// Few, and numbers more often than others, so that documents and filters meet.
+// Few values, mostly numbers, so that filters often match.
 const scalars: ReadonlyArray<Value> = [
   0,
   1,
@@ -70,7 +70,7 @@ const documentOf = (value: fc.Arbitrary<Value>): fc.Arbitrary<Document> =>
     .record({ _id: id, a: orMissing(value), b: orMissing(value), c: orMissing(scalar) })
     .map((fields) => present(fields) as Document)
 
-/** Documents without arrays, or with all that there is. */
+/** Documents without arrays, or with every kind of value. */
 export const document = fc.oneof(documentOf(flat), documentOf(nested))
 /** Half of the time none has an array, so that indexes are not `multi`. */
 export const documents = fc.oneof(
@@ -81,7 +81,7 @@ export const documents = fc.oneof(
 const field = fc.constantFrom("a", "a", "a", "b", "b", "a.b", "a.b", "a.0", "c")
 const path = fc.oneof({ weight: 8, arbitrary: field }, fc.constant("_id"))
 
-/** Their order is that of their names. */
+/** Sorted by name. */
 export const indexes = fc
   .array(fc.uniqueArray(path, { minLength: 1, maxLength: 3 }), { maxLength: 4, size: "max" })
   .map((all) => all.map((keys, at) => ({ name: `i${at}`, keys, unique: false })))
@@ -159,7 +159,7 @@ export const sort = fc.oneof(
   }
 ) as fc.Arbitrary<Array<[string, 1 | -1]>>
 
-// What many documents match, in stretches of an index, so that there are many pages.
+// Filters that match many documents in index ranges, so that there are many pages.
 const many = fc.constantFrom<Fields>(
   {},
   { a: 1 },
@@ -175,7 +175,7 @@ export const query = fc
   .record({ filter: fc.oneof(filter, many), sort })
   .map((asks): Query => ({ collection: "things", ...asks }))
 
-/** To ask of one collection. */
+/** Queries for one collection. */
 export const queries = fc.array(query, { minLength: 8, maxLength: 8 })
 
 export const uid = LogIndex.make(7)
@@ -212,7 +212,7 @@ export const stateOf = (collection: State.Collection, timeMs = 0): State.State =
 export const contents = ({ documents: kept }: State.Collection): ReadonlyArray<Document> =>
   Array.from(Tree.entries(kept), ([, stored]) => stored.document)
 
-/** What a query finds, in order: all of it sorted anew, by a comparison of its own. */
+/** The expected result of a query: a full sort with an independent comparator. */
 export const naive = (all: ReadonlyArray<Document>, asks: Query): ReadonlyArray<Document> => {
   const matches = matcher(asks.filter ?? {})
   return all.filter(matches).toSorted(naiveOrder(asks.sort ?? []))
@@ -248,7 +248,7 @@ const sortValue = (each: Document, name: string, sign: 1 | -1) => {
   return (sign === 1 ? all[0] : all.at(-1)) ?? null
 }
 
-/** As a command finds it. */
+/** The documents that `find` returns for a command. */
 export const findAll = (collection: State.Collection, asks: Fields, timeMs = 0) => {
   const parsed = Filter.parse(asks)
   invariant(parsed._tag === "Filter", `the filter is right: ${JSON.stringify(parsed)}`)
@@ -256,7 +256,7 @@ export const findAll = (collection: State.Collection, asks: Fields, timeMs = 0) 
   return found.result.map(({ document }) => document)
 }
 
-/** Runs a reader to its end, in portions of `budget`. With an odd one it also pauses wherever it can. */
+/** Runs a reader to its end. With an odd `budget`, the reader also pauses wherever it can. */
 export const finish = <A extends { readonly _tag: string }>(
   reader: Reader<A> | ReadRefused,
   budget = Infinity

@@ -1,3 +1,4 @@
+/** Tests that the choice of index never changes a query's result. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { count, explain } from "../../src/query/count.ts"
@@ -14,7 +15,7 @@ const asked = fc.record({
 })
 
 describe("plan", () => {
-  it("[ST11][LI10] an index gives what a scan gives, and what a naive reader gives", () => {
+  it("[ST11][LI10] an index, a full scan and a naive reader return the same documents", () => {
     fc.assert(
       fc.property(asked, ({ budget, documents, indexes, limit, queries }) => {
         const collection = collectionOf(documents, indexes)
@@ -36,7 +37,7 @@ describe("plan", () => {
     )
   }, 600_000)
 
-  it("[ST11] a command finds the documents of the lowest ids first, by whatever index", () => {
+  it("[ST11] find returns the lowest ids first, with any index", () => {
     fc.assert(
       fc.property(asked, ({ documents, indexes, queries }) => {
         const collection = collectionOf(documents, indexes)
