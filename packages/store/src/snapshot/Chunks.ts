@@ -1,6 +1,5 @@
 /**
- * Puts bytes into chunks that can be checked one by one, and finds the chunks again in a stream
- * that arrives in pieces of any size.
+ * Frames a snapshot as checksummed chunks, and reassembles them from a stream that is split anywhere.
  *
  * ```
  * CRC-32C of all that follows (u32, big-endian) | length of the content (u32) | content
@@ -10,13 +9,13 @@ import { invariant } from "../invariant.ts"
 import * as Crc32c from "../value/Crc32c.ts"
 import * as Work from "../Work.ts"
 
-/** Content that a chunk is filled up to: the last thing in it may go beyond. */
+/** The target content size of a chunk. The last record may exceed it. */
 export const chunkBytes = 256 * 1024
 
-/** Content that a chunk can have. Whoever reads one sets aside no more, whatever its length says. */
+/** The maximum content size. The reader never allocates more, even if the length field is corrupt. */
 export const chunkMaxBytes = 4 * 1024 * 1024
 
-/** What stands before the content. */
+/** The size of the header: checksum and length. */
 export const headBytes = 8
 const lengthAt = 4
 
@@ -27,10 +26,13 @@ export const chunk = (content: Uint8Array): Uint8Array => {
   return seal(bytes)
 }
 
-/** Makes a chunk of `bytes`, whose content stands behind room for the head. @category encoding */
+/** Writes the header in place. The content must start at offset `headBytes`. @category encoding */
 export const seal = (bytes: Uint8Array): Uint8Array => {
   const length = bytes.length - headBytes
-  invariant(length <= chunkMaxBytes, "ST18: what is written can be read back")
+  invariant(
+    length <= chunkMaxBytes,
+    "ST18: a chunk must not exceed the size that the reader accepts"
+  )
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   view.setUint32(lengthAt, length)
   view.setUint32(0, Crc32c.of(bytes.subarray(lengthAt)))
@@ -39,17 +41,17 @@ export const seal = (bytes: Uint8Array): Uint8Array => {
 
 /** @category models */
 export interface Reader {
-  /** Takes the next bytes of the stream; what is wrong with them, if anything is. */
+  /** Consumes the next bytes of the stream. Returns an error message if they are invalid. */
   readonly push: (bytes: Uint8Array) => Work.Work<string | undefined>
-  /** Where the stream is, for people. */
+  /** The current position in the stream, for error messages. */
   readonly where: () => string
   /** Whether the last chunk is complete. */
   readonly isWhole: () => boolean
 }
 
 /**
- * Hands the content of each chunk to `take`, which says what is wrong with it, if anything is.
- * After an issue no more may be pushed.
+ * Creates a reader that passes each chunk's content to `take`, which may return an error message. Do not
+ * push more bytes after an error.
  *
  * @category decoding
  */
@@ -63,7 +65,7 @@ export const makeReader = (
 
   const begin = (): string | undefined => {
     const length = new DataView(bytes.buffer).getUint32(lengthAt)
-    if (length === 0 || length > chunkMaxBytes) return `a chunk that says it has ${length} bytes`
+    if (length === 0 || length > chunkMaxBytes) return `invalid chunk length: ${length} bytes`
     const head = bytes
     bytes = new Uint8Array(headBytes + length)
     bytes.set(head)
@@ -72,7 +74,7 @@ export const makeReader = (
 
   function* end(): Work.Steps<string | undefined> {
     const sum = new DataView(bytes.buffer).getUint32(0)
-    if (Crc32c.of(bytes.subarray(lengthAt)) !== sum) return "the checksum differs"
+    if (Crc32c.of(bytes.subarray(lengthAt)) !== sum) return "checksum mismatch"
     const issue = yield* Work.wait(take(bytes.subarray(headBytes)))
     if (issue !== undefined) return issue
     count += 1

@@ -1,12 +1,12 @@
 /**
- * What a snapshot says, record by record.
+ * Defines the records of a snapshot, and generates them from a state.
  *
- * First the header; then each collection with its documents after it; each session with its results
- * after it; the results of one-shot commands; and at last the footer. Documents go by id, all else
- * by name or number, so equal states have equal records.
+ * The order is: the header, each collection followed by its documents, each session followed by its
+ * results, the results of one-shot commands, and the footer. Each group is sorted by id, name or number, so
+ * equal states produce equal records.
  *
- * An index is only its definition here: its entries follow from the documents. A document's record
- * is `["d", rev, document]`; there are so many that they are read without a schema.
+ * Only the definition of an index is stored; its entries are rebuilt from the documents. A document's
+ * record is `["d", rev, document]`. For speed, these records are read without a schema.
  */
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
@@ -19,13 +19,13 @@ import { isDate, sortedNames } from "../value/Compare.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
-/** Of the layout of a snapshot. */
+/** The version of the snapshot format. */
 export const format = 1
 
 /** Where a snapshot is from. @category models */
 export interface Header {
   readonly cluster: string
-  /** Of the entry that was applied last. */
+  /** The Raft term of the last applied entry. */
   readonly term: number
   readonly members: ReadonlyArray<string>
 }
@@ -44,7 +44,7 @@ export const HeaderRecord = Schema.Tuple([
   })
 ])
 
-/** `uid`, `version`, name, options, and the indexes that users gave it. @category schemas */
+/** A collection: `uid`, `version`, name, options and user-defined indexes. @category schemas */
 export const CollectionRecord = Schema.Tuple([
   Schema.Literal("c"),
   LogIndex,
@@ -67,7 +67,7 @@ export const CollectionRecord = Schema.Tuple([
 
 const Result = Schema.Union([Written, Schema.toEncoded(Refusal)])
 
-/** Id, owner, `lowest`, `seen`. @category schemas */
+/** A session: id, owner, `lowest` and `seen`. @category schemas */
 export const SessionRecord = Schema.Tuple([
   Schema.Literal("s"),
   Schema.String,
@@ -76,7 +76,7 @@ export const SessionRecord = Schema.Tuple([
   LogTime
 ])
 
-/** Of the session before it: number, and what is remembered. @category schemas */
+/** A result of the preceding session: sequence number, log index, log time and result. @category schemas */
 export const ResultRecord = Schema.Tuple([
   Schema.Literal("r"),
   Schema.Natural,
@@ -85,7 +85,7 @@ export const ResultRecord = Schema.Tuple([
   Result
 ])
 
-/** Name, and what is remembered, with the fingerprint of the operation. @category schemas */
+/** A one-shot result: key name, log index, log time, operation fingerprint and result. @category schemas */
 export const KeyRecord = Schema.Tuple([
   Schema.Literal("k"),
   Schema.String,
@@ -138,14 +138,14 @@ export interface Sized {
   readonly bytes: number
 }
 
-/** What stands between header and footer. It is made while it is asked for. @category constructors */
+/** Lazily generates the records between the header and the footer. @category constructors */
 export function* contents(state: State): Generator<Sized, void> {
   for (const [, collection] of Tree.entries(state.collections)) {
     yield sized(collectionRecord(collection))
     const each = Tree.scan(collection.documents)
     while (each.next()) {
       const { bytes, document, rev } = each.value
-      yield { record: ["d", rev, inOrder(document)], bytes: bytes + aroundBytes }
+      yield { record: ["d", rev, inOrder(document)], bytes: bytes + recordOverheadBytes }
     }
   }
   for (const [id, { lowest, owner, results, seen }] of Tree.entries(state.sessions)) {
@@ -159,8 +159,8 @@ export function* contents(state: State): Generator<Sized, void> {
   }
 }
 
-/** What stands around a document in its record, about. */
-const aroundBytes = 16
+/** The approximate overhead of a document's record. */
+const recordOverheadBytes = 16
 
 const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
   const { name, options, uid, version } = collection
@@ -180,10 +180,10 @@ const sized = (record: ReadonlyArray<Value>): Sized => ({
   bytes: JSON.stringify(record).length
 })
 
-/** The value with its names in order: in memory they stand as the command had them. */
+/** Sorts the field names of `value` recursively. In memory they keep the order that the command had. */
 const inOrder = (value: Value): Value => (isInOrder(value) ? value : ordered(value))
 
-/** Nearly all are, and need no copy. */
+/** Nearly all values are already sorted and need no copy. */
 const isInOrder = (value: Value): boolean => {
   if (typeof value !== "object" || value === null) return true
   if (Array.isArray(value)) return value.every(isInOrder)

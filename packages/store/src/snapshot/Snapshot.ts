@@ -1,13 +1,11 @@
 /**
- * A whole state as bytes: for a node that is too far behind for the log, for backups, and to
- * restore them.
+ * Encodes and decodes a whole state, for backups and for nodes too far behind to catch up from the log.
  *
- * A row of chunks (see `Chunks`), each a packed list of records (see `Records`). The first holds
- * the header, the last the footer: with the SHA-256 of the content of all before it, and the digest
- * that the state must have. So what is damaged, missing or too much is found, and nothing of such a
- * snapshot is loaded.
+ * A snapshot is a sequence of chunks (`Chunks`), each a packed list of records (`Records`). The first chunk
+ * holds the header. The last holds the footer, with the SHA-256 of all earlier content and the state's
+ * digest. If data is corrupt, missing or extra, the decoder refuses the whole snapshot.
  *
- * Equal states with equal headers are equal bytes.
+ * Equal states with equal headers encode to equal bytes.
  */
 import * as Schema from "effect/Schema"
 import { language } from "../command/Command.ts"
@@ -24,7 +22,7 @@ import { makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
 
 export type { Header } from "./Records.ts"
 
-/** `where` names the chunk that something is wrong with. @category models */
+/** `where` identifies the invalid chunk. @category models */
 export interface SnapshotRefused {
   readonly _tag: "SnapshotRefused"
   readonly where: string
@@ -41,19 +39,19 @@ export interface Loaded {
 /** @category models */
 export interface Decoder {
   /**
-   * Takes the next bytes, cut in any way. Work grows with them: about a second for 30 MB. After a
-   * refusal there is nothing but that refusal.
+   * Consumes the next bytes, which may be split anywhere. Takes about one second per 30 MB. After a
+   * refusal, every call returns that refusal.
    */
   readonly push: (bytes: Uint8Array) => SnapshotRefused | undefined
-  /** As `push`, with pauses: the end of a collection builds its indexes. Finish it before the next push. */
+  /** Like `push`, but can pause, for example while building indexes. Finish the work before the next push. */
   readonly pushInSteps: (bytes: Uint8Array) => Work.Work<SnapshotRefused | undefined>
-  /** The state, if all of a snapshot was pushed, and nothing else. */
+  /** Returns the state if exactly one complete snapshot was pushed. */
   readonly finish: () => Loaded | SnapshotRefused
 }
 
 /**
- * One chunk at a time, so that the caller can let others run in between: `state` stays as it is
- * while newer ones are made of it.
+ * Yields one chunk at a time, so that the caller can run other work in between. `state` is immutable, so
+ * entries can be applied meanwhile.
  *
  * @category encoding
  */
@@ -99,13 +97,13 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
     finish: () => {
       if (refused !== undefined) return refused
       const loaded = contents.loaded()
-      if (loaded === undefined) return refuse("it ends before its footer")
-      return reader.isWhole() ? loaded : refuse("there is more after the footer")
+      if (loaded === undefined) return refuse("the snapshot ends before its footer")
+      return reader.isWhole() ? loaded : refuse("unexpected data after the footer")
     }
   }
 }
 
-/** Takes the contents of chunks, and says what is wrong with one, if anything is. */
+/** Decodes the content of each chunk. `take` returns an error message for invalid content. */
 const makeContents = (hash: Sha256.Sha256) => {
   let begun: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
   let loaded: Loaded | undefined
@@ -124,12 +122,12 @@ const makeContents = (hash: Sha256.Sha256) => {
   }
 
   const take = Work.fn(function* (content: Uint8Array): Work.Steps<string | undefined> {
-    if (loaded !== undefined) return "there is more after the footer"
+    if (loaded !== undefined) return "unexpected data after the footer"
     Work.spend(content.length)
     const read = yield* Work.wait(Packed.decode(content))
     if (read._tag === "Issue") return `${read.path} ${read.issue}`
     const records = read.value
-    if (!Array.isArray(records)) return "what is not a list of records"
+    if (!Array.isArray(records)) return "the chunk is not a list of records"
     if (begun !== undefined && isFooter(records)) return yield* finish(records[0])
     hash.update(content)
     if (begun === undefined) {
@@ -156,7 +154,7 @@ const isFooter = (records: ReadonlyArray<Value>) => {
 
 const begin = (records: ReadonlyArray<Value>) => {
   const read = decodeHeader(records[0])
-  if (read._tag === "Failure" || records.length !== 1) return "what is not the start of a snapshot"
+  if (read._tag === "Failure" || records.length !== 1) return "missing or malformed snapshot header"
   const [, format, { cluster, index, language: needed, members, term, time }] = read.success
   if (format !== Records.format) return `a snapshot of format ${format}; this release reads 1`
   if (needed < 1 || needed > language)

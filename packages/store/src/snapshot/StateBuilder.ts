@@ -1,9 +1,8 @@
 /**
- * Puts a state together from the records of a snapshot.
+ * Rebuilds a state from the records of a snapshot.
  *
- * A snapshot may come from another node or from a file that somebody kept. So what is in it is
- * checked as if it came in commands, and what later code relies on, such as the order of keys, is
- * checked too.
+ * A snapshot may come from another node or from a backup file. The builder therefore validates its contents
+ * like those of commands, and also checks invariants such as key order.
  */
 import * as Schema from "effect/Schema"
 import { bytesOfResult } from "../apply/deduplication.ts"
@@ -31,14 +30,14 @@ import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { CollectionRecord, KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
 
-/** What a snapshot says of the whole state, before all else. @category models */
+/** The fields of the state that come from the snapshot's header. @category models */
 export type Start = Pick<State, "index" | "time" | "language">
 
 /** @category models */
 export interface StateBuilder {
-  /** What is wrong with the record, if anything is. Then no more may be added. */
+  /** Adds a record. If it is invalid, returns an error message, and no more may be added. */
   readonly add: (record: Value) => Work.Work<string | undefined>
-  /** The state of all records, or what is wrong with it. */
+  /** Returns the finished state or an error message. */
   readonly finish: () => Work.Steps<State | string>
 }
 
@@ -89,19 +88,23 @@ const unknown = "a record of an unknown kind"
 interface OpenCollection {
   readonly shape: Collections.Shape
   readonly version: LogIndex
-  /** What a document is checked against: as `shape`, without documents. */
+  /** An empty collection of this `shape`, used to validate documents. */
   readonly empty: Collection
   readonly stored: Array<Stored>
 }
 
-/** `index`: of the state, in which nothing is younger. @category constructors */
+/**
+ * Builds the collections. No record may be newer than `index`, the snapshot's log index.
+ *
+ * @category constructors
+ */
 const makeCollections = (index: LogIndex) => {
   const done: Array<Collection> = []
   let open: OpenCollection | undefined
-  /** The id of the document before; no id is empty. */
+  /** The id of the previous document. The empty string sorts before every valid id. */
   let last = ""
 
-  /** Only now its indexes are built, and their keys checked. */
+  /** Finishes the open collection: builds its indexes, which also validates their keys. */
   function* close(): Work.Steps<string | undefined> {
     if (open === undefined) return
     const { shape, stored, version } = open
@@ -126,7 +129,8 @@ const makeCollections = (index: LogIndex) => {
         ...options
       })
       if (refused !== undefined) return refusal("a collection", refused)
-      if (uid > version || version > index) return `the collection "${name}" is of a later entry`
+      if (uid > version || version > index)
+        return `the collection "${name}" refers to a later entry than the snapshot`
       const before = done.at(-1)
       if (before !== undefined && before.name >= name) return "collections are out of order"
       const shape = { uid, name, options, indexes }
@@ -139,7 +143,7 @@ const makeCollections = (index: LogIndex) => {
       const { empty, stored } = open
       const [, rev, document] = record
       if (record.length !== 3 || !isIndex(rev, open.version) || !isDocument(document))
-        return `what is not a document in "${empty.name}"`
+        return `malformed document record in "${empty.name}"`
       const { _id: id } = document
       if (id <= last) return `documents of "${empty.name}" are out of order`
       const checked = Collections.store(empty, document, rev)
@@ -164,7 +168,11 @@ const isDocument = (value: Value | undefined): value is Document =>
 
 const refusal = (what: string, refused: Refused) => `${what} is refused: ${JSON.stringify(refused)}`
 
-/** `last`: the index of the state, in which nothing is younger. @category constructors */
+/**
+ * Builds the sessions. No result may be newer than `last`, the snapshot's log index.
+ *
+ * @category constructors
+ */
 const makeSessions = (last: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = empty.sessions
@@ -176,7 +184,7 @@ const makeSessions = (last: LogIndex) => {
     if (open === undefined) return
     const session = { ...open.session, results: Tree.fromSorted(emptyResults.compare, results) }
     sessions = Tree.set(sessions, open.id, session, edit)
-    // The digest at the end then finds this part of it made.
+    // Cache the session's fingerprint now, so that the final digest does not compute them all at once.
     ofSession(open.id, session)
     results = []
   }
@@ -197,7 +205,8 @@ const makeSessions = (last: LogIndex) => {
       if (read._tag === "Failure") return read.failure.message
       const [, seq, index, time, result] = read.success
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
-      if (index > last) return `a result of session "${open.id}" is of a later entry`
+      if (index > last)
+        return `a result of session "${open.id}" refers to a later entry than the snapshot`
       const kept = { index, time, fingerprint: 0, result }
       results.push([seq, kept])
       resultBytes += bytesOfResult(kept)
@@ -210,7 +219,11 @@ const makeSessions = (last: LogIndex) => {
   }
 }
 
-/** `last`: the index of the state, in which nothing is younger. @category constructors */
+/**
+ * Builds the results of one-shot commands. None may be newer than `last`, the snapshot's log index.
+ *
+ * @category constructors
+ */
 const makeKeys = (last: LogIndex) => {
   const edit = Tree.makeEdit()
   let { keys, keysSum } = empty
@@ -221,7 +234,8 @@ const makeKeys = (last: LogIndex) => {
       if (read._tag === "Failure") return read.failure.message
       const [, name, index, time, fingerprint, result] = read.success
       if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
-      if (index > last) return "a result of a one-shot command is of a later entry"
+      if (index > last)
+        return "a result of a one-shot command refers to a later entry than the snapshot"
       order.push([index, name])
       const kept = { index, time, fingerprint, result }
       keys = Tree.set(keys, name, kept, edit)

@@ -1,4 +1,4 @@
-/** Snapshots whose checksums are right, and what they say is not. */
+/** Tests snapshots with valid checksums and invalid contents. */
 import { sha256 } from "@noble/hashes/sha2.js"
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
@@ -9,7 +9,7 @@ import * as Packed from "../../src/value/Packed.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
 import { bytesOf, decode, header, small } from "./states.ts"
 
-/** `RUNS=2000` looks further, at other inputs each time. */
+/** Set `RUNS=2000` for more runs, with fresh inputs each time. */
 const runs =
   process.env["RUNS"] === undefined
     ? { numRuns: 300, seed: 1 }
@@ -17,7 +17,7 @@ const runs =
 
 type Record = ReadonlyArray<Value>
 
-describe("what a snapshot says is checked as if it came in commands", () => {
+describe("snapshot contents are validated like commands", () => {
   it("[ST19] the forger writes what `encode` writes, if nothing is forged", () => {
     assert.strictEqual(decode(forge({}))._tag, "State")
   })
@@ -32,7 +32,7 @@ describe("what a snapshot says is checked as if it came in commands", () => {
   const result = contents[at("r")]!
   const key = contents[at("k")]!
   const users = contents.findIndex(([, , , name]) => name === "users")
-  const noDocument = 'what is not a document in "users"'
+  const noDocument = 'malformed document record in "users"'
   const refused = (document: Fields) => put("d", ["d", 1, { _id: "a", ...document }])
   const withIndex = (change: Fields) =>
     put(
@@ -41,7 +41,7 @@ describe("what a snapshot says is checked as if it came in commands", () => {
     )
   const same = { _id: "u0", name: "Zoë 😀", address: { city: null } }
 
-  /** What is said, and what is the answer. */
+  /** Each forgery, with the expected issue. */
   const forgeries: ReadonlyArray<readonly [string, ReadonlyArray<Record>, string]> = [
     ["a record of an unknown kind", [...contents, ["x"]], "unknown kind"],
     ["a record that is not a list", [...contents, { c: 1 } as never], "unknown kind"],
@@ -134,10 +134,10 @@ describe("what a snapshot says is checked as if it came in commands", () => {
       assert.include(found._tag === "SnapshotRefused" ? found.issue : "a state", issue)
     })
 
-  it("[ST19] a header or footer that is not right is refused", () => {
+  it("[ST19] an invalid header or footer is refused", () => {
     const good = Records.header(header, small)
     const start = good[2] as Fields
-    const noStart = "what is not the start of a snapshot"
+    const noStart = "missing or malformed snapshot header"
     const headers: ReadonlyArray<readonly [ReadonlyArray<Record>, string]> = [
       [[], noStart],
       [[[]], noStart],
@@ -168,7 +168,7 @@ describe("what a snapshot says is checked as if it came in commands", () => {
         )
   })
 
-  it("[ST19] the SHA-256 finds what the checksums of chunks and the digest do not", () => {
+  it("[ST19] the SHA-256 detects changes that the chunk checksums and the digest miss", () => {
     const [, ...rest] = [...Snapshot.encode(small, header)]
     const [other] = [...Snapshot.encode(small, { ...header, cluster: "c2" })]
     const refused = decode(other!, ...rest)
@@ -177,23 +177,23 @@ describe("what a snapshot says is checked as if it came in commands", () => {
 })
 
 describe("hostile bytes", () => {
-  it("[ST19] a length beyond all chunks is refused before anything is set aside for it", () => {
+  it("[ST19] an oversized chunk length is refused before allocating", () => {
     for (const length of [chunkMaxBytes + 1, 2 ** 31, 2 ** 32 - 1, 0]) {
       const head = new Uint8Array(8)
       new DataView(head.buffer).setUint32(4, length)
       const decoder = Snapshot.makeDecoder()
-      assert.strictEqual(decoder.push(head)?.issue, `a chunk that says it has ${length} bytes`)
+      assert.strictEqual(decoder.push(head)?.issue, `invalid chunk length: ${length} bytes`)
     }
   })
 
-  it("[ST19] content that is no list of records is refused", () => {
+  it("[ST19] content that is not a list of records is refused", () => {
     const [first] = [...Snapshot.encode(small, header)]
     for (const content of [Packed.encode({}), Packed.encode(null), new Uint8Array(3), deepText])
       for (const pieces of [[chunk(content)], [first!, chunk(content)]])
         assert.strictEqual(decode(...pieces)._tag, "SnapshotRefused")
   })
 
-  it("[ST19] nothing throws, and only a snapshot gives a state", () => {
+  it("[ST19] the decoder never throws, and returns a state only for a valid snapshot", () => {
     const any = fc.json({ maxDepth: 4 }).map((text) => JSON.parse(text) as Value)
     const contents = Array.from(Records.contents(small), ({ record }) => record)
     const records = fc.array(
@@ -233,7 +233,7 @@ interface Forgery {
   readonly footer?: (footer: Fields) => Fields
 }
 
-/** A snapshot of `small` but for what is forged, with checksums that are right. */
+/** A snapshot of `small` with forged records and valid checksums. */
 function forge({ footer = (same) => same, header: forged, records }: Forgery): Uint8Array {
   const start = Packed.encode(forged ?? [Records.header(header, small)])
   const content = Packed.encode(

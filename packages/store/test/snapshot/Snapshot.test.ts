@@ -1,3 +1,4 @@
+/** Tests snapshot round trips and the detection of corruption. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { apply } from "../../src/apply/apply.ts"
@@ -12,7 +13,7 @@ import { steps } from "../model/commands.ts"
 import * as Describe from "../model/describe.ts"
 import { after, applyAll, bytesOf, decode, entriesOf, header, restored, small } from "./states.ts"
 
-/** `RUNS=2000` looks further, at other inputs each time. */
+/** Set `RUNS=2000` for more runs, with fresh inputs each time. */
 const runs =
   process.env["RUNS"] === undefined
     ? { numRuns: 60, seed: 1 }
@@ -41,7 +42,7 @@ describe("restoring", () => {
     )
   })
 
-  it("[ST18] one of everything comes back, with the header", () => {
+  it("[ST18] the header and every kind of record round-trip", () => {
     const loaded = decode(bytesOf(small))
     assert.strictEqual(loaded._tag, "State")
     if (loaded._tag !== "State") return
@@ -63,7 +64,7 @@ describe("restoring", () => {
     assertSame(restored(bytesOf(State.empty)), State.empty)
   })
 
-  it("[ST18] documents at the limits come back", () => {
+  it("[ST18] documents at the limits round-trip", () => {
     let deep: Value = 1
     for (let level = 1; level < depthMax; level += 1) deep = [deep]
     const bits = Array.from({ length: 29_000 }, (_, at) => new Uint8Array([at]))
@@ -106,7 +107,7 @@ describe("restoring", () => {
     )
   })
 
-  it("[ST18] what was pushed may be used for something else afterwards", () => {
+  it("[ST18] the caller may reuse a buffer after pushing it", () => {
     const decoder = Snapshot.makeDecoder()
     for (const chunk of Snapshot.encode(small, header)) {
       decoder.push(chunk)
@@ -128,7 +129,7 @@ describe("writing", () => {
     assert.notDeepEqual(bytesOf(one!), bytesOf(small))
   })
 
-  it("[ST3] goes on over its state while newer ones are made, a chunk at a time", () => {
+  it("[ST3] encodes the original state while later entries are applied between chunks", () => {
     const big = filled(3000)
     const expected = bytesOf(big)
     let state = big
@@ -148,7 +149,7 @@ describe("writing", () => {
     assert.notStrictEqual(digest(state), digest(big))
   })
 
-  it("walks no further than it was asked to", () => {
+  it("encodes chunks lazily", () => {
     const big = filled(3000)
     const chunks = Snapshot.encode(big, header)
     const seen = new Set<string>()
@@ -174,7 +175,7 @@ describe("damage", () => {
       }
   })
 
-  it("[ST19] a snapshot that is cut anywhere, or has more after it, is refused", () => {
+  it("[ST19] a snapshot that is truncated or has trailing bytes is refused", () => {
     for (let length = 0; length < bytes.length; length += 1)
       assert.strictEqual(decode(bytes.subarray(0, length))._tag, "SnapshotRefused", `${length}`)
     for (const more of [bytes.subarray(0, 1), bytes.subarray(0, 8), bytes])
@@ -193,7 +194,7 @@ describe("damage", () => {
     }
   })
 
-  it("[ST19] after a refusal there is nothing but that refusal, which names the chunk", () => {
+  it("[ST19] the decoder keeps returning its first refusal, which names the chunk", () => {
     const damaged = bytes.slice()
     const first = new DataView(bytes.buffer).getUint32(4) + 8
     damaged[first + 20]! ^= 1
@@ -202,7 +203,7 @@ describe("damage", () => {
     assert.deepStrictEqual(refused, {
       _tag: "SnapshotRefused",
       where: `chunk 1, at byte ${first}`,
-      issue: "the checksum differs"
+      issue: "checksum mismatch"
     })
     assert.strictEqual(decoder.push(bytes), refused)
     assert.strictEqual(decoder.finish(), refused)

@@ -1,3 +1,4 @@
+/** Builds, encodes and decodes states for the snapshot tests. */
 import { apply, type Entry } from "../../src/apply/apply.ts"
 import type { Operation, Sender } from "../../src/command/Command.ts"
 import * as Validate from "../../src/command/validate.ts"
@@ -22,21 +23,21 @@ export const bytesOf = (state: State.State, from = header): Uint8Array => {
   return bytes
 }
 
-/** What a new decoder makes of these pieces. */
+/** Decodes the pieces with a new decoder. */
 export const decode = (...pieces: ReadonlyArray<Uint8Array>) => {
   const decoder = Snapshot.makeDecoder()
   for (const piece of pieces) decoder.push(piece)
   return decoder.finish()
 }
 
-/** The state of a snapshot that is as it should be. */
+/** Decodes a snapshot that must be valid. */
 export const restored = (...pieces: ReadonlyArray<Uint8Array>): State.State => {
   const loaded = decode(...pieces)
   if (loaded._tag === "SnapshotRefused") throw new Error(`${loaded.where}: ${loaded.issue}`)
   return loaded.state
 }
 
-/** The log that steps make, one after the other. */
+/** Builds log entries from steps. */
 export const entriesOf = (steps: ReadonlyArray<Step>): ReadonlyArray<Entry> => {
   const model = new Model()
   return steps.map((step) => {
