@@ -1,7 +1,7 @@
 /**
- * Documents go into a collection and out of it: into all its indexes, its size and its sum.
+ * Adds and removes the documents of a collection, and keeps its indexes, size and checksum up to date.
  *
- * Whoever changes a collection sets its `version`, and has asked for a `holder` of unique keys.
+ * The caller must set the collection's `version`, and check unique keys with `holders` before `put`.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -13,14 +13,20 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import { place } from "./Digest.ts"
+import { documentHash } from "./Digest.ts"
 import * as Footprint from "./Footprint.ts"
 import * as IndexKeys from "./IndexKeys.ts"
 import * as Indexes from "./Indexes.ts"
-import { byText, type Collection, type CollectionOptions, type Index } from "./State.ts"
-import type { IndexDefinition, Stored } from "./State.ts"
+import {
+  byText,
+  type Collection,
+  type CollectionOptions,
+  type Index,
+  type IndexDefinition,
+  type Stored
+} from "./State.ts"
 
-/** The index that a collection has on the field by which its documents expire. */
+/** The name of the internal index on a collection's expiry field. */
 export const expiresIndex = "_expires"
 
 /** @category models */
@@ -28,7 +34,7 @@ export interface Shape {
   readonly uid: LogIndex
   readonly name: string
   readonly options: CollectionOptions
-  /** Checked definitions, no two of a name. */
+  /** Validated definitions with distinct names. */
   readonly indexes: ReadonlyArray<Indexes.IndexShape>
 }
 
@@ -38,7 +44,7 @@ export interface Put {
   readonly collection: Collection
 }
 
-/** What a document that is put adds to a collection. @category models */
+/** How writing one document changes a collection's totals and indexes. @category models */
 export interface Growth {
   readonly _tag: "Growth"
   readonly documents: number
@@ -60,7 +66,7 @@ export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
   sum: 0
 })
 
-/** A collection of these documents, which are in the order of their ids. @category constructors */
+/** Builds a collection from documents that are sorted by id. @category constructors */
 export const restore = Work.fn(function* (
   shape: Shape,
   version: LogIndex,
@@ -73,7 +79,7 @@ export const restore = Work.fn(function* (
     Work.spend(Work.entryCost)
     bytes += each.bytes
     footprint += each.footprint
-    sum = Fingerprint.add(sum, place(each))
+    sum = Fingerprint.add(sum, documentHash(each))
     return [idOf(each), each] as const
   })
   const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
@@ -98,8 +104,8 @@ export const restore = Work.fn(function* (
 })
 
 /**
- * What `collection` would keep of the document, which is in normal form unless `normalize` is given.
- * Whether the indexes take it, `growth` says.
+ * Validates a document and builds its `Stored` record. Unless `normalize` is given, the document must
+ * already be normalized. Index keys are validated later, by `growth`.
  *
  * @category constructors
  */
@@ -134,8 +140,8 @@ export const store = (
 }
 
 /**
- * The other documents that hold a unique key of `document`, by index and key: one that holds several
- * comes for each.
+ * Returns the other documents that hold a unique key of `document`, once per conflicting key, ordered by
+ * index and key.
  *
  * @category getters
  */
@@ -151,8 +157,8 @@ export const holders = (
 }
 
 /**
- * By how much the collection grows if the document is put in the place of `before`, which has its id.
- * It stays the same while others are taken out.
+ * Computes the effect of replacing `before` with `stored`, which has the same id. The result stays valid if
+ * other documents are removed.
  *
  * @category getters
  */
@@ -176,14 +182,18 @@ export const growth = (
   })
 }
 
-/** Why there is no room to grow. @category predicates */
+/** Returns `CollectionFull` if the growth would exceed a limit of the collection. @category predicates */
 export const refusalToGrow = (
   collection: Collection,
   { bytes, documents }: Growth
 ): OperationRefused | undefined =>
-  fullness(collection, collection.documents.size + documents, collection.bytes + bytes)
+  checkCapacity(collection, collection.documents.size + documents, collection.bytes + bytes)
 
-/** Puts the document in the place of `before`, which the collection has under its id. @category combinators */
+/**
+ * Writes `stored`. `before` must be the collection's current document with that id, if any.
+ *
+ * @category combinators
+ */
 export const put = (
   collection: Collection,
   before: Stored | undefined,
@@ -203,11 +213,11 @@ export const put = (
     ),
     bytes: collection.bytes + bytes,
     footprint: collection.footprint + stored.footprint - (before?.footprint ?? 0),
-    sum: Fingerprint.add(kept, place(stored))
+    sum: Fingerprint.add(kept, documentHash(stored))
   })
 }
 
-/** Takes out a document that the collection has. @category combinators */
+/** Removes a document, which must be in the collection. @category combinators */
 export const take = (
   collection: Collection,
   before: Stored,
@@ -230,7 +240,11 @@ export const take = (
   })
 }
 
-/** Why the collection takes no such index, apart from its documents. @category predicates */
+/**
+ * Validates a new index definition against the existing indexes, without reading documents.
+ *
+ * @category predicates
+ */
 export const indexRefusal = (
   collection: Collection,
   definition: IndexDefinition
@@ -244,13 +258,13 @@ export const indexRefusal = (
   return IndexKeys.copyRefusal(own, definition, "index")
 }
 
-/** Why no index is built of so many documents. @category predicates */
+/** Returns a refusal if there are too many documents to build an index. @category predicates */
 export const buildRefusal = (documents: number): OperationRefused | undefined =>
   documents > Limits.indexBuildMax
     ? limit("documents in a collection that is given an index", Limits.indexBuildMax)
     : undefined
 
-/** Gives the collection an index of all that is in it. @category combinators */
+/** Adds an index, built over all documents of the collection. @category combinators */
 export const withIndex = Work.fn(function* (
   collection: Collection,
   definition: IndexDefinition
@@ -261,11 +275,11 @@ export const withIndex = Work.fn(function* (
   const index = yield* Work.wait(Indexes.build(definition, name, documents, buildMax))
   if ("_tag" in index) return index
   const bytes = collection.bytes + index.bytes
-  const full = fullness(collection, documents.size, bytes)
+  const full = checkCapacity(collection, documents.size, bytes)
   return full ?? done({ ...collection, indexes: inOrder([...indexes, index]), bytes })
 })
 
-/** The same collection if it has no such index. @category combinators */
+/** Removes an index. Returns the same collection if the index does not exist. @category combinators */
 export const withoutIndex = (collection: Collection, name: string): Collection => {
   const gone = collection.indexes.find((index) => index.name === name)
   if (gone === undefined) return collection
@@ -273,7 +287,7 @@ export const withoutIndex = (collection: Collection, name: string): Collection =
   return { ...collection, indexes, bytes: collection.bytes - gone.bytes }
 }
 
-/** The indexes that users gave it. @category getters */
+/** The user-defined indexes: all except the expiry index. @category getters */
 export const ownIndexes = ({ indexes }: Collection): ReadonlyArray<Index> =>
   indexes.filter(({ name }) => name !== expiresIndex)
 
@@ -288,7 +302,7 @@ const buildMax: Indexes.BuildMax = {
   bytes: Limits.indexBuildMaxBytes
 }
 
-const without = (sum: number, stored: Stored) => Fingerprint.subtract(sum, place(stored))
+const without = (sum: number, stored: Stored) => Fingerprint.subtract(sum, documentHash(stored))
 
 const inOrder = (indexes: ReadonlyArray<Index>) =>
   indexes.toSorted((a, b) => byText(a.name, b.name))
@@ -298,7 +312,7 @@ const withExpires = (indexes: Shape["indexes"], { expires }: CollectionOptions):
     ? indexes
     : [...indexes, { name: expiresIndex, keys: [expires], unique: false }]
 
-const fullness = (
+const checkCapacity = (
   { name, options }: Collection,
   documents: number,
   bytes: number
@@ -311,7 +325,7 @@ const fullness = (
   return undefined
 }
 
-/** `Infinity` if there is no date; undefined if there is an array, which may hold several. */
+/** The expiry time: `Infinity` if the field is not a date, undefined if the path meets an array. */
 const expiryOf = (expires: string, document: Document): number | undefined => {
   const path = parsePath(expires)
   if (path._tag === "Issue") return Infinity

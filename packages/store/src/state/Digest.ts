@@ -1,17 +1,21 @@
 /**
- * One short text that equal states share, whichever way they came about. Nodes compare it: two that
- * applied the same entries and differ have met a bug, and one of them must load a snapshot.
+ * Computes a short hash that is equal for equal states, regardless of their history. If two nodes have
+ * applied the same entries and their digests differ, a bug made them diverge, and one must load a snapshot.
  *
- * It is cheap, since every collection keeps the sum of its documents' fingerprints; a sum does not
- * depend on the order of what is added.
+ * The digest is cheap because every collection maintains the sum of its documents' fingerprints, and a sum
+ * does not depend on order.
  */
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import { ofSessions } from "./resultFingerprints.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
 
-/** What a document adds to the sum of its collection. @category getters */
-export const place = ({ fingerprint, rev }: Stored): number => {
+/**
+ * Hashes a document's fingerprint with its revision. `Collection.sum` is the sum of these hashes.
+ *
+ * @category getters
+ */
+export const documentHash = ({ fingerprint, rev }: Stored): number => {
   write(0, fingerprint)
   write(4, rev)
   return Fingerprint.ofUnits(units, units.length)
@@ -68,10 +72,10 @@ const describeIndex = ({ bytes, entries, keys, multi, name, unique }: Index) => 
   bytes
 ]
 
-/** Two numbers of up to 53 bits. Their texts would take ten times as long. */
+/** Scratch space for two 53-bit numbers. Hashing them as strings would take ten times as long. */
 const units = new Uint16Array(8)
 
-/** An element of `units` takes the lowest 16 bits of what it is given. */
+/** Splits `number` into four 16-bit words. Each assignment truncates to the lowest 16 bits. */
 const write = (at: number, number: number) => {
   const high = Math.floor(number / 2 ** 32)
   units[at] = number

@@ -1,9 +1,9 @@
 /**
  * Estimates the bytes of heap that the database takes.
  *
- * The size of a document's text says little about that: a long string takes its length, a list of empty
- * objects twenty times as much. The figures here are those of V8 with 64-bit pointers. They are no part of
- * the digest or of snapshots, and `apply` decides nothing by them, so a release may change them.
+ * A document's JSON size is a poor estimate: a long string takes its length, but an array of empty objects
+ * takes twenty times its JSON size. The figures here are for V8 with 64-bit pointers. They do not affect
+ * the digest, snapshots or the results of `apply`, so a release may change them.
  */
 import { isDate } from "../value/Compare.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
@@ -11,14 +11,14 @@ import type { Collection, State } from "./State.ts"
 
 const slot = 8
 
-/** With its `Stored` and its place in a tree. @category getters */
+/** The heap of a document, including its `Stored` record and its tree slot. @category getters */
 export const ofDocument = (document: Document): number => 128 + ofFields(document)
 
-/** With its indexes. @category getters */
+/** The heap of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint, indexes }: Collection): number =>
   indexes.reduce((sum, { bytes, entries }) => sum + bytes + 72 * entries.size, footprint)
 
-/** Of what makes commands take effect once: keys, sessions and their results. @category getters */
+/** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
 export const ofResults = ({ keys, resultBytes, sessions }: State): number =>
   400 * (keys.size + sessions.size) + resultBytes
 
@@ -38,14 +38,17 @@ const ofText = (text: string) => {
   return 20 + (bits > 0xff ? 2 : 1) * text.length
 }
 
-/** A list of nothing but numbers holds them in its slots. */
+/** V8 stores the elements of an all-number array unboxed. */
 const ofList = (items: ReadonlyArray<Value>) => {
   let sum = 48 + slot * items.length
   if (items.some((item) => typeof item !== "number")) for (const item of items) sum += ofValue(item)
   return sum
 }
 
-/** Objects share names and layout, except those that serve as tables: by ids, by days, or of many words. */
+/**
+ * Objects share field names through hidden classes, except dictionaries (many keys, or ids and dates as
+ * keys).
+ */
 const ofFields = (fields: Fields) => {
   const names = Object.keys(fields)
   let sum = 24 + slot * Math.max(4, names.length)
@@ -54,7 +57,7 @@ const ofFields = (fields: Fields) => {
     sum += ofValue(fields[name]!)
     if (names.length < 128 && !isLikeData(name)) continue
     sum += 80 + ofText(name)
-    // Names that are numbers come in order, and are places in a list while the gaps are small.
+    // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
     const gap = Number(name) - last
     if (!Number.isInteger(gap) || gap < 0 || gap >= 1024) continue
     sum += 1.5 * slot * gap

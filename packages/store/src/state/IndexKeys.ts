@@ -1,10 +1,9 @@
 /**
- * Where a document stands in an index: one key as a rule, several if a path of the index leads to
- * an array.
+ * Computes a document's keys in an index: usually one, but several if an indexed path meets an array.
  *
- * What is missing is indexed as null, so every document is in every index. An array stands there
- * with each of its elements, once, and as a whole: that is how filters look at it. If arrays under
- * two paths could meet, the keys of one document would multiply; so that is refused.
+ * A missing field is indexed as null, so every document is in every index. An array is indexed by each
+ * distinct element and as a whole, because filters match both. A document with arrays under two indexed
+ * paths is refused, because it would need a key for every combination.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -20,13 +19,13 @@ import type { IndexDefinition, IndexKey } from "./State.ts"
 /** @category models */
 export interface Keys {
   readonly _tag: "Keys"
-  /** At least one; each once, in order. */
+  /** Sorted, distinct and never empty. */
   readonly keys: ReadonlyArray<IndexKey>
   /** Whether there was an array under one of the paths. */
   readonly multi: boolean
 }
 
-/** What is wrong with a definition by itself. @category predicates */
+/** Validates the name and paths of an index definition. @category predicates */
 export const refusalOf = ({ keys, name }: IndexDefinition): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
   if (keys.length === 0 || keys.length > Limits.indexKeysMax)
@@ -39,7 +38,7 @@ export const refusalOf = ({ keys, name }: IndexDefinition): OperationRefused | u
   return undefined
 }
 
-/** Why there is no other index of the same paths: it would only be a copy. @category predicates */
+/** Returns a refusal if another index already has the same paths. @category predicates */
 export const copyRefusal = (
   others: ReadonlyArray<Pick<IndexDefinition, "name" | "keys">>,
   { keys }: Pick<IndexDefinition, "keys">,
@@ -49,7 +48,7 @@ export const copyRefusal = (
   return same && invalid(`${place}.keys`, `the index "${same.name}" has the same paths`)
 }
 
-/** The keys of `document`, in an index whose definition was checked. @category constructors */
+/** Returns the keys of `document`. The definition must have passed `refusalOf`. @category constructors */
 export const keysOf = (
   definition: IndexDefinition,
   document: Document
@@ -58,32 +57,32 @@ export const keysOf = (
   const { _id: id } = document
   let before = ""
   let after = ""
-  let spread = -1
+  let arrayAt = -1
   for (let at = 0; at < paths.length; at += 1) {
     const value = reach(document, paths[at]!)
     if (value === several) {
-      if (spread >= 0) return twoArrays(definition.name, paths[spread]!, paths[at]!)
-      spread = at
-    } else if (spread < 0) before += KeyText.of(value ?? null)
+      if (arrayAt >= 0) return twoArrays(definition.name, paths[arrayAt]!, paths[at]!)
+      arrayAt = at
+    } else if (arrayAt < 0) before += KeyText.of(value ?? null)
     else after += KeyText.of(value ?? null)
   }
   after += id
-  // What stands under the other paths is in every key: nothing is built before all is measured.
-  if (spread < 0)
+  // Every key repeats the values of the other paths, so check all sizes before building any key.
+  if (arrayAt < 0)
     return before.length + after.length > Limits.indexKeyMax
       ? tooLong(definition, document, "")
       : { _tag: "Keys", keys: [before + after], multi: false }
-  const all = elements(values(document, paths[spread]!))
+  const all = elements(values(document, paths[arrayAt]!))
   if (all.length > Limits.indexEntriesMax)
-    return tooMany(definition.name, paths[spread]!, all.length)
+    return tooMany(definition.name, paths[arrayAt]!, all.length)
   const { bytes, longest } = measure(before, after, all)
   if (before.length + longest.length + after.length > Limits.indexKeyMax)
     return tooLong(definition, document, longest)
-  if (bytes > Limits.indexEntriesMaxBytes) return tooLarge(definition.name, paths[spread]!, bytes)
+  if (bytes > Limits.indexEntriesMaxBytes) return tooLarge(definition.name, paths[arrayAt]!, bytes)
   return { _tag: "Keys", keys: all.map((each) => before + each + after), multi: true }
 }
 
-/** The value where `path` leads, if it leads to one place and that holds no array. */
+/** Returns the value at `path`, or `several` if the path ends at an array or fans out through one. */
 export const reach = (document: Document, path: Path): Value | undefined | typeof several => {
   let reached: Value | undefined = document
   for (let at = 0; at < path.segments.length; at += 1) {
@@ -97,7 +96,7 @@ export const reach = (document: Document, path: Path): Value | undefined | typeo
 /** The path leads to an array, or through one. */
 export const several: unique symbol = Symbol("several")
 
-/** The paths of a definition, parsed once: it is the same array as long as the index lives. */
+/** Parses and caches the paths. An index keeps the same `keys` array for life, so that is the cache key. */
 const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<Path> => {
   const known = parsed.get(keys)
   if (known !== undefined) return known
@@ -112,7 +111,7 @@ const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<Path> => {
 
 const parsed = new WeakMap<ReadonlyArray<string>, ReadonlyArray<Path>>()
 
-/** The texts of all by which filters can find a document in an index, each once, in order. */
+/** Encodes each value and each array element as a key string. The result is sorted and distinct. */
 const elements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArray<string> => {
   const all = new Set<string>()
   for (const value of reached) {
@@ -123,7 +122,7 @@ const elements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArray<stri
   return all.size === 0 ? [KeyText.nothing] : [...all].toSorted()
 }
 
-/** Of the keys with these elements. The text of a whole array is not the longest: it comes once. */
+/** Measures the keys without building them. `longest` ignores whole arrays, which have no length limit. */
 const measure = (before: string, after: string, elements: ReadonlyArray<string>) => {
   const ends = before.length + after.length
   const isWide = KeyText.isWide(before) || KeyText.isWide(after)
@@ -137,18 +136,18 @@ const measure = (before: string, after: string, elements: ReadonlyArray<string>)
   return { bytes, longest }
 }
 
-/** Paths may be long, and the refusal is remembered. */
+/** Truncates long paths, because the refusal is stored in the state. */
 const twoArrays = (index: string, one: Path, other: Path): OperationRefused => {
   const what = `an array, as under ${Issue.shown(one.text)}: the index "${index}" takes one of them`
-  return unfit(other.text, what)
+  return invalidDocument(other.text, what)
 }
 
 const tooMany = (index: string, { text }: Path, count: number): OperationRefused => {
   const what = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
-  return unfit(text, what)
+  return invalidDocument(text, what)
 }
 
-/** `longest`: the longest element of an array. Names the path of the longest text. */
+/** Reports the path that adds most to the key. `longest` is the longest encoded array element. */
 const tooLong = (
   { keys, name }: IndexDefinition,
   document: Document,
@@ -161,17 +160,20 @@ const tooLong = (
   const length = lengths.reduce((sum, each) => sum + each, idOf(document).length)
   const text = keys[lengths.indexOf(Math.max(...lengths))]!
   const max = Limits.indexKeyMax
-  return unfit(text, `a key of ${length} characters: the index "${name}" takes ${max}`)
+  return invalidDocument(text, `a key of ${length} characters: the index "${name}" takes ${max}`)
 }
 
 const tooLarge = (index: string, { text }: Path, bytes: number): OperationRefused => {
   const max = Limits.indexEntriesMaxBytes
-  return unfit(text, `keys of ${bytes} bytes: the index "${index}" takes ${max} of a document`)
+  return invalidDocument(
+    text,
+    `keys of ${bytes} bytes: the index "${index}" takes ${max} of a document`
+  )
 }
 
 const idOf = ({ _id }: Document) => _id
 
-const unfit = (place: string, what: string): OperationRefused => {
+const invalidDocument = (place: string, what: string): OperationRefused => {
   const { issue, path } = Issue.inField(Issue.make(what), place)
   return { _tag: "InvalidDocument", path, issue }
 }

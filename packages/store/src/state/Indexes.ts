@@ -1,8 +1,8 @@
 /**
- * Keeps an index in step with its collection.
+ * Builds secondary indexes, and updates them when documents change.
  *
- * An entry holds the document itself, so that a read through an index looks nothing up. A change of
- * a document therefore reaches all its entries, also those whose keys stay as they were.
+ * An entry references the document directly, so an index read needs no second lookup. An update must
+ * therefore rewrite all entries of the document, even those whose keys are unchanged.
  */
 import type { OperationRefused } from "../command/Refusal.ts"
 import { invariant } from "../invariant.ts"
@@ -13,16 +13,16 @@ import { keysOf } from "./IndexKeys.ts"
 import * as KeyText from "./KeyText.ts"
 import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } from "./State.ts"
 
-/** A definition, and what is known of its documents beforehand. @category models */
+/** An index definition, with its `multi` flag if that is already known, as in a snapshot. @category models */
 export interface IndexShape extends IndexDefinition {
   /** Default: false. */
   readonly multi?: boolean
 }
 
-/** What a new document in the place of an old one means for an index. @category models */
+/** The change to one index when a document is added or replaced. @category models */
 export interface IndexChange {
   readonly _tag: "IndexChange"
-  /** Keys that the old document had and the new one has not. */
+  /** The keys that only the old document has. */
   readonly gone: ReadonlyArray<IndexKey>
   /** All keys of the new document. */
   readonly keys: ReadonlyArray<IndexKey>
@@ -31,7 +31,7 @@ export interface IndexChange {
   readonly bytes: number
 }
 
-/** A document that has a key which no other may have. @category models */
+/** A document that already holds a key of a unique index. @category models */
 export interface Holder {
   readonly index: string
   readonly stored: Stored
@@ -53,10 +53,10 @@ export interface BuildMax {
   readonly bytes: number
 }
 
-/** For an index that was there before: adds may have made it larger than any that is built. */
+/** For restoring a snapshot: later writes may have grown an index beyond the build limits. */
 export const unbounded: BuildMax = { entries: Infinity, bytes: Infinity }
 
-/** An index of documents that are there already. @category constructors */
+/** Builds an index over existing documents. @category constructors */
 export const build = Work.fn(function* (
   shape: IndexShape,
   collection: string,
@@ -64,7 +64,7 @@ export const build = Work.fn(function* (
   max: BuildMax
 ): Work.Steps<Index | OperationRefused> {
   const index = make(shape)
-  // A sort cannot pause. So the entries of each step are sorted by themselves, and then merged.
+  // `toSorted` cannot pause, so each step sorts its own run of entries, and the runs are merged.
   const runs: Array<ReadonlyArray<Entry>> = []
   let run: Array<Entry> = []
   let { multi } = index
@@ -80,16 +80,16 @@ export const build = Work.fn(function* (
       bytes += KeyText.size(key)
       run.push([key, each.value])
     }
-    // After each document, which is bounded by itself: the end may be more than fits into memory.
-    if (count > max.entries) return beyond("entries", max.entries)
-    if (bytes > max.bytes) return beyond("bytes of keys", max.bytes)
+    // Check after each document, whose keys are bounded: the complete index might not fit into memory.
+    if (count > max.entries) return buildLimitReached("entries", max.entries)
+    if (bytes > max.bytes) return buildLimitReached("bytes of keys", max.bytes)
     if (!Work.isDue()) continue
     runs.push(run.toSorted(byKey))
     run = []
     yield
   }
   const entries = yield* merged([...runs, run.toSorted(byKey)])
-  const id = index.unique ? yield* firstHolder(index, entries) : undefined
+  const id = index.unique ? yield* firstDuplicate(index, entries) : undefined
   if (id !== undefined) return { _tag: "DuplicateKey", collection, index: index.name, id }
   return changed(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
 })
@@ -113,7 +113,7 @@ function* merged(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<Readonly
   return all
 }
 
-/** What will have to be done. It changes nothing, so that a refusal leaves nothing half done. */
+/** Computes the change without applying it, so that a refusal leaves no partial write. */
 export const indexChange = (
   index: Index,
   before: Stored | undefined,
@@ -126,7 +126,7 @@ export const indexChange = (
   const gone: Array<IndexKey> = []
   let bytes = 0
   let at = 0
-  // Both are in order: one walk finds what only one of them has.
+  // Both lists are sorted, so one pass finds the added and the removed keys.
   for (const key of old) {
     while (at < keys.length && keys[at]! < key) bytes += KeyText.size(keys[at++]!)
     if (at < keys.length && keys[at] === key) {
@@ -158,7 +158,7 @@ export const take = (index: Index, stored: Stored, edit: Tree.Edit): Index => {
   return changed(index, entries, index.multi, bytes)
 }
 
-/** Adds to `found` the other documents that have one of the `keys` of `document`, which no two may have. */
+/** Appends to `found` the other documents that hold one of `keys` in this unique index. */
 export const holders = (
   index: Index,
   document: Document,
@@ -174,13 +174,13 @@ export const holders = (
   }
 }
 
-/** The range of the keys that begin with these texts of values. @category getters */
+/** The range of keys that start with the encoded `values`. @category getters */
 export const beginsWith =
   (values: string): Tree.Within<IndexKey> =>
   (key) =>
     key.startsWith(values) ? 0 : key < values ? -1 : 1
 
-const beyond = (what: string, max: number): OperationRefused => ({
+const buildLimitReached = (what: string, max: number): OperationRefused => ({
   _tag: "LimitReached",
   what: `${what} of an index that is built`,
   max
@@ -190,14 +190,14 @@ const none: ReadonlyArray<IndexKey> = []
 
 const idOf = ({ _id }: Document) => _id
 
-/** The part of a key that another document may have. */
+/** The key without its id suffix: the part that must be unique. */
 const valuesOf = (key: IndexKey, { _id }: Document) => key.slice(0, key.length - _id.length)
 
-/** A key of nothing but nulls may be everyone's: fields that are missing do not collide. */
+/** Uniqueness is not enforced for an all-null key, so documents that lack the fields do not conflict. */
 const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
   !key.startsWith(KeyText.nothing.repeat(keys.length))
 
-/** Counts the work of making the keys, and of putting them into a tree or taking them out. */
+/** Computes the keys, and charges the cost of that and of the tree updates to the current step. */
 const countedKeys = (index: Index, { bytes, document }: Stored) => {
   const found = keysOf(index, document)
   if (found._tag !== "Keys" || found.multi) Work.spend(bytes)
@@ -211,11 +211,14 @@ const keysOfStored = (index: Index, stored: Stored): ReadonlyArray<IndexKey> => 
   return found.keys
 }
 
-function* firstHolder(index: Index, entries: ReadonlyArray<Entry>): Work.Steps<string | undefined> {
+function* firstDuplicate(
+  index: Index,
+  entries: ReadonlyArray<Entry>
+): Work.Steps<string | undefined> {
   for (let at = 1; at < entries.length; at += 1) {
     const [key, { document }] = entries[at - 1]!
     const [next, { document: other }] = entries[at]!
-    // Of one document no two keys are equal.
+    // A document's keys are distinct, so equal neighbours belong to different documents.
     if (isEnforced(index, key) && valuesOf(key, document) === valuesOf(next, other))
       return idOf(document)
     Work.spend(Work.entryCost + key.length)

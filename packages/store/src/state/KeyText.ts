@@ -1,26 +1,25 @@
 /**
- * Writes values as texts that stand in the order of the values (`Compare`), also one value after
- * another. So a place in an index is one string, and comparing two is one step in one place of the
- * memory: an index is mostly waiting for memory.
+ * An order-preserving string encoding of values (see `Compare`), which also holds for concatenated values.
+ * An index key is therefore one string, and comparing keys reads contiguous memory. That matters because
+ * index lookups are dominated by memory latency.
  *
- * A value begins with a character for its type, and no value's text is the beginning of another's.
- * A string ends with U+0000; U+0000 and U+0001 inside it are U+0001 with U+0002 or U+0003. A number
- * is eight characters below U+0100, so that the text of plain values takes a byte a character.
+ * Each encoding starts with a type tag, and none is a prefix of another. A string ends with U+0000; inside
+ * it, U+0000 and U+0001 are escaped as U+0001 followed by U+0002 or U+0003. A number is eight characters
+ * below U+0100, so that typical keys take one byte per character.
  */
 import { date, isDate, sortedNames } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /** @category encoding */
 export const of = (value: Value): string => {
-  if (typeof value === "string") return string + ended(value)
+  if (typeof value === "string") return string + terminated(value)
   if (typeof value === "number") return number + bits(value)
   if (typeof value !== "object") return value ? yes : no
   return value === null ? nothing : ofObject(value)
 }
 
 /**
- * Bytes that a text takes: a runtime keeps one for each character, or two if one of them is above
- * U+00FF.
+ * The memory of a string: one byte per character, or two if any character is above U+00FF.
  *
  * @category getters
  */
@@ -32,7 +31,7 @@ export const isWide = (text: string): boolean => {
   return false
 }
 
-/** The text begins with that of an array. @category predicates */
+/** Whether the first encoded value is an array. @category predicates */
 export const isArray = (text: string): boolean => text.startsWith(array)
 
 /** @category decoding */
@@ -42,28 +41,28 @@ export interface Read {
   readonly rest: string
 }
 
-/** Takes apart what began with the texts of `count` values. @category decoding */
+/** Decodes the first `count` values of a key. @category decoding */
 export const read = (text: string, count: number): Read => {
   const reader = { text, at: 0 }
   const values = Array.from({ length: count }, () => readValue(reader))
   return { values, rest: text.slice(reader.at) }
 }
 
-/** The value whose text begins at `at`. @category decoding */
+/** Decodes the value that starts at offset `at`. @category decoding */
 export const valueAt = (text: string, at: number): Value => readValue({ text, at })
 
 /**
- * As `valueAt`, but an array or an object comes empty: a range needs only their type.
+ * Like `valueAt`, but returns arrays and objects empty, because a range check needs only their type.
  *
  * @category decoding
  */
 export const outlineAt = (text: string, at: number): Value =>
   text[at] === array ? [] : text[at] === object ? {} : valueAt(text, at)
 
-/** The text of null. */
+/** The encoding of null. */
 export const nothing = "\u0001"
 
-// In the order of the types.
+// Type tags, in sort order.
 const number = "\u0002"
 const string = "\u0003"
 const object = "\u0004"
@@ -72,23 +71,24 @@ const bytes = "\u0006"
 const no = "\u0007"
 const yes = "\u0008"
 const time = "\u0009"
-/** Stands before whatever could follow. */
+/** The terminator, which sorts before every other character. */
 const end = "\u0000"
 
 const ofObject = (value: Exclude<Value, null | boolean | number | string>): string => {
   if (isDate(value)) return time + bits(value.getTime())
-  if (value instanceof Uint8Array) return bytes + ended(ofBytes(value))
+  if (value instanceof Uint8Array) return bytes + terminated(ofBytes(value))
   let text = ""
   if (Array.isArray(value)) {
     for (const item of value as ReadonlyArray<Value>) text += of(item)
     return array + text + end
   }
-  // Members of an object stand in an array of names and values.
-  for (const name of sortedNames(value)) text += string + ended(name) + of((value as Fields)[name]!)
+  // An object is encoded as alternating names and values.
+  for (const name of sortedNames(value))
+    text += string + terminated(name) + of((value as Fields)[name]!)
   return object + text + end
 }
 
-const ended = (text: string): string => {
+const terminated = (text: string): string => {
   if (!text.includes("\u0000") && !text.includes("\u0001")) return text + end
   return text.replaceAll("\u0001", "\u0001\u0003").replaceAll("\u0000", "\u0001\u0002") + end
 }
@@ -100,15 +100,15 @@ const ofBytes = (value: Uint8Array): string => {
   return text
 }
 
-/** Arguments of one call. */
+/** The maximum number of arguments passed to `String.fromCharCode`. */
 const sliceMax = 4096
 
 const view = new DataView(new ArrayBuffer(8))
 
-/** In the order of the numbers: the sign turned around, and every bit if it is negative. */
+/** Encodes a float so that it sorts bytewise: flips the sign bit, or all bits if the number is negative. */
 const bits = (value: number): string => {
   view.setFloat64(0, value === 0 ? 0 : value)
-  const [high, low] = turned(view.getInt32(0), view.getInt32(4), view.getInt32(0) < 0)
+  const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) < 0)
   return String.fromCharCode(
     high >>> 24,
     (high >>> 16) & 255,
@@ -121,7 +121,7 @@ const bits = (value: number): string => {
   )
 }
 
-const turned = (high: number, low: number, all: boolean): readonly [number, number] =>
+const flipBits = (high: number, low: number, all: boolean): readonly [number, number] =>
   all ? [~high, ~low] : [high ^ 0x80000000, low]
 
 interface Reader {
@@ -156,7 +156,7 @@ const readValue = (reader: Reader): Value => {
   }
 }
 
-/** Steps over the end, if it is one. */
+/** Consumes the terminator if it is the next character. */
 const isEnd = (reader: Reader): boolean => {
   if (reader.text[reader.at] !== end) return false
   reader.at += 1
@@ -175,7 +175,7 @@ const readText = (reader: Reader): string => {
 const readNumber = (reader: Reader): number => {
   for (let at = 0; at < 8; at += 1) view.setUint8(at, reader.text.charCodeAt(reader.at + at))
   reader.at += 8
-  const [high, low] = turned(view.getInt32(0), view.getInt32(4), view.getInt32(0) >= 0)
+  const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) >= 0)
   view.setInt32(0, high)
   view.setInt32(4, low)
   return view.getFloat64(0)

@@ -1,39 +1,37 @@
 /**
  * The database as one value: collections of documents, and the results of the last commands.
  *
- * Nothing in it changes once it is published. A command makes a new state that shares nearly
- * everything with the old one, so a reader, a cursor, a watcher and a snapshot are each just
- * somebody who keeps a state.
+ * A published state is immutable. A command produces a new state that shares nearly all structure with the
+ * old one, so readers, cursors, watchers and snapshots get a consistent view by holding a reference.
  */
 import type { Result } from "../command/Result.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
 import { start, type LogIndex, type LogTime } from "../value/LogIndex.ts"
 
-/** A document as it is kept. @category models */
+/** A stored document with its metadata. @category models */
 export interface Stored {
   readonly document: Document
-  /** The entry of its last change; `_rev` for those who compare and set. */
+  /** The log index of the document's last change. Exposed as `_rev` for compare-and-set. */
   readonly rev: LogIndex
-  /** Size of its canonical text in UTF-8. */
+  /** Size of its canonical JSON in UTF-8. */
   readonly bytes: number
   /** About how much heap it takes (see `Footprint`). */
   readonly footprint: number
-  /** Fingerprint of its canonical text. */
+  /** Fingerprint of its canonical JSON. */
   readonly fingerprint: number
-  /** When it expires, if its collection has such a field and it holds a date. Else `Infinity`. */
+  /** The expiry time, or `Infinity` if the document does not expire. */
   readonly expiresMs: number
 }
 
 /**
- * Where a document stands in an index: the texts of its values under the index's paths, then its id
- * (see `KeyText`).
+ * The key of an index entry: the document's encoded values at the indexed paths (`KeyText`), then its id.
  *
  * @category models
  */
 export type IndexKey = string
 
-/** What an index is, apart from its contents. @category models */
+/** An index without its entries. @category models */
 export interface IndexDefinition {
   readonly name: string
   /** One to four dotted paths, in order. */
@@ -43,7 +41,7 @@ export interface IndexDefinition {
 
 /** @category models */
 export interface Index extends IndexDefinition {
-  /** Some document had an array under a key. It never becomes false again. */
+  /** Whether any document has ever had an array under an indexed path (MongoDB's "multikey"). */
   readonly multi: boolean
   readonly entries: Tree.Tree<IndexKey, Stored>
   /** Invariant: the sizes of its entries' keys, added up (ST20). */
@@ -52,7 +50,7 @@ export interface Index extends IndexDefinition {
 
 /** What a collection was created with. @category models */
 export interface CollectionOptions {
-  /** The field whose date ends a document's life. */
+  /** The path of the date field at which a document expires. */
   readonly expires?: string
   readonly documentsMax?: number
   readonly bytesMax?: number
@@ -60,28 +58,28 @@ export interface CollectionOptions {
 
 /** @category models */
 export interface Collection {
-  /** The place in the log where it was created: dropped and created again, it is another one. */
+  /** The log index of its creation. Distinguishes the collection from a dropped one of the same name. */
   readonly uid: LogIndex
   readonly name: string
   readonly options: CollectionOptions
-  /** The place in the log of its last change. */
+  /** The log index of its last change. */
   readonly version: LogIndex
   readonly documents: Tree.Tree<string, Stored>
-  /** In the order of their names. A collection that expires has one named `_expires`. */
+  /** Sorted by name. Includes the index `_expires` if the collection has an expiry field. */
   readonly indexes: ReadonlyArray<Index>
   /** Invariant: the sum of its documents' and index entries' sizes (ST20). */
   readonly bytes: number
   /** Invariant: the sum of its documents' footprints. */
   readonly footprint: number
-  /** Invariant: the sum of its documents' fingerprints, each taken with its `rev`. */
+  /** Invariant: the sum of its documents' fingerprints, each hashed with its `rev`. */
   readonly sum: number
 }
 
-/** A command that was applied, and what it came to. @category models */
+/** The result of an applied command, stored for deduplication. @category models */
 export interface Remembered {
   readonly index: LogIndex
   readonly time: LogTime
-  /** Fingerprint of the operation; 0 for a command of a session, which is known by its number. */
+  /** The operation's fingerprint. 0 for a session command, which its sequence number identifies. */
   readonly fingerprint: number
   readonly result: Result
 }
@@ -89,7 +87,7 @@ export interface Remembered {
 /** @category models */
 export interface Session {
   readonly owner: string
-  /** Results of all below were acknowledged and are forgotten. */
+  /** Results below this sequence number have been acknowledged and deleted. */
   readonly lowest: number
   readonly results: Tree.Tree<number, Remembered>
   /** Log time of its last command. */
@@ -111,9 +109,9 @@ export interface State {
   /** Footprints of all collections, with their indexes. */
   readonly footprint: number
   readonly sessions: Tree.Tree<string, Session>
-  /** Invariant: the sizes of all results of sessions, added up (see `resultBytes`). */
+  /** Invariant: the total size of all session results (see `apply/deduplication.ts`). */
   readonly resultBytes: number
-  /** Results of one-shot commands, by owner and key (see `rememberedSum.keyName`). */
+  /** Results of one-shot commands, by owner and idempotency key (`keyName` in `resultFingerprints.ts`). */
   readonly keys: Tree.Tree<string, Remembered>
   /** The names in `keys` by the index of their entry: the order in which they expire. */
   readonly keyOrder: Tree.Tree<number, string>
@@ -121,7 +119,7 @@ export interface State {
   readonly keysSum: number
 }
 
-/** Strings by UTF-16 code unit, numbers by size. */
+/** Compares strings by UTF-16 code unit. */
 export const byText = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
 const byNumber = (a: number, b: number): number => a - b
 

@@ -1,10 +1,10 @@
 /**
- * Fingerprints of what is remembered, added up, so that the digest covers sessions and keys.
+ * Fingerprints the stored results, so that the state's digest covers sessions and idempotency keys.
  *
  * **Gotchas**
  *
- * The sum of a part is kept with it. So only a state that was published may be asked for it: one that
- * is being made still changes in place.
+ * Fingerprints are cached by object identity. Pass only published states: while entries are being applied,
+ * tree nodes are still mutated in place.
  */
 import type { Sender } from "../command/Command.ts"
 import type { Result } from "../command/Result.ts"
@@ -12,46 +12,46 @@ import { byText, type Remembered, type Session, type State } from "./State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 
-/** A name for owner and key together, another for every pair. @category getters */
+/** Combines an owner and an idempotency key into one string that is unique to the pair. @category getters */
 export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }>): string =>
   JSON.stringify([owner, key])
 
-/** Of the result of a one-shot command. @category getters */
+/** The fingerprint of a one-shot command's result. @category getters */
 export const ofKey = (name: string, kept: Remembered): number => ofRemembered(name, kept)
 
 /**
- * Of all sessions and their results. It is asked for a few times a second at most, while a session
- * changes with each of its writes: so it is made here, of what has changed since.
+ * The sum of all sessions' fingerprints. Sessions change with every write, but the digest is needed at most
+ * a few times per second. So the sum is computed on demand, and only for the subtrees that changed.
  *
  * @category getters
  */
 export const ofSessions = ({ root }: State["sessions"]): number =>
   root === undefined ? 0 : ofNode(root)
 
-/** Of nodes and sessions. What changes becomes another object, and what is gone is forgotten here too. */
-const known = new WeakMap<object, number>()
+/** Cached fingerprints of tree nodes and sessions. A change creates a new object, so no entry goes stale. */
+const cache = new WeakMap<object, number>()
 
-const once = <A extends object>(part: A, make: (part: A) => number): number => {
-  const before = known.get(part)
+const cached = <A extends object>(part: A, make: (part: A) => number): number => {
+  const before = cache.get(part)
   if (before !== undefined) return before
-  const print = make(part)
-  known.set(part, print)
-  return print
+  const hash = make(part)
+  cache.set(part, hash)
+  return hash
 }
 
 const ofNode = (node: Tree.Node<string, Session>): number =>
-  once(node, ({ children, keys, values }) =>
+  cached(node, ({ children, keys, values }) =>
     children === undefined
       ? sumOf(values, (session, at) => ofSession(keys[at]!, session))
       : sumOf(children, ofNode)
   )
 
-const sumOf = <A>(parts: ReadonlyArray<A>, print: (part: A, at: number) => number): number =>
-  parts.reduce((sum, part, at) => Fingerprint.add(sum, print(part, at)), 0)
+const sumOf = <A>(parts: ReadonlyArray<A>, hash: (part: A, at: number) => number): number =>
+  parts.reduce((sum, part, at) => Fingerprint.add(sum, hash(part, at)), 0)
 
-/** Of one session and its results. @category getters */
+/** The fingerprint of one session and its results. @category getters */
 export const ofSession = (id: string, session: Session): number =>
-  once(session, ({ lowest, owner, results, seen }) => {
+  cached(session, ({ lowest, owner, results, seen }) => {
     let all = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
     for (const [seq, kept] of Tree.entries(results))
       all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, kept))
@@ -67,8 +67,8 @@ const textOf = (result: Result): string =>
     : sorted(result)
 
 /**
- * Read back from a snapshot, a refusal may have its fields in another order. How an issue is worded
- * is left out: another release may word it better, and is no other replica for that.
+ * Serializes a refusal with sorted fields, because a snapshot may reorder them. Omits `issue`, so that
+ * releases with different wording have the same digest.
  */
 const sorted = (value: unknown): string =>
   typeof value === "object" && value !== null

@@ -1,8 +1,9 @@
+/** Tests that writes keep a collection's indexes and totals consistent. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Limits from "../../src/command/Limits.ts"
 import * as Collections from "../../src/state/Collections.ts"
-import { place } from "../../src/state/Digest.ts"
+import { documentHash } from "../../src/state/Digest.ts"
 import { keysOf } from "../../src/state/IndexKeys.ts"
 import * as KeyText from "../../src/state/KeyText.ts"
 import type { Collection, IndexDefinition } from "../../src/state/State.ts"
@@ -31,7 +32,7 @@ import {
 const steps = fc.array(step, { minLength: 1, maxLength: 30 })
 const expires = { expires: "until" }
 
-/** The collection after random puts and takes: without those that a unique index forbids. */
+/** The collection after random writes and removals, skipping those that violate a unique index. */
 const after = (steps: ReadonlyArray<Document | string>, shared: boolean): Collection => {
   const edit = Tree.makeEdit()
   return steps.reduce<Collection>(
@@ -63,12 +64,12 @@ const large = (length: number): Document => ({ _id: "1", a: "x".repeat(length) }
 const expiresBytes = ({ indexes }: Collection) =>
   indexes.find(({ name }) => name === Collections.expiresIndex)!.bytes
 
-/** The same documents, and indexes made only now. `multi` is for good, so it is told. */
+/** Rebuilds the indexes from the same documents. `multi` never resets, so it is passed along. */
 const anew = (collection: Collection): Collection =>
   collectionOf(finish(Collections.restore(collection, collection.version, allStored(collection))))
 
 describe("indexes", () => {
-  it("[ST12] [ST20] kept step by step are what they are when built anew", () => {
+  it("[ST12] [ST20] are the same whether maintained incrementally or rebuilt", () => {
     fc.assert(
       fc.property(steps, fc.boolean(), (steps, shared) => {
         const collection = after(steps, shared)
@@ -144,7 +145,7 @@ describe("indexes", () => {
     )
   })
 
-  it("that met an array stay multi", () => {
+  it("stay multi once they have indexed an array", () => {
     const one = make([{ name: "a", keys: ["a"], unique: false }])
     assert.deepStrictEqual(multi(filled(one, { _id: "1", a: 1 })), [false])
     const met = filled(one, { _id: "1", a: [] })
@@ -189,7 +190,7 @@ describe("holders", () => {
 })
 
 describe("a collection", () => {
-  it("[ST20] has the bytes of its documents and of its index entries, and the sum of its documents", () => {
+  it("[ST20] tracks the size of its documents and index entries, and the sum of its fingerprints", () => {
     fc.assert(
       fc.property(steps, fc.boolean(), (steps, shared) => {
         const collection = after(steps, shared)
@@ -197,7 +198,7 @@ describe("a collection", () => {
         let sum = 0
         for (const stored of allStored(collection)) {
           bytes += stored.bytes
-          sum = Fingerprint.add(sum, place(stored))
+          sum = Fingerprint.add(sum, documentHash(stored))
         }
         for (const index of collection.indexes) {
           let inIndex = 0
@@ -213,7 +214,7 @@ describe("a collection", () => {
     )
   })
 
-  it("[ST20] that is emptied is as it was", () => {
+  it("[ST20] returns to its initial totals when emptied", () => {
     fc.assert(
       fc.property(steps, (steps) => {
         const collection = after(steps, true)
@@ -230,7 +231,7 @@ describe("a collection", () => {
     )
   })
 
-  it("[ST3] stays as it was when others are made of it", () => {
+  it("[ST3] is unchanged by writes to later versions", () => {
     fc.assert(
       fc.property(steps, document, (steps, document) => {
         const before = after(steps, true)
@@ -260,7 +261,7 @@ describe("a collection", () => {
     assert.deepStrictEqual(contents(before), held)
   })
 
-  it("has a place for a document up to its limits, to the byte", () => {
+  it("accepts documents up to its limits, to the byte", () => {
     const index = { name: "a", keys: ["a"], unique: false }
     const { bytes } = filled(make([index]), { _id: "1", a: 1 })
     const document = { _id: "1", a: 1 }
@@ -284,14 +285,14 @@ describe("a collection", () => {
     assert.strictEqual(withIndex(full, index)._tag, "CollectionFull")
   })
 
-  it("takes what is not there as nothing", () => {
+  it("ignores the removal of something that does not exist", () => {
     const collection = filled(make(definitions), { _id: "1" })
     assert.strictEqual(Collections.withoutIndex(collection, "nope"), collection)
   })
 })
 
 describe("store", () => {
-  it("measures the canonical text, and keeps the revision", () => {
+  it("measures the canonical JSON, and keeps the revision", () => {
     const document = { b: "é", _id: "1" }
     const text = '{"_id":"1","b":"é"}'
     assert.deepStrictEqual(stored(make(), document), {
@@ -315,7 +316,7 @@ describe("store", () => {
     assert.strictEqual("expiresMs" in made && made.expiresMs, expected)
   })
 
-  it("refuses what could not be put", () => {
+  it("refuses an invalid document", () => {
     assert.strictEqual(refused(make(), { _id: "1", a: NaN }), "InvalidDocument")
     assert.strictEqual(
       refused(make([], expires), { _id: "1", until: [date(1)] }),
@@ -351,7 +352,7 @@ describe("withIndex", () => {
     assert.strictEqual(withIndex(rest, index)._tag, "Put")
   })
 
-  it("refuses a second index of a name, one too many, and one of what is not a path", () => {
+  it("refuses a duplicate name, too many indexes and an invalid path", () => {
     const collection = make([index])
     assert.deepStrictEqual(withIndex(collection, index), {
       _tag: "IndexExists",
@@ -374,7 +375,7 @@ describe("withIndex", () => {
     assert.strictEqual(bad._tag, "InvalidCommand")
   })
 
-  it("refuses to hold up everyone for a collection with too many documents", () => {
+  it("refuses to index a collection with too many documents", () => {
     const template = Collections.store(make(), { _id: "1" }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)
     const stored = Array.from({ length: Limits.indexBuildMax + 1 }, (_, at) => ({

@@ -1,3 +1,4 @@
+/** Tests that the digest depends on a state's contents and not on its history. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Collections from "../../src/state/Collections.ts"
@@ -33,17 +34,17 @@ const putAll = (
 const revOf = (document: Document) => 40 + ids.indexOf(document["_id"])
 
 describe("digest", () => {
-  it("[ST1] is the same whichever way the documents came", () => {
+  it("[ST1] does not depend on the order of writes", () => {
     const documents = fc.uniqueArray(document, { selector: ({ _id }) => _id, minLength: 1 })
     fc.assert(
       fc.property(documents, fc.array(document, { maxLength: 12 }), (documents, others) => {
-        // Without unique indexes, which would refuse some of the ways.
+        // No unique indexes, which would refuse some orders.
         const empty = make(definitions.slice(0, 4))
         const cleared = ids.reduce(
           (left, id) => take(left, id, Tree.makeEdit()),
           putAll(empty, others, () => 5)
         )
-        // What has met an array remembers it, so the other way has to know as well.
+        // `multi` never resets, so the second collection needs the same flags.
         const known = Collections.make(cleared)
         const disguise = documents
           .toReversed()

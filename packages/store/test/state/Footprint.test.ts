@@ -1,3 +1,4 @@
+/** Tests the heap estimates against measured values. */
 import { assert, it } from "@effect/vitest"
 import { apply } from "../../src/apply/apply.ts"
 import type { Operation } from "../../src/command/Command.ts"
@@ -13,7 +14,7 @@ const list = <A>(length: number, make: (at: number) => A) =>
   Array.from({ length }, (_, at) => make(at))
 const id = (at: number) => String(at).padStart(36, "0")
 
-// Measured with Node.js 24: the growth of the heap by 15,000 such documents, for one.
+// Measured with Node.js 24: heap growth per document, over 15,000 documents.
 it.each<readonly [string, Fields, number]>([
   ["a text with one wide character", { t: `€${"x".repeat(500)}` }, 1276],
   ["empty objects", { l: list(50, () => ({})) }, 3502],

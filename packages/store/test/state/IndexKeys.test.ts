@@ -1,3 +1,4 @@
+/** Tests the index keys of documents, and their limits. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import type { OperationRefused } from "../../src/command/Refusal.ts"
@@ -36,7 +37,7 @@ const refusalOf = (keys: ReadonlyArray<string>, fields: object) => {
   return found._tag === "InvalidDocument" ? `${found.path}: ${found.issue}` : found._tag
 }
 
-/** A text with each element of an array. */
+/** A string field combined with each element of an array. */
 const crossed = (text: string, count: number) => {
   const array = Array.from({ length: count }, (_, at) => at)
   return IndexKeys.keysOf(on("s", "t"), { _id: "1", s: text, t: array })
@@ -105,7 +106,7 @@ describe("keysOf", () => {
     assert.strictEqual("_tag" in shared && shared._tag, "InvalidDocument")
   })
 
-  it("refuses more than 1,000 entries of one document: each is a change of a tree", () => {
+  it("refuses more than 1,000 entries for one document", () => {
     const array = Array.from({ length: 999 }, (_, at) => at)
     const taken = IndexKeys.keysOf(on("a"), { _id: "1", a: array })
     // The elements, and the whole array.
@@ -115,7 +116,7 @@ describe("keysOf", () => {
     assert.deepStrictEqual<unknown>(refused, { _tag: "InvalidDocument", path: "a", issue })
   })
 
-  it("refuses a key of more than 4,096 characters, and names the path of the longest text", () => {
+  it("refuses a key of more than 4,096 characters, and names the path of the longest value", () => {
     const says = 'a key of 4097 characters: the index "index" takes 4096'
     // One character for the type, one for the end, one for the id.
     const most = "x".repeat(4093)
@@ -146,14 +147,14 @@ describe("keysOf", () => {
     assert.include(JSON.stringify(long), "500012 characters")
   })
 
-  it("is short about long paths, since a refusal is remembered", () => {
+  it("truncates long paths, because refusals are stored", () => {
     const path = "p".repeat(10_000)
     const document = { _id: "1", [path]: [1], [`${path}q`]: [1] }
     const refused = IndexKeys.keysOf(on(path, `${path}q`), document)
     assert.isBelow(JSON.stringify(refused).length, 1000)
   })
 
-  it("[ST11] a document is found under all that its paths lead to, and under nothing twice", () => {
+  it("[ST11] indexes a document exactly once under each value at its paths", () => {
     const index = fc.constantFrom(...definitions)
     fc.assert(
       fc.property(index, document, (definition, document) => {
@@ -179,7 +180,7 @@ describe("keysOf", () => {
   })
 })
 
-/** All under which a filter may look for the document, with repeats. */
+/** All values by which a filter may find the document, with duplicates. */
 const reachable = (document: Document, key: string) => {
   const path = parsePath(key)
   if (path._tag === "Issue") return assert.fail(path.issue)
@@ -204,7 +205,7 @@ describe("refusalOf", () => {
     const refused = IndexKeys.refusalOf(definition)
     assert.strictEqual(refused?._tag === "InvalidCommand" && refused.path, path)
   })
-  it("of a definition that is right is none", () => {
+  it("returns undefined for a valid definition", () => {
     assert.isUndefined(IndexKeys.refusalOf(good))
   })
 })

@@ -1,3 +1,4 @@
+/** Tests the limits on building an index. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Collections from "../../src/state/Collections.ts"
 import * as Indexes from "../../src/state/Indexes.ts"
@@ -9,7 +10,7 @@ import { at, collectionOf, filled, make, take } from "./documents.ts"
 const definition: IndexDefinition = { name: "a", keys: ["a"], unique: false }
 
 describe("build", () => {
-  it("stops to build an index as soon as it has too many entries, or bytes", () => {
+  it("stops as soon as the index has too many entries or bytes", () => {
     const documents = Array.from({ length: 4 }, (_, at) => ({ _id: `${at}`, a: [1, 2] }))
     const spread = filled(make(), ...documents, { _id: "9", a: [1], b: [1] })
     const both = { ...definition, keys: ["a", "b"] }
@@ -36,7 +37,7 @@ describe("build", () => {
     })
   })
 
-  it("builds no index of more than a million entries, and restores it if it grew so large", () => {
+  it("refuses to build more than a million entries, but restores an index of that size", () => {
     const a = Array.from({ length: 999 }, (_, at) => at)
     const template = Collections.store(make([definition]), { _id: "1", a }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)

@@ -1,3 +1,4 @@
+/** Tests the order-preserving encoding of index keys. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as KeyText from "../../src/state/KeyText.ts"
@@ -17,8 +18,8 @@ const normal = fc
   .map(normalizeValue)
 const values = fc.array(normal, { minLength: 2, maxLength: 2 })
 
-describe("the text of values", () => {
-  it("stands where they stand, the first of them first, then what comes after them", () => {
+describe("the key encoding", () => {
+  it("sorts by each value in turn, then by the suffix", () => {
     fc.assert(
       fc.property(values, values, text, text, (a, b, x, y) => {
         const one = a.map(KeyText.of).join("") + x
@@ -31,7 +32,7 @@ describe("the text of values", () => {
     )
   })
 
-  it("is read back, as many of them as are asked for", () => {
+  it("decodes the requested number of values", () => {
     fc.assert(
       fc.property(values, text, (values, rest) => {
         const [first, second] = values.map(KeyText.of) as [string, string]
@@ -47,7 +48,7 @@ describe("the text of values", () => {
     )
   })
 
-  it("takes bytes by the hundred thousand", () => {
+  it("handles hundreds of thousands of bytes", () => {
     const bytes = new Uint8Array(300_000).fill(1)
     assert.deepStrictEqual(KeyText.valueAt(KeyText.of(bytes), 0), bytes)
   })

@@ -1,4 +1,4 @@
-/** Random documents whose values meet often, with arrays, nested fields and fields that are missing. */
+/** Generates documents with frequently equal values, arrays, nested fields and missing fields. */
 import * as fc from "fast-check"
 import type { OperationRefused } from "../../src/command/Refusal.ts"
 import * as Collections from "../../src/state/Collections.ts"
@@ -30,7 +30,7 @@ export const document: fc.Arbitrary<Document> = fc.record(
   { requiredKeys: ["_id"], noNullPrototype: true }
 )
 
-/** A document that is put, or an id that is taken. */
+/** A document to write, or an id to remove. */
 export const step = fc.oneof({ weight: 3, arbitrary: document }, { weight: 1, arbitrary: id })
 
 export const definitions: ReadonlyArray<IndexDefinition> = [
@@ -64,7 +64,7 @@ export const put = (
     : growth
 }
 
-/** None for a document that the collection does not take. */
+/** Undefined if the collection refuses the document. */
 export const holders = (collection: Collection, document: Document) => {
   const made = Collections.store(collection, document, at(4))
   const growth =
