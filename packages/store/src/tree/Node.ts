@@ -1,16 +1,19 @@
 /**
- * The nodes of a B+tree, and how they divide and join.
+ * The nodes of a B+tree, with searching, splitting and merging.
  *
- * Entries stand in the leaves. An inner node has one key less than children: `keys[at]` is greater
- * than all that stands in `children[at]`, and not greater than anything in `children[at + 1]`.
+ * Entries are stored in the leaves. An inner node has one key fewer than it has children: `keys[at]` is
+ * greater than every key in `children[at]`, and not greater than any key in `children[at + 1]`.
  *
  * **Gotchas**
  *
- * A node is changed in place by the `Edit` that made it, and by nobody else. A key between two
- * children may be that of an entry that was removed since.
+ * Only the `Edit` that created a node may mutate it. A separator key may belong to a removed entry.
  */
 
-/** Under one edit, nodes that it made itself are changed in place. @category models */
+/**
+ * An ownership token. Writes mutate the nodes created under the same edit, and copy all others.
+ *
+ * @category models
+ */
 export interface Edit {
   readonly _tag: "Edit"
 }
@@ -34,12 +37,12 @@ export interface Inner<K, V> {
 /** @category models */
 export type Node<K, V> = Leaf<K, V> | Inner<K, V>
 
-/** Entries of a leaf, or children of an inner node, at most. */
+/** The maximum width of a node: entries of a leaf, or children of an inner node. */
 export const max = 32
-/** And at least, except in the root. */
+/** The minimum width of every node except the root. */
 export const min = 8
-/** What a node has after it was joined or built, at most: room for what is added next. */
-export const comfortable = 24
+/** The maximum width after a merge or a bulk build. Leaves room for inserts. */
+export const targetWidth = 24
 
 /** @category constructors */
 export const leaf = <K, V>(
@@ -67,7 +70,7 @@ export const owned = <K, V>(node: Node<K, V>, edit: Edit): Node<K, V> => {
 export const width = (node: Node<any, any>): number =>
   node.children === undefined ? node.keys.length : node.children.length
 
-/** Where `key` stands; if it does not, the complement (`~`) of where it would. */
+/** Binary search. Returns the position of `key`, or the complement (`~`) of its insertion point. */
 export const find = <K>(
   keys: ReadonlyArray<K>,
   key: K,
@@ -85,7 +88,7 @@ export const find = <K>(
   return ~low
 }
 
-/** Which child of an inner node with these keys has the entry of `key`, if there is one. */
+/** Returns the position of the child whose range contains `key`. */
 export const childAt = <K>(
   keys: ReadonlyArray<K>,
   key: K,
@@ -95,20 +98,20 @@ export const childAt = <K>(
   return at < 0 ? ~at : at + 1
 }
 
-/** As `splice`, which makes an array for what it takes out. */
+/** Inserts one item. Avoids `splice`, which allocates a result array. */
 export const insert = <A>(items: Array<A>, at: number, item: A): void => {
   for (let to = items.length; to > at; to -= 1) items[to] = items[to - 1] as A
   items[at] = item
 }
 
-/** Takes out one item. Here too `splice` would make an array for it. */
+/** Removes one item. Avoids `splice`, which allocates a result array. */
 export const remove = <A>(items: Array<A>, at: number): void => {
   const last = items.length - 1
   for (let to = at; to < last; to += 1) items[to] = items[to + 1] as A
   items.pop()
 }
 
-/** Moves what stands at `cut` and after it, in the child at `at`, to a new child behind it. */
+/** Splits the child at `at`: its contents from `cut` on move to a new right sibling. */
 export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: Edit): void => {
   const child = parent.children[at]!
   const keys = child.keys.splice(cut)
@@ -116,14 +119,14 @@ export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: 
     child.children === undefined
       ? leaf(edit, keys, child.values.splice(cut))
       : inner(edit, keys, child.children.splice(cut))
-  // Between the parts of an inner node is a key that neither of them needs.
+  // When an inner node splits, the separator between the halves moves up to the parent.
   const between = child.children === undefined ? (keys[0] as K) : child.keys.pop()!
   insert(parent.keys, at, between)
   insert(parent.children, at + 1, right)
 }
 
-/** Gives the child at `at`, which has too little, a part of a neighbour or all of it. */
-export const refill = <K, V>(parent: Inner<K, V>, at: number, edit: Edit): void => {
+/** Merges the underfull child at `at` with a sibling, and splits the result if it is too wide. */
+export const rebalance = <K, V>(parent: Inner<K, V>, at: number, edit: Edit): void => {
   const left = at > 0 ? at - 1 : at
   const joined = join(
     parent.children[left]!,
@@ -134,7 +137,7 @@ export const refill = <K, V>(parent: Inner<K, V>, at: number, edit: Edit): void 
   remove(parent.keys, left)
   parent.children.splice(left, 2, joined)
   const total = width(joined)
-  if (total > comfortable) split(parent, left, total >>> 1, edit)
+  if (total > targetWidth) split(parent, left, total >>> 1, edit)
 }
 
 const join = <K, V>(left: Node<K, V>, between: K, right: Node<K, V>, edit: Edit): Node<K, V> =>

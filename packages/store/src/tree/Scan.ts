@@ -1,14 +1,14 @@
 /**
  * Walks the entries of a tree in order, from either end, within a range.
  *
- * A range is a function of the key, so that a part of a compound key or a prefix is a range too.
- * It is asked a few times for each leaf, not for each entry.
+ * A range is a function of the key, so it can describe a prefix or a part of a compound key. The scan calls
+ * it a few times per leaf, not once per entry.
  */
 import type { Inner, Leaf, Node } from "./Node.ts"
 
 /**
- * Below 0 for keys before the range, 0 inside, above 0 after it; it never goes down as keys go up.
- * It may be asked about keys that were removed.
+ * Returns a negative number for keys before the range, 0 inside it and a positive number after it. Must be
+ * monotonic, and may be called with the keys of removed entries.
  *
  * @category models
  */
@@ -22,20 +22,20 @@ export interface ScanOptions<K> {
   readonly reverse?: boolean | undefined
 }
 
-/** Stands before the first entry until `next` is called. @category models */
+/** An iterator. Call `next` before reading the first entry. @category models */
 export class Scan<K, V> {
-  /** Of the entry that the last `next` came to. */
+  /** The key of the current entry. */
   key!: K
-  /** Of the entry that the last `next` came to. */
+  /** The value of the current entry. */
   value!: V
 
   private readonly within: Within<K> | undefined
   private readonly reverse: boolean
   /** From the root to the leaf, and which child was taken at each of them. */
   private readonly path: Array<Inner<K, V>> = []
-  private readonly places: Array<number> = []
+  private readonly childIndexes: Array<number> = []
   private leaf: Leaf<K, V> | undefined
-  /** What of the leaf is within the range and still to come: up to `end`, or down to it. */
+  /** The remaining entries of the leaf are between `at` and `end`. In reverse, `at` counts down. */
   private at = 0
   private end = 0
   /** The range ends in this leaf. */
@@ -44,12 +44,12 @@ export class Scan<K, V> {
   constructor(root: Node<K, V> | undefined, { reverse, within }: ScanOptions<K>) {
     this.within = within
     this.reverse = reverse === true
-    if (root !== undefined) this.enter(root, true)
+    if (root !== undefined) this.descend(root, true)
   }
 
-  /** Moves to the next entry; false if there is none, then `key` and `value` stay. */
+  /** Moves to the next entry. At the end, returns false and leaves `key` and `value` unchanged. */
   next(): boolean {
-    if (this.at === this.end && !this.turn()) return false
+    if (this.at === this.end && !this.nextLeaf()) return false
     const leaf = this.leaf!
     const at = this.reverse ? --this.at : this.at++
     this.key = leaf.keys[at] as K
@@ -57,39 +57,40 @@ export class Scan<K, V> {
     return true
   }
 
-  /** Goes to the next leaf; false if nothing of the range is there. */
-  private turn(): boolean {
+  /** Moves to the next leaf. Returns false if the range has no more entries. */
+  private nextLeaf(): boolean {
     if (this.last) return false
     for (let level = this.path.length - 1; level >= 0; level -= 1) {
       const { children } = this.path[level]!
-      const place = this.places[level]! + (this.reverse ? -1 : 1)
-      if (place >= 0 && place < children.length) {
+      const childIndex = this.childIndexes[level]! + (this.reverse ? -1 : 1)
+      if (childIndex >= 0 && childIndex < children.length) {
         this.path.length = level + 1
-        this.places[level] = place
-        this.enter(children[place]!, false)
+        this.childIndexes[level] = childIndex
+        this.descend(children[childIndex]!, false)
         return this.at !== this.end
       }
     }
     return false
   }
 
-  /** Goes down to a leaf: to the one where the range begins, or (not at the start) the nearest. */
-  private enter(from: Node<K, V>, start: boolean): void {
+  /** Descends to the leaf where the range begins if `start` is true, otherwise to the nearest leaf. */
+  private descend(from: Node<K, V>, start: boolean): void {
     const { reverse, within } = this
     let node = from
     while (node.children !== undefined) {
       const edge = reverse ? node.children.length - 1 : 0
-      const place = start && within !== undefined ? firstWhere(node.keys, within, reverse) : edge
+      const childIndex =
+        start && within !== undefined ? firstWhere(node.keys, within, reverse) : edge
       this.path.push(node)
-      this.places[this.path.length - 1] = place
-      node = node.children[place]!
+      this.childIndexes[this.path.length - 1] = childIndex
+      node = node.children[childIndex]!
     }
     this.leaf = node
     const { keys } = node
     let low = 0
     let high = keys.length
     if (within !== undefined) {
-      // Where it comes from can only be an edge of the range in the first leaf.
+      // Only the first leaf can contain the start of the range, so later leaves check only its end.
       if ((start || reverse) && within(keys[0] as K) < 0) low = firstWhere(keys, within, false)
       if ((start || !reverse) && within(keys[high - 1] as K) > 0)
         high = firstWhere(keys, within, true)
@@ -100,7 +101,7 @@ export class Scan<K, V> {
   }
 }
 
-/** The first place whose key is inside the range or after it; or only after it. */
+/** The position of the first key that is not before the range or, with `after`, that is past the range. */
 const firstWhere = <K>(keys: ReadonlyArray<K>, within: Within<K>, after: boolean): number => {
   let low = 0
   let high = keys.length

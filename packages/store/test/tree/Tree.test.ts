@@ -1,3 +1,4 @@
+/** Tests the persistent B+tree, with sorted-btree as a reference. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import SortedBTree from "sorted-btree"
@@ -5,7 +6,7 @@ import { comfortable } from "../../src/tree/Node.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { assertSound, leafWidths } from "./sound.ts"
 
-/** `RUNS=2000` looks further, at other inputs each time. */
+/** Set `RUNS=2000` for more runs, with fresh inputs each time. */
 const runs =
   process.env["RUNS"] === undefined
     ? { numRuns: 200, seed: 1 }
@@ -47,7 +48,7 @@ describe("against sorted-btree", () => {
     )
   })
 
-  it("[ST11] a scan gives what lies within its range, from either end", () => {
+  it("[ST11] a scan returns the entries in its range, in both directions", () => {
     fc.assert(
       fc.property(
         start,
@@ -56,7 +57,7 @@ describe("against sorted-btree", () => {
         (size, steps, ranges) => {
           let tree = filled(size)
           const edit = Tree.makeEdit()
-          // Removing leaves keys between nodes that stand for no entry any more.
+          // Removals leave separator keys that no longer have an entry.
           for (const { from, length, stride } of steps)
             for (let count = 0; count < length; count += 1)
               tree = Tree.remove(tree, from + count * stride, edit)
@@ -117,7 +118,7 @@ describe("filling and emptying", () => {
     assert.strictEqual(Tree.get(tree, { of: 1 }), "1")
   })
 
-  it("[ST3] removing what is not there gives the same tree, and changes nothing", () => {
+  it("[ST3] removing a missing key returns the same tree", () => {
     const tree = filled(700)
     for (const key of [-1, 1, 701, 5000]) {
       assert.strictEqual(Tree.remove(tree, key, Tree.makeEdit()), tree)
@@ -132,7 +133,7 @@ describe("filling and emptying", () => {
   })
 })
 
-describe("building at once", () => {
+describe("bulk loading", () => {
   it("gives a sound tree of every size", () => {
     for (let size = 0; size < 1500; size += size < 700 ? 1 : 17) {
       const tree = filled(size)
@@ -142,7 +143,7 @@ describe("building at once", () => {
     }
   })
 
-  it("keys that do not go up are a bug", () => {
+  it("unsorted keys violate an invariant", () => {
     for (const keys of [
       [2, 1],
       [1, 1]
@@ -153,13 +154,13 @@ describe("building at once", () => {
             byNumber,
             keys.map((key) => [key, key] as const)
           ),
-        "the keys go up"
+        "keys must be strictly ascending"
       )
   })
 })
 
 describe("scanning", () => {
-  it("[ST3] a scan goes on over its tree while newer ones are made of it", () => {
+  it("[ST3] a scan is unaffected by writes to later versions of its tree", () => {
     const tree = filled(2000)
     const expected = plain(tree)
     const entry = Tree.scan(tree)
@@ -194,7 +195,7 @@ describe("scanning", () => {
     }
   })
 
-  it("asks about the range a few times a leaf, not for each entry", () => {
+  it("calls the range function a few times per leaf, not once per entry", () => {
     let asked = 0
     const within = (key: number) => {
       asked += 1
@@ -207,7 +208,7 @@ describe("scanning", () => {
     assert.isBelow(asked, 2 * Math.ceil(10_000 / comfortable))
   })
 
-  it("asks nothing more when it has come to the end of its range", () => {
+  it("stops calling the range function at the end of the range", () => {
     for (const reverse of [false, true]) {
       let asked = 0
       const within = (key: number) => {
@@ -241,7 +242,7 @@ const filled = (size: number) =>
 const span = 1500
 const start = fc.oneof(fc.constant(0), fc.nat({ max: 30 }), fc.nat({ max: span }))
 
-/** A run of keys that is set or removed, one after the other: nodes fill up, divide, empty, join. */
+/** A run of consecutive keys to set or remove, which makes nodes split and merge. */
 const step = fc.record({
   keep: fc.boolean(),
   newEdit: fc.boolean(),

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { max, min, width, type Node } from "../../src/tree/Node.ts"
 import type { Tree } from "../../src/tree/Tree.ts"
 
-/** What holds of every tree: keys in order, all leaves equally deep, no node too full or too empty. */
+/** Asserts the tree invariants: sorted keys, leaves at equal depth, and node widths within limits. */
 export const assertSound = <K, V>({ compare, root, size }: Tree<K, V>): void => {
   // One assertion for each rule broken, not for each key: trees are checked often.
   const broken = new Set<string>()
