@@ -1,6 +1,6 @@
 /**
- * The changes of an update, gathered by their paths into a tree: so what they have in common is
- * copied once, and two that would get in each other's way are found.
+ * Arranges the changes of an update in a tree by path. The tree reveals conflicting paths, and lets the
+ * update copy each shared parent object only once.
  */
 import type { UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -18,35 +18,35 @@ export type Change =
   | { readonly _tag: "Unset" }
   | { readonly _tag: "Inc"; readonly by: number }
 
-/** By the names of fields, or the numbers of elements. @category models */
+/** The changes below one object or array, by field name or array index. @category models */
 export interface Branch {
   readonly _tag: "Branch"
   readonly below: Map<string, Branch | Change>
 }
 
-/** What `op` asks for with `set`, `unset` and `inc`. @category constructors */
+/** Validates the `set`, `unset` and `inc` of `op`, and builds their tree. @category constructors */
 export const of = (op: typeof UpdateDocument.Type): Work.Work<Branch | OperationRefused> =>
-  Work.reduce(asked(op), branch(), gather)
+  Work.reduce(requested(op), branch(), gather)
 
-const gather = (root: Branch | OperationRefused, { change, from, path }: Asked) => {
+const gather = (root: Branch | OperationRefused, { change, from, path }: Requested) => {
   if (root._tag !== "Branch") return root
   Work.spend(pathCost * path.length)
   const issue = change._tag === "Issue" ? change : add(root, path, change)
   return issue === undefined ? root : refused(from, path, issue)
 }
 
-/** Of a character of a path: every second one may begin a branch. */
+/** The `Work` cost per character of a path. At worst, every second character creates a branch. */
 const pathCost = 16
 
-interface Asked {
+interface Requested {
   readonly from: "set" | "unset" | "inc"
   readonly path: string
   readonly change: Change | Issue.Issue
 }
 
-/** In the order of paths, since the order of an object's keys is not data. */
-const asked = ({ inc = none, set = none, unset = [] }: typeof UpdateDocument.Type) => {
-  const all: Array<Asked> = []
+/** Lists the requested changes. Sorts the paths, because key order must not affect the result. */
+const requested = ({ inc = none, set = none, unset = [] }: typeof UpdateDocument.Type) => {
+  const all: Array<Requested> = []
   for (const path of sortedNames(set))
     if (set[path] !== undefined) all.push({ from: "set", path, change: setTo(set[path]) })
   for (const path of unset) all.push({ from: "unset", path, change: { _tag: "Unset" } })

@@ -1,14 +1,14 @@
 /**
  * Changes a document: all of it, or the fields under dotted paths.
  *
- * - What is missing on the way to a path is made, as objects.
- * - A number takes that element of an array; the number after the last one adds an element.
- * - A path that leads through any other value, or through an array by a name, is refused.
- * - `unset` takes away fields, not elements, and finds nothing to do where there is none.
- * - `inc` takes what is missing for 0.
+ * - Missing parents of a path are created as objects.
+ * - A numeric segment selects an array element. An index equal to the length appends an element.
+ * - A path through a scalar, or through an array by field name, is refused.
+ * - `unset` removes fields but not array elements, and ignores missing fields.
+ * - `inc` treats a missing field as 0.
  *
- * The result is in normal form if the document was, and shares with it what no path leads through.
- * Whether it may be stored (its size, its depth) is for whoever stores it to see.
+ * The result is normalized if the input was, and shares the unchanged parts with it. `Collections.store`
+ * checks its size and depth later.
  */
 import type { UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -25,13 +25,13 @@ export interface Updated {
   readonly document: Document
 }
 
-/** `document` as `op` wants it, `op` having passed `Checked.check`. @category combinators */
+/** Returns the updated document. `op` must have passed `Validate.check`. @category combinators */
 export const update = (
   document: Document,
   op: typeof UpdateDocument.Type
 ): Updated | OperationRefused => Work.finish(updateInSteps(document, op))
 
-/** As `update`, with pauses. @category combinators */
+/** Like `update`, with pauses. @category combinators */
 export const updateInSteps = (
   document: Document,
   op: typeof UpdateDocument.Type
@@ -56,7 +56,7 @@ const changeDocument = (
 }
 
 interface Run {
-  /** Once there is one, what comes out is not looked at. */
+  /** The first error. Once it is set, return values are ignored. */
   issue: Issue.Issue | undefined
 }
 
@@ -64,7 +64,7 @@ const refuse = (run: Run, issue: string): undefined => {
   run.issue = Issue.make(issue)
 }
 
-/** What becomes of `value`; undefined stands for what is missing, before and after. */
+/** Returns the changed `value`. In both input and result, undefined means a missing field. */
 const change = (
   run: Run,
   value: Value | undefined,
@@ -95,7 +95,7 @@ const changeBelow = (
 ): Value | undefined => {
   if (value === undefined) {
     const made = changeFields(run, {}, branch)
-    // With nothing but `unset` below it, it stays missing.
+    // If all changes below are `unset`, do not create the object.
     return Object.keys(made).length === 0 ? undefined : made
   }
   if (Array.isArray(value)) return changeElements(run, value, branch)
@@ -116,7 +116,7 @@ const changeFields = (run: Run, fields: Fields, { below }: Changes.Branch): Fiel
     if (value !== undefined) out[name] = value
     else if (Object.hasOwn(fields, name)) (gone ??= new Set()).add(name)
   }
-  // Not by `delete`, which would leave a slower object behind.
+  // Avoid `delete`, which switches the object to V8's slower dictionary mode.
   return gone === undefined
     ? out
     : Object.fromEntries(Object.entries(out).filter(([name]) => !gone.has(name)))
@@ -128,7 +128,7 @@ const changeElements = (
   { below }: Changes.Branch
 ): ReadonlyArray<Value> => {
   const out = [...items]
-  // By number, so that elements which are added come one after the other.
+  // Apply in index order, so that several appends leave no gap.
   const steps = [...below].map(([name, by]) => ({ name, at: elementOf(name), by }))
   for (const { at, by, name } of steps.toSorted((a, b) => a.at - b.at)) {
     const value =
@@ -146,7 +146,7 @@ const changeElements = (
   return out
 }
 
-/** The number that `name` writes, as no other text would; else -1. */
+/** Parses an array index. Returns -1 unless `name` is a non-negative integer in canonical form. */
 const elementOf = (name: string): number => {
   const at = Number(name)
   return Number.isInteger(at) && at >= 0 && String(at) === name ? at : -1

@@ -1,3 +1,4 @@
+/** Tests `set`, `unset` and `inc` with examples and a reference model. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import type { UpdateDocument } from "../../src/command/Command.ts"
@@ -48,7 +49,7 @@ const asked = fc.record(
 const turned = (all: Fields = {}) => Object.fromEntries(Object.entries(all).toReversed())
 
 describe("an update", () => {
-  it("[ST1] does what one path after the other would do, or refuses", () => {
+  it("[ST1] equals applying each path in turn, or is refused", () => {
     const seen = { Updated: 0, InvalidDocument: 0, InvalidCommand: 0 }
     fc.assert(
       fc.property(fields, asked, (before, changes) => {
@@ -79,7 +80,7 @@ describe("an update", () => {
     )
   })
 
-  it("[ST3] shares what it does not change, and nothing of the command", () => {
+  it("[ST3] shares unchanged values with the document, and none with the command", () => {
     const before = { _id: "i", kept: { a: [1] }, changed: { kept: [1], n: 1 } }
     const given = { bytes: new Uint8Array([1]), list: [1] }
     const after = update(before, op({ inc: { "changed.n": 1 }, set: { given } }))
@@ -92,7 +93,7 @@ describe("an update", () => {
     assert.deepStrictEqual(before.changed, { kept: [1], n: 1 })
   })
 
-  it("[ST1] of very many paths takes a time in proportion to them", () => {
+  it("[ST1] takes time linear in the number of paths", () => {
     const paths = Array.from({ length: 30_000 }, (_, at) => `a.b${at}.c`)
     const set = Object.fromEntries(paths.map((each) => [each, 1]))
     assert.strictEqual(Object.keys((run({}, { set }) as Fields)["a"]!).length, 30_000)
@@ -195,7 +196,7 @@ describe("set, unset and inc", () => {
       "a sum that is too large for a number"
     ]
   ]
-  it.each(refusals)("[ST2] %s is refused, with its place", (_, before, changes, place, issue) => {
+  it.each(refusals)("[ST2] %s is refused, with its path", (_, before, changes, place, issue) => {
     assert.deepStrictEqual(run(before, changes), ["InvalidDocument", place, issue])
   })
 
@@ -233,7 +234,7 @@ describe("set, unset and inc", () => {
   })
 })
 
-/** What is changed in place throws. */
+/** Freezes the value, so that mutating it throws. */
 const frozen = <A>(of: A): A => {
   if (typeof of !== "object" || of === null) return of
   for (const member of Object.values(of)) frozen(member)

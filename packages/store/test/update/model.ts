@@ -1,4 +1,4 @@
-/** Updates by the obvious means: one path after the other, on a copy that is changed in place. */
+/** A reference implementation of updates: applies each path in turn to a mutable copy. */
 import type { UpdateDocument } from "../../src/command/Command.ts"
 import { isDate } from "../../src/value/Compare.ts"
 import type { Document } from "../../src/value/Value.ts"
