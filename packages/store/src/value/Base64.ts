@@ -1,4 +1,4 @@
-/** Bytes as text, by the standard alphabet with padding. One text for each sequence of bytes. */
+/** Strict base64 with the standard alphabet and padding: each byte sequence has exactly one encoding. */
 
 const alphabet = new TextEncoder().encode(
   "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
@@ -6,7 +6,7 @@ const alphabet = new TextEncoder().encode(
 const padding = 0x3d
 const ascii = new TextDecoder()
 
-/** What each code unit below 128 stands for; 64: nothing. */
+/** The digit value of each ASCII character, or 64 if it is not in the alphabet. */
 const digits = new Uint8Array(128).fill(64)
 alphabet.forEach((unit, digit) => {
   digits[unit] = digit
@@ -26,7 +26,7 @@ export const encode = (bytes: Uint8Array): string => {
   return ascii.decode(out)
 }
 
-/** Nothing, unless `text` is exactly what `encode` gives for some bytes. @category decoding */
+/** Returns undefined unless `text` is exactly what `encode` produces for some bytes. @category decoding */
 export const decode = (text: string): Uint8Array | undefined => {
   if (text.length % 4 !== 0) return undefined
   const padded = text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0
@@ -42,7 +42,7 @@ export const decode = (text: string): Uint8Array | undefined => {
     out[to] = held >>> (6 - 2 * (at % 4))
     to += 1
   }
-  // The bits that no byte takes are zero, else two texts would stand for the same bytes.
+  // The unused bits must be zero. Otherwise two strings would decode to the same bytes.
   const unused = padded === 2 ? 0xf : padded === 1 ? 0x3 : 0
   return (held & unused) === 0 ? out : undefined
 }

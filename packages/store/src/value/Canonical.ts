@@ -1,13 +1,12 @@
 /**
- * The one text of a value: names in order, nothing that another node would read differently.
+ * Validates a value and serializes it as canonical JSON, which is identical on every node.
  *
- * Key order is not data, so two objects that differ in it have the same text. What JSON or UTF-8
- * would change on the way (half of a surrogate pair, an infinity, `undefined` in an array) is an
- * issue instead. A date is `{"$date":ms}` and bytes are `{"$bytes":"base64"}`, which no other value
- * has as its text, since a document's names do not begin with `$`.
+ * Keys are sorted. Values that JSON or UTF-8 would alter (a lone surrogate, an infinity, `undefined` in an
+ * array) are reported as an `Issue`. A date is `{"$date":ms}` and bytes are `{"$bytes":"base64"}`. These
+ * forms are unambiguous, because a document's field names cannot begin with `$`.
  *
- * It runs for every document on every node, so it is one pass over the value, and what is wanted
- * there, size and fingerprint, comes without the text itself.
+ * This code runs for every document on every node. It makes a single pass, and `measure` computes size and
+ * fingerprint without building the string.
  */
 import { depthMax } from "../command/Limits.ts"
 import * as Work from "../Work.ts"
@@ -26,7 +25,7 @@ export interface Canonical {
   readonly bytes: number
 }
 
-/** Of a canonical text: its size in UTF-8, and `Fingerprint.of` it. @category models */
+/** The UTF-8 size and the fingerprint of a value's canonical JSON. @category models */
 export interface Measured {
   readonly _tag: "Measured"
   readonly bytes: number
@@ -34,21 +33,24 @@ export interface Measured {
 }
 
 /**
- * The text of a document, or of a value in one. A member that is `undefined` is left out, as JSON
- * does; -0 is written as 0.
+ * Serializes a document or a value in one. Omits `undefined` fields, as JSON does, and writes -0 as 0.
  *
  * @category constructors
  */
 export const of = (value: unknown): Canonical | Issue.Issue => run(value, false)
 
 /**
- * The text of a filter: its names may have dots and begin with `$`.
+ * Serializes a filter, whose field names may contain dots and begin with `$`.
  *
  * @category constructors
  */
 export const ofFilter = (value: unknown): Canonical | Issue.Issue => run(value, true)
 
-/** What there is to know of the text that `of` gives, several times faster. @category constructors */
+/**
+ * Like `of`, but returns only the size and fingerprint, and is several times faster.
+ *
+ * @category constructors
+ */
 export const measure = (value: unknown): Measured | Issue.Issue => {
   TextBuffer.clear(out)
   const issue = write(value, 1, false)
@@ -68,7 +70,7 @@ const run = (value: unknown, filter: boolean): Canonical | Issue.Issue => {
 
 const out = TextBuffer.make()
 
-/** An issue's path leads from `value` down. */
+/** Appends `value` to `out`. The path of a returned issue is relative to `value`. */
 const write = (value: unknown, depth: number, filter: boolean): Issue.Issue | undefined => {
   switch (typeof value) {
     case "string":
@@ -159,7 +161,7 @@ const nameIssue = (name: string, filter: boolean): Issue.Issue | undefined => {
   if (name === "") return Issue.make("a field name that is empty")
   if (name === "__proto__") return Issue.make("a field named __proto__")
   if (filter)
-    // Else this object and the date or the bytes that it looks like would be one filter.
+    // Otherwise this object would serialize like a date or bytes, and two filters would be confused.
     return name === "$date" || name === "$bytes" ? Issue.make("an unknown operator") : undefined
   if (name.charCodeAt(0) === 0x24) return Issue.make("a field name that begins with $")
   return name.includes(".") ? Issue.make("a field name with a dot") : undefined

@@ -1,9 +1,9 @@
 /**
  * The order of values, the same in filters, indexes and sorts.
  *
- * By type first: null and missing < number < string < object < array < bytes < boolean < date.
- * Then the natural order inside the type; strings by UTF-16 code unit. The order of an object's
- * keys is not data: its fields are compared in the order of their names.
+ * Values sort by type first: null and missing < number < string < object < array < bytes < boolean < date.
+ * Within a type the natural order applies, and strings sort by UTF-16 code unit. Objects are compared field
+ * by field in name order, so their key order is irrelevant.
  */
 import type { Fields, Value } from "./Value.ts"
 
@@ -23,7 +23,11 @@ export const isDate = (value: unknown): value is Date =>
   // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
   value instanceof Date
 
-/** The value of that time. Every `Date` in the store is made here. @category constructors */
+/**
+ * Creates a `Date`. This is the only place in the store that calls the constructor.
+ *
+ * @category constructors
+ */
 // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
 export const date = (ms: number): Date => new Date(ms)
 
@@ -38,13 +42,13 @@ export const isFields = (value: unknown): value is Fields =>
 /** @category getters */
 export const typeName = (value: Value | undefined): TypeName => typeNames[rank(value)]!
 
-/** An object of no class, as JSON gives it. @category predicates */
+/** Whether `value` is a plain object rather than a class instance. @category predicates */
 export const isPlain = (value: object): value is Fields => {
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype === Object.prototype || prototype === null
 }
 
-/** Where the type of `value` stands among the types. Missing counts as null. @category getters */
+/** The position of the value's type in the sort order. A missing value counts as null. @category getters */
 export const rank = (value: Value | undefined): number => {
   switch (typeof value) {
     case "number":
@@ -103,7 +107,7 @@ export const equals = (a: Value | undefined, b: Value | undefined): boolean => {
 /** The names of an object's fields in canonical order, by UTF-16 code unit. @category getters */
 export const sortedNames = (fields: object): Array<string> => {
   const names = Object.keys(fields)
-  // Most objects come in order, or nearly: nothing to do, where `sort` would copy and call back.
+  // Insertion sort: most objects are sorted or nearly so, and then it is cheaper than `toSorted`.
   for (let at = 1; at < names.length; at += 1) {
     const name = names[at]!
     if (names[at - 1]! <= name) continue
@@ -115,7 +119,7 @@ export const sortedNames = (fields: object): Array<string> => {
   return names
 }
 
-/** Insertion is quadratic: above this, the general sort. */
+/** Insertion sort is quadratic, so objects with more fields use `toSorted`. */
 const insertionMax = 24
 
 /** The types, in their order. */
@@ -130,7 +134,7 @@ export const typeNames: ReadonlyArray<TypeName> = [
   "date"
 ]
 
-// Two functions, since one that met both types would compare either more slowly.
+// Two functions, so that each stays monomorphic and fast.
 const byNumber = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
 const byText = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1)
 

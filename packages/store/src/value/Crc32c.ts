@@ -1,7 +1,8 @@
 /**
- * CRC-32C (Castagnoli), reflected: finds every damage of up to 32 bits in a row.
+ * CRC-32C (Castagnoli), reflected. Detects every burst error of up to 32 bits.
  *
- * Eight bytes a step (Kounavis and Berry, "slicing-by-8"), since every byte that is stored comes by here.
+ * Processes eight bytes per step (Kounavis and Berry, "slicing-by-8"), since every stored byte is
+ * checksummed.
  */
 
 /** The remainder of each byte. */
@@ -11,7 +12,7 @@ const table0 = Int32Array.from({ length: 256 }, (_, byte) => {
   return rest
 })
 
-/** As `table`, with one more zero byte behind. */
+/** Derives the table for the same byte followed by one more zero byte. */
 const shifted = (table: Int32Array): Int32Array =>
   table.map((rest) => table0[rest & 0xff]! ^ (rest >>> 8))
 
@@ -27,15 +28,15 @@ const table7 = shifted(table6)
 const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 /**
- * `before`: the checksum of what stands before `bytes`, so that `of(b, of(a))` is that of both. A random
- * one salts it: nobody who does not know it can make bytes that fit.
+ * Computes the checksum. `before` is the checksum of the preceding bytes, so `of(b, of(a))` covers both. A
+ * random `before` acts as a salt: a matching checksum cannot be computed without it.
  *
  * @category constructors
  */
 export const of = (bytes: Uint8Array, before = 0): number => {
   const { buffer, byteOffset, length } = bytes
   if (!isLittleEndian || length < 8) return ~byByte(bytes, 0, length, ~before) >>> 0
-  // Words begin at every fourth byte of the memory.
+  // An `Int32Array` must be aligned to four bytes.
   const start = -byteOffset & 3
   const count = ((length - start) >>> 3) * 2
   const words = new Int32Array(buffer, byteOffset + start, count)

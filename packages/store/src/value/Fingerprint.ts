@@ -1,8 +1,8 @@
 /**
- * 52-bit fingerprints of texts, and sums of them that do not depend on order.
+ * Computes 52-bit hashes of strings, and order-independent sums of these hashes.
  *
- * They find divergence and misuse, by accident or by a bug. They are no protection against someone
- * who looks for a collision. 52 bits, because a sum of two is then still an exact number.
+ * They detect accidental divergence and misuse, but do not resist deliberate collisions. With 52 bits, the
+ * sum of two hashes is still a safe integer.
  */
 
 const modulus = 2 ** 52
@@ -26,7 +26,7 @@ export const of = (text: string): number => {
   return finish(low, high, last, text.length)
 }
 
-/** `of` the text whose code units are the first `length` of `units`. @category constructors */
+/** Like `of`, for a string given as the first `length` code units of `units`. @category constructors */
 export const ofUnits = (units: Uint16Array, length: number): number => {
   let low = lowStart
   let high = highStart
@@ -42,7 +42,7 @@ export const ofUnits = (units: Uint16Array, length: number): number => {
 /** @category combinators */
 export const add = (sum: number, fingerprint: number): number => wrapped(sum + fingerprint)
 
-/** Takes back an `add`. @category combinators */
+/** Reverses an `add`. @category combinators */
 export const subtract = (sum: number, fingerprint: number): number =>
   wrapped(sum - fingerprint + modulus)
 

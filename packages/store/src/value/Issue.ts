@@ -1,8 +1,7 @@
 /**
- * What is wrong with a value, and where: `address.lines[2]`.
+ * A validation error, with the path of the invalid value, such as `address.lines[2]`.
  *
- * An issue becomes part of a remembered result, so it is short and well-formed whatever the names
- * in the value are.
+ * An issue can become part of a stored result, so its field names are truncated and made well-formed.
  */
 import { toWellFormed } from "./Text.ts"
 
@@ -16,16 +15,19 @@ export interface Issue {
 /** @category constructors */
 export const make = (issue: string, path = ""): Issue => ({ _tag: "Issue", path, issue })
 
-/** The issue of a field's value, seen from its object. @category combinators */
+/** Prefixes the issue's path with a field name. @category combinators */
 export const inField = (issue: Issue, name: string): Issue =>
-  make(issue.issue, cut(join(name === "" ? '""' : cut(name, nameMax), issue.path), pathMax))
+  make(
+    issue.issue,
+    truncate(join(name === "" ? '""' : truncate(name, nameMax), issue.path), pathMax)
+  )
 
-/** The issue of an element, seen from its array. @category combinators */
+/** Prefixes the issue's path with an array index. @category combinators */
 export const inItem = (issue: Issue, at: number): Issue =>
-  make(issue.issue, cut(join(`[${at}]`, issue.path), pathMax))
+  make(issue.issue, truncate(join(`[${at}]`, issue.path), pathMax))
 
-/** A name as a message shows it. @category getters */
-export const shown = (name: string): string => JSON.stringify(cut(name, nameMax))
+/** Truncates and quotes a name for an error message. @category getters */
+export const shown = (name: string): string => JSON.stringify(truncate(name, nameMax))
 
 const nameMax = 64
 const pathMax = 256
@@ -33,5 +35,5 @@ const pathMax = 256
 const join = (step: string, rest: string) =>
   rest === "" || rest.startsWith("[") ? step + rest : `${step}.${rest}`
 
-const cut = (text: string, max: number) =>
+const truncate = (text: string, max: number) =>
   toWellFormed(text.length > max ? `${text.slice(0, max)}…` : text)

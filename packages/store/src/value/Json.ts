@@ -1,9 +1,8 @@
 /**
- * Values as plain JSON, for people and for other programs: a date as `{"$date": ms}`, bytes as
- * `{"$bytes": base64}`.
+ * Converts values to and from plain JSON. A date is `{"$date": ms}`, and bytes are `{"$bytes": base64}`.
  *
- * `fromJson` takes what anyone may send. It is for documents and filters alike, so it leaves their
- * own rules (no `$` in a document's names) to `Canonical` and to the filter's parser.
+ * `fromJson` accepts untrusted input. It decodes both documents and filters, so it leaves their specific
+ * rules (such as no `$` in a document's field names) to `Canonical` and the filter parser.
  */
 import * as Base64 from "./Base64.ts"
 import { date, isDate, isPlain } from "./Compare.ts"
@@ -17,7 +16,11 @@ export interface Read {
   readonly value: Value
 }
 
-/** Levels that a value from outside may have: a document's 100, and what stands around it. @category configuration */
+/**
+ * The maximum nesting of input: 100 levels for a document, plus the command or record around it.
+ *
+ * @category configuration
+ */
 export const nestingMax = 128
 
 /** @category encoding */
@@ -31,30 +34,30 @@ export const toJson = (value: Value): unknown => {
   return out
 }
 
-/** What `toJson` gave, or what is wrong with it, and where. @category decoding */
+/** Reverses `toJson`. Returns an `Issue` for invalid input. @category decoding */
 export const fromJson = (json: unknown): Read | Issue.Issue =>
   restore(json, {
     checkTexts: true,
     bytes: (text) => (typeof text === "string" ? Base64.decode(text) : undefined),
-    bytesExpected: 'bytes are {"$bytes": base64}, with padding, and nothing beside it',
+    bytesExpected: 'bytes are {"$bytes": base64}, with padding, and no other field',
     inPlace: false,
     pairs: false
   })
 
-/** How JSON is read back: the two forms of it differ in where the bytes are. @category models */
+/** The decoding options in which plain JSON and `Packed` differ. @category models */
 export interface Form {
-  /** False when the texts are known to be well-formed. */
+  /** False if the strings are known to contain no lone surrogates. */
   readonly checkTexts: boolean
-  /** The bytes that `$bytes` stands for; nothing if it is wrong. */
+  /** Decodes the operand of `$bytes`. Returns undefined if it is invalid. */
   readonly bytes: (operand: unknown) => Uint8Array | undefined
   readonly bytesExpected: string
-  /** Whether the JSON may become the value, instead of being copied where they differ. */
+  /** Whether decoding may mutate the input instead of copying the parts that change. */
   readonly inPlace: boolean
   /** Whether an object can also be `{"$fields": [[name, value], ...]}`. */
   readonly pairs: boolean
 }
 
-/** The value of `json`. They share what is the same in both. @category decoding */
+/** Decodes parsed JSON. The result shares the unchanged parts with `json`. @category decoding */
 export const restore = (json: unknown, form: Form): Read | Issue.Issue => {
   const reader: Reader = { form, issue: undefined }
   const value = read(reader, json, 1)
@@ -63,7 +66,7 @@ export const restore = (json: unknown, form: Form): Read | Issue.Issue => {
 
 interface Reader {
   readonly form: Form
-  /** Once there is one, what `read` gives is not looked at. */
+  /** The first error. Once it is set, the return value of `read` is ignored. */
   issue: Issue.Issue | undefined
 }
 
@@ -137,7 +140,7 @@ const readMember = (reader: Reader, name: string, member: unknown, depth: number
 const isTag = ({ form }: Reader, name: string) =>
   name === "$date" || name === "$bytes" || (form.pairs && name === "$fields")
 
-/** What a value that JSON lacks stands in: an object with that one field. */
+/** Decodes a `$date`, `$bytes` or `$fields` wrapper, which must have no other field. */
 const readTagged = (
   reader: Reader,
   fields: Fields,
@@ -148,7 +151,7 @@ const readTagged = (
   if (Object.hasOwn(fields, "$date")) {
     const ms = fields["$date"]
     if (alone && isTime(ms)) return date(ms)
-    return refuse(reader, 'a date is {"$date": ms}, in whole milliseconds, and nothing beside it')
+    return refuse(reader, 'a date is {"$date": ms}, in whole milliseconds, and no other field')
   }
   if (Object.hasOwn(fields, "$bytes")) {
     const bytes = alone ? reader.form.bytes(fields["$bytes"]) : undefined
@@ -172,7 +175,7 @@ const readPairs = (reader: Reader, pairs: ReadonlyArray<Value>, depth: number): 
   return out
 }
 
-const pairsExpected = "fields in pairs are a list of names with values, and nothing beside it"
+const pairsExpected = "fields in pairs are a list of names with values, and no other field"
 
 /** The furthest from 1970 that a date can be. */
 const dateMaxMs = 8.64e15

@@ -1,8 +1,8 @@
-/** Names a place in the log, and the time that the log gave to an entry. */
+/** Defines the branded types for the index and the timestamp of a log entry. */
 import * as Schema from "effect/Schema"
 
 /**
- * The place of an entry. The first entry has 1; 0 stands before it.
+ * The position of an entry in the log, starting at 1. Index 0 means before the first entry.
  *
  * @category models
  * @since 0.1.0
@@ -13,7 +13,7 @@ export const LogIndex = Schema.Natural.pipe(Schema.brand("LogIndex"))
 export type LogIndex = typeof LogIndex.Type
 
 /**
- * Milliseconds since 1970, given by the log. It never goes back.
+ * Milliseconds since 1970, assigned by the log. Never decreases.
  *
  * @category models
  * @since 0.1.0
@@ -26,5 +26,5 @@ export type LogTime = typeof LogTime.Type
 /** Before the first entry: nothing is applied yet. */
 export const start = LogIndex.make(0)
 
-/** The place after `index`. */
+/** The index after `index`. */
 export const next = (index: LogIndex): LogIndex => (index + 1) as LogIndex

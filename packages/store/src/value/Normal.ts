@@ -1,17 +1,17 @@
 /**
- * The form in which a document is kept: plain objects that share nothing mutable with whoever
- * wrote it, without members that are `undefined`, and with 0 for -0.
+ * Normalizes documents for storage: makes a deep copy that shares no mutable data with the caller, drops
+ * `undefined` fields, and replaces -0 with 0.
  */
 import { date, isDate } from "./Compare.ts"
 import type { Fields, Value } from "./Value.ts"
 
 /**
- * A copy of `fields`, in which `Canonical.of` found no issue.
+ * Returns a normalized copy of `fields`, which must have passed `Canonical.of`.
  *
  * @category constructors
  */
 export const normalize = (fields: Fields): Fields => {
-  // A spread keeps the layout of the object, which one that grows field by field does not have.
+  // A spread preserves the object's V8 layout. Adding fields one by one would not.
   const out: Record<string, Value> = { ...fields }
   const names = Object.keys(fields)
   for (let at = 0; at < names.length; at += 1) {
@@ -32,13 +32,13 @@ const defined = (fields: Fields): Fields => {
   return out
 }
 
-/** As `normalize`, for any value. @category constructors */
+/** Like `normalize`, for any value. @category constructors */
 export const normalizeValue = (value: Value): Value => {
   if (typeof value === "number") return value === 0 ? 0 : value
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map(normalizeValue)
   if (isDate(value)) return date(value.getTime())
-  // A copy by hand: a subclass's own `slice` may share its memory.
+  // Avoid `slice`: in a subclass such as `Buffer` it shares memory.
   if (value instanceof Uint8Array) return new Uint8Array(value)
   return normalize(value as Fields)
 }

@@ -1,4 +1,4 @@
-/** SHA-256 of bytes that come piece by piece. */
+/** Incremental SHA-256, for snapshots. */
 import { sha256 } from "@noble/hashes/sha2.js"
 
 export interface Sha256 {
@@ -6,5 +6,5 @@ export interface Sha256 {
   readonly digest: () => Uint8Array
 }
 
-/** In JavaScript, and so on every platform. A shell may know a faster one. */
+/** A portable JavaScript implementation. Callers of `Snapshot` can pass a faster native one. */
 export const make = (): Sha256 => sha256.create()

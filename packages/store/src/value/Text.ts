@@ -1,4 +1,4 @@
-/** Facts about texts, by hand: what a regular expression matches can change with the runtime. */
+/** Measures and validates strings. Avoids regular expressions, whose behaviour can vary between runtimes. */
 
 /** The bytes that `text`, which is well-formed, takes in UTF-8. @category getters */
 export const utf8Bytes = (text: string): number => {
@@ -7,26 +7,26 @@ export const utf8Bytes = (text: string): number => {
   return bytes
 }
 
-/** What a code unit adds to the one byte that it is counted for. @category getters */
+/** The UTF-8 size of a code unit, minus one. @category getters */
 export const extraBytes = (unit: number): number =>
-  // Each half of a surrogate pair counts for two of the pair's four.
+  // A surrogate pair takes four bytes, so each half counts as two.
   unit < 0x80 ? 0 : unit < 0x800 || isSurrogate(unit) ? 1 : 2
 
-/** Whether every surrogate of `text` has its other half. @category predicates */
-export const isWellFormed = (text: string): boolean => lone(text, 0) === text.length
+/** Whether `text` has no lone surrogates. @category predicates */
+export const isWellFormed = (text: string): boolean => findLoneSurrogate(text, 0) === text.length
 
-/** With U+FFFD for each half of a character. @category combinators */
+/** Replaces each lone surrogate with U+FFFD. @category combinators */
 export const toWellFormed = (text: string): string => {
   let out = ""
   let from = 0
-  for (let at = lone(text, 0); at < text.length; at = lone(text, from)) {
+  for (let at = findLoneSurrogate(text, 0); at < text.length; at = findLoneSurrogate(text, from)) {
     out += `${text.slice(from, at)}\ufffd`
     from = at + 1
   }
   return from === 0 ? text : out + text.slice(from)
 }
 
-/** Whether JSON writes it with an escape; `text` is well-formed. @category predicates */
+/** Whether JSON would escape any character of `text`, which must be well-formed. @category predicates */
 export const needsEscape = (text: string): boolean => {
   for (let at = 0; at < text.length; at += 1) if (isEscaped(text.charCodeAt(at))) return true
   return false
@@ -36,13 +36,17 @@ export const needsEscape = (text: string): boolean => {
 export const isEscaped = (unit: number): boolean =>
   unit < 0x20 || unit === quote || unit === backslash
 
-/** An id, a key, an owner: 1 to 128 bytes, well-formed. @category predicates */
+/**
+ * Whether `text` is a valid id, idempotency key or owner: well-formed, and 1 to 128 bytes.
+ *
+ * @category predicates
+ */
 export const isId = (text: unknown): text is string => {
   if (typeof text !== "string" || text.length === 0 || text.length > idMaxBytes) return false
   return isAscii(text) || (isWellFormed(text) && utf8Bytes(text) <= idMaxBytes)
 }
 
-/** Of a collection or an index: `[A-Za-z][A-Za-z0-9_-]{0,63}`. @category predicates */
+/** Whether `text` is a valid collection or index name: `[A-Za-z][A-Za-z0-9_-]{0,63}`. @category predicates */
 export const isName = (text: unknown): text is string => {
   if (typeof text !== "string" || text.length === 0 || text.length > nameMax) return false
   if (!isLetter(text.charCodeAt(0))) return false
@@ -65,8 +69,8 @@ const backslash = 0x5c
 const hyphen = 0x2d
 const underscore = 0x5f
 
-/** The place of the first lone surrogate at `from` or later; `text.length` if there is none. */
-const lone = (text: string, from: number): number => {
+/** The offset of the first lone surrogate at or after `from`, or `text.length` if there is none. */
+const findLoneSurrogate = (text: string, from: number): number => {
   for (let at = from; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
     if (!isSurrogate(unit)) continue

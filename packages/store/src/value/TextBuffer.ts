@@ -1,8 +1,8 @@
 /**
- * A text while it is written, as UTF-16 code units in memory that is used again and again.
+ * A reusable buffer of UTF-16 code units, into which `Canonical` writes JSON.
  *
- * A string that grows by small pieces is a tree of them, which costs more than all the rest of
- * writing a document's canonical text; and nearly always only its size and fingerprint are wanted.
+ * Concatenating small strings builds a rope, which costs more than the rest of serialization. Most callers
+ * need only the size and fingerprint, so they never create the string.
  */
 import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
 
@@ -10,7 +10,7 @@ import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
 export interface TextBuffer {
   units: Uint16Array
   length: number
-  /** Bytes of the text in UTF-8, beyond one for each unit. */
+  /** The UTF-8 size of the contents, minus `length`. */
   extra: number
 }
 
@@ -21,21 +21,21 @@ export const make = (): TextBuffer => ({
   extra: 0
 })
 
-/** Forgets the text, and the memory too if the text was unusually long. @category combinators */
+/** Empties the buffer, and releases its memory if it has grown unusually large. @category combinators */
 export const clear = (to: TextBuffer): void => {
   to.length = 0
   to.extra = 0
   if (to.units.length > keptMax) to.units = make().units
 }
 
-/** One unit below 128. @category combinators */
+/** Appends one ASCII character. @category combinators */
 export const putUnit = (to: TextBuffer, unit: number): void => {
   if (to.length === to.units.length) grow(to, 1)
   to.units[to.length] = unit
   to.length += 1
 }
 
-/** Text of units below 128. @category combinators */
+/** Appends an ASCII string. @category combinators */
 export const putAscii = (to: TextBuffer, text: string): void => {
   if (to.length + text.length > to.units.length) grow(to, text.length)
   const { length, units } = to
@@ -43,7 +43,11 @@ export const putAscii = (to: TextBuffer, text: string): void => {
   to.length = length + text.length
 }
 
-/** Text in quotes, as JSON has it. False, and anything written, if it is not well-formed. @category combinators */
+/**
+ * Appends a JSON string literal. If `text` has a lone surrogate, returns false; discard the contents then.
+ *
+ * @category combinators
+ */
 export const putQuoted = (to: TextBuffer, text: string): boolean => {
   if (to.length + text.length + 2 > to.units.length) grow(to, text.length + 2)
   const { length, units } = to
@@ -56,7 +60,7 @@ export const putQuoted = (to: TextBuffer, text: string): boolean => {
   return true
 }
 
-/** Text that JSON writes as it is, behind the quote; false if it is another one. */
+/** Copies `text` after the opening quote. Returns false unless it is ASCII that needs no escaping. */
 const putPlain = ({ length, units }: TextBuffer, text: string): boolean => {
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
@@ -66,11 +70,11 @@ const putPlain = ({ length, units }: TextBuffer, text: string): boolean => {
   return true
 }
 
-/** As `putPlain`: the runtime hands out a long text faster than its units one by one. */
+/** Like `putPlain`, for long strings, where `encodeInto` is faster than `charCodeAt`. */
 const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
   const size = text.length
   const { read, written } = utf8.encodeInto(text, bytes)
-  // Else it is not of ASCII. A part of such a text may fill `bytes` with just as many.
+  // Check both counts: a prefix of a non-ASCII string can also fill `bytes` with exactly `size` bytes.
   if (read !== size || written !== size) return false
   for (let at = 0; at < size; at += 1) {
     const unit = bytes[at]!
@@ -87,7 +91,7 @@ const bytes = new Uint8Array(16 * 1024)
 /** @category getters */
 export const textOf = ({ length, units }: TextBuffer): string => {
   let text = ""
-  // In pieces: each unit is an argument, and there is a limit to those.
+  // Convert in pieces, because the number of arguments of a call is limited.
   for (let at = 0; at < length; at += pieceUnits)
     text += textOfPiece(units.subarray(at, Math.min(at + pieceUnits, length)))
   return text

@@ -1,5 +1,5 @@
 /**
- * What a document is made of: JSON, and two kinds of value that JSON lacks.
+ * Defines the values in a document: JSON, plus dates and byte arrays.
  *
  * In memory a date is a `Date` and bytes are a `Uint8Array`, so typed code reads documents as they
  * are. In JSON text they are `{"$date": ms}` and `{"$bytes": base64}`, which no document can hold
@@ -7,8 +7,8 @@
  *
  * **Gotchas**
  *
- * Values in a database are shared by everyone who reads it. The types are readonly; a `Date` or
- * `Uint8Array` that is changed in place would change this node's copy.
+ * All readers share the stored values. The types are readonly, but mutating a `Date` or `Uint8Array` would
+ * still corrupt this node's replica.
  */
 
 /** @category models */

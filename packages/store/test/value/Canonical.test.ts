@@ -1,3 +1,4 @@
+/** Tests canonical JSON and the validation of values. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Canonical from "../../src/value/Canonical.ts"
@@ -7,7 +8,7 @@ import { normalizeValue } from "../../src/value/Normal.ts"
 import type { Value } from "../../src/value/Value.ts"
 import { disguised, isPlain, nested, runs, value } from "./values.ts"
 
-/** By the obvious means. */
+/** A simple reference implementation. */
 const slow = (of: unknown): string => {
   if (isDate(of)) return `{"$date":${of.getTime()}}`
   if (of instanceof Uint8Array) return `{"$bytes":"${Buffer.from(of).toString("base64")}"}`
@@ -34,8 +35,8 @@ const issueOf = (of: unknown) => {
   return canonical._tag === "Issue" ? [canonical.path, canonical.issue] : canonical.text
 }
 
-describe("the text", () => {
-  it("[ST6] is what sorting and JSON give, with its size and fingerprint", () => {
+describe("canonical JSON", () => {
+  it("[ST6] equals JSON with sorted keys, and has the matching size and fingerprint", () => {
     fc.assert(
       fc.property(value, (some) => {
         const text = slow(some)
@@ -68,7 +69,7 @@ describe("the text", () => {
     )
   })
 
-  it("[ST6] is right for texts longer than the memory it is written in", () => {
+  it("[ST6] is correct for strings longer than the buffer", () => {
     for (const unit of ["a", "é", "\n", "😀"]) {
       const long = { a: unit.repeat(600_000), b: [unit.repeat(500_000)], c: "d" }
       const text = slow(long)
@@ -83,7 +84,7 @@ describe("the text", () => {
     }
   })
 
-  it("[ST6] has the escapes of texts of any length, and refuses half of a character in them", () => {
+  it("[ST6] escapes strings of any length, and refuses lone surrogates", () => {
     for (const length of [10, 63, 64, 200, 20_000])
       for (const odd of ["", "\u007f", '"', "\\", "\n", "\u0000", "é", "語", "𝄞"]) {
         const some = `${"v".repeat(length - 1)}${odd}w`
@@ -92,14 +93,14 @@ describe("the text", () => {
       }
   })
 
-  it("[ST6] of many keys is in order", () => {
+  it("[ST6] sorts objects with many keys", () => {
     const names = Array.from({ length: 300 }, (_, at) => `n${(at * 7919) % 300}`)
     const many = Object.fromEntries(names.map((name) => [name, 1]))
     assert.strictEqual(textOf(many), slow(many))
   })
 })
 
-describe("what has no text", () => {
+describe("invalid values", () => {
   class Point {
     readonly x = 1
   }
@@ -145,7 +146,7 @@ describe("what has no text", () => {
     ["a date that is none", { a: date(Number.NaN) }, "a", "a date that is not a time"]
   ]
 
-  it.each(cases)("[ST6] %s is an issue, with its place", (_, of, path, issue) => {
+  it.each(cases)("[ST6] %s is an issue, with its path", (_, of, path, issue) => {
     assert.deepStrictEqual(issueOf(of), [path, issue])
   })
 
@@ -157,25 +158,25 @@ describe("what has no text", () => {
     assert.strictEqual(issueOf(nested(5000))[1], "more than 100 levels")
   })
 
-  it("[ST6] an issue names its place in few characters, whatever the names are", () => {
+  it("[ST6] an issue's path stays short for any field names", () => {
     const [path] = issueOf({ ["😀".repeat(100_000)]: { ["x".repeat(90)]: Number.NaN } })
     assert.isAtMost(path!.length, 300)
     assert.isTrue(Canonical.isWellFormed(path!))
   })
 
-  it("[ST6] an issue leaves nothing behind for the next value", () => {
+  it("[ST6] an issue does not affect the next value", () => {
     Canonical.of({ a: "b", c: Number.NaN })
     assert.strictEqual(textOf([1]), "[1]")
   })
 })
 
-describe("a filter's text", () => {
+describe("the canonical JSON of a filter", () => {
   it("[ST9] may have dots and operators as names", () => {
     assert.strictEqual(textOfFilter({ "a.b": { $gt: 1 }, $or: [] }), '{"$or":[],"a.b":{"$gt":1}}')
     assert.strictEqual(textOfFilter({ at: date(5) }), '{"at":{"$date":5}}')
   })
 
-  it("[ST9] cannot be taken for that of another filter", () => {
+  it("[ST9] differs between different filters", () => {
     assert.deepStrictEqual(textOfFilter({ at: { $date: 5 } }), ["at.$date", "an unknown operator"])
     assert.deepStrictEqual(textOfFilter({ $bytes: "" }), ["$bytes", "an unknown operator"])
     const proto = JSON.parse('{"__proto__":1}') as Value
@@ -183,7 +184,7 @@ describe("a filter's text", () => {
   })
 })
 
-it.each([16_382, 16_383, 16_384])("a text of %i units beyond ASCII keeps its form", (length) => {
+it.each([16_382, 16_383, 16_384])("a non-ASCII string of %i code units is preserved", (length) => {
   for (const unit of ["é", "€"]) {
     const text = JSON.stringify(unit.repeat(length))
     const bytes = Canonical.utf8Bytes(text)

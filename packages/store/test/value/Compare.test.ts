@@ -1,3 +1,4 @@
+/** Tests the total order of values. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Canonical from "../../src/value/Canonical.ts"
@@ -74,7 +75,7 @@ describe("the order of values", () => {
           }
   })
 
-  it("[ST1] is total: turned around it has the other sign, and it never goes in a circle", () => {
+  it("[ST1] is total: antisymmetric and transitive", () => {
     fc.assert(
       fc.property(normal, normal, normal, (a, b, c) => {
         assert.strictEqual(Math.sign(compare(a, b)), -Math.sign(compare(b, a)))
@@ -87,7 +88,7 @@ describe("the order of values", () => {
     )
   })
 
-  it("[ST6] finds equal exactly what has the same canonical text", () => {
+  it("[ST6] finds equal exactly what has the same canonical JSON", () => {
     fc.assert(
       fc.property(normal, normal, (a, b) => {
         for (const other of [b, normalizeValue(disguised(a))]) {

@@ -1,3 +1,4 @@
+/** Tests CRC-32C against its definition and published test vectors. */
 import { assert, it } from "@effect/vitest"
 import * as Crc32c from "../../src/value/Crc32c.ts"
 
@@ -21,7 +22,7 @@ it("agrees with the published values", () => {
   assert.strictEqual(Crc32c.of(new Uint8Array()), 0)
 })
 
-it("agrees with the definition at every length, and goes on from anywhere", () => {
+it("agrees with the definition at every length, and can continue from any offset", () => {
   const data = Uint8Array.from({ length: 80 }, (_, at) => Math.imul(at, 0x9e3779b1) >>> 24)
   for (let length = 0; length <= data.length; length++) {
     const all = data.subarray(0, length)

@@ -1,3 +1,4 @@
+/** Tests the normalization of documents. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { date, equals, isDate } from "../../src/value/Compare.ts"
@@ -13,7 +14,7 @@ const mutable = (of: unknown, found = new Set<unknown>()): Set<unknown> => {
 }
 
 describe("the normal form", () => {
-  it("[ST3] shares nothing that can change with what it was made from", () => {
+  it("[ST3] shares no mutable data with its input", () => {
     fc.assert(
       fc.property(value, (some) => {
         const before = disguised(some)
@@ -24,7 +25,7 @@ describe("the normal form", () => {
     )
   })
 
-  it("[ST6] is of an equal value, and is its own normal form", () => {
+  it("[ST6] preserves equality, and is idempotent", () => {
     fc.assert(
       fc.property(value, (some) => {
         const normal = normalizeValue(disguised(some))
@@ -36,7 +37,7 @@ describe("the normal form", () => {
     )
   })
 
-  it("[ST6] leaves out what is undefined, and writes 0 for -0", () => {
+  it("[ST6] drops undefined fields, and replaces -0 with 0", () => {
     const before = { a: -0, b: undefined, c: [date(-0)] } as never
     assert.deepStrictEqual(normalize(before), { a: 0, c: [date(0)] })
   })

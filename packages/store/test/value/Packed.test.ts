@@ -1,3 +1,4 @@
+/** Tests the binary and JSON encodings of values. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { date, equals } from "../../src/value/Compare.ts"
@@ -28,14 +29,14 @@ const escapes = fc
   .map((parts) => parts.join(""))
 
 describe("packed", () => {
-  it("[ST6] a value comes back as it was, in normal form", () => {
+  it("[ST6] a value round-trips to its normal form", () => {
     fc.assert(
       fc.property(value, (some) => {
         const bytes = Packed.encode(some)
         assert.deepStrictEqual(read(Packed.decode(bytes)), normalizeValue(some))
         const other = disguised(some)
         assert.deepStrictEqual(read(Packed.decode(Packed.encode(other))), normalizeValue(other))
-        // As a piece of a larger buffer too, and without a share in it.
+        // Also from a view of a larger buffer, without sharing its memory.
         const within = new Uint8Array([9, ...bytes, 9]).subarray(1, -1)
         const again = read(Packed.decode(within))
         within.fill(7)
@@ -45,7 +46,7 @@ describe("packed", () => {
     )
   })
 
-  it("[ST6] a long text comes back, whatever its characters, with what stands around it", () => {
+  it("[ST6] a long string of any characters round-trips with the surrounding values", () => {
     for (const character of ["a", "é", "語", "𝄞"])
       for (const length of [5000, 6000, 100_000]) {
         const some = { text: character.repeat(length), bytes: new Uint8Array([1, 2]) }
@@ -68,12 +69,12 @@ describe("packed", () => {
     }
   })
 
-  it("[ST6] bytes travel as they are, and next to nothing is added", () => {
+  it("[ST6] byte arrays are stored raw, with little overhead", () => {
     const image = new Uint8Array(10_000).fill(200)
     assert.isBelow(Packed.encode({ image, again: [image] }).length, 20_100)
   })
 
-  it("[ST19] cut anywhere, or longer, it is refused", () => {
+  it("[ST19] truncated input and trailing bytes are refused", () => {
     fc.assert(
       fc.property(value, (some) => {
         const bytes = Packed.encode([some])
@@ -85,7 +86,7 @@ describe("packed", () => {
     )
   })
 
-  it("[ST6] other bytes are refused, or are a value that comes back", () => {
+  it("[ST6] arbitrary bytes are refused, or decode to a value that round-trips", () => {
     const flipped = fc.record({ value, at: fc.nat(), to: fc.nat({ max: 255 }) }).map((each) => {
       const bytes = Packed.encode(each.value)
       bytes[each.at % bytes.length] = each.to
@@ -192,7 +193,7 @@ describe("packed", () => {
     ["bytes left over", packed('[{"$bytes":[0,1]}]', [1, 2]), "", "bytes that no value refers to"]
   ]
 
-  it.each(hostile)("[ST6] %s is an issue, with its place", (_, bytes, path, issue) => {
+  it.each(hostile)("[ST6] %s is an issue, with its path", (_, bytes, path, issue) => {
     assert.deepStrictEqual(Packed.decode(bytes), { _tag: "Issue", path, issue })
   })
 
@@ -205,14 +206,14 @@ describe("packed", () => {
     assert.deepStrictEqual(read(Packed.decode(Packed.encode(nested(128)))), nested(128))
   })
 
-  it("[ST6] of a name that stands twice, the last counts", () => {
+  it("[ST6] the last of two duplicate field names wins", () => {
     assert.deepStrictEqual(read(Packed.decode(packed('{"a":1,"a":2}'))), { a: 2 })
     assert.deepStrictEqual(read(Packed.decode(packed('{"a":{"$bytes":[0,9]},"a":2}'))), { a: 2 })
   })
 })
 
 describe("JSON", () => {
-  it("[ST6] a value comes back from it as it was, in normal form", () => {
+  it("[ST6] a value round-trips to its normal form", () => {
     fc.assert(
       fc.property(value, (some) => {
         const json = Json.toJson(some)
@@ -223,7 +224,7 @@ describe("JSON", () => {
     )
   })
 
-  it("[ST6] whatever comes is a value or an issue, and stays as it was", () => {
+  it("[ST6] any input yields a value or an issue, and is not mutated", () => {
     const tagged = fc.constantFrom(
       { $date: 1 },
       { $date: "1" },
@@ -261,7 +262,7 @@ describe("JSON", () => {
   })
 })
 
-/** Not by parsing its text: the runtime's parser may take one name for another. */
+/** Avoids `JSON.parse`, which can misread escaped field names. */
 const isJson = (of: unknown): boolean =>
   typeof of !== "object" || of === null
     ? of !== undefined
@@ -270,13 +271,13 @@ const isJson = (of: unknown): boolean =>
       : isPlain(of) && Object.values(of).every(isJson)
 
 function dateIssue() {
-  return 'a date is {"$date": ms}, in whole milliseconds, and nothing beside it'
+  return 'a date is {"$date": ms}, in whole milliseconds, and no other field'
 }
 
 function pairsIssue() {
-  return "fields in pairs are a list of names with values, and nothing beside it"
+  return "fields in pairs are a list of names with values, and no other field"
 }
 
 function bytesIssue() {
-  return "bytes that do not stand where the ones before them end"
+  return "invalid offset or length of a byte array"
 }

@@ -1,3 +1,4 @@
+/** Tests string validation, base64 and fingerprints. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Crc32c from "../../src/value/Crc32c.ts"
@@ -25,8 +26,8 @@ const units = fc
   )
   .map((some) => String.fromCharCode(...some))
 
-describe("texts", () => {
-  it("[ST6] are found well-formed, and made so, as the runtime does it", () => {
+describe("strings", () => {
+  it("[ST6] isWellFormed and toWellFormed agree with the runtime", () => {
     fc.assert(
       fc.property(units, (some) => {
         const wellFormed = Buffer.from(some).toString()
@@ -70,7 +71,7 @@ describe("texts", () => {
 })
 
 describe("base64", () => {
-  it("[ST6] is what every other program writes", () => {
+  it("[ST6] matches the standard encoding", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => {
         const written = Base64.encode(bytes)
@@ -81,7 +82,7 @@ describe("base64", () => {
     )
   })
 
-  it("[ST6] is read in one form only", () => {
+  it("[ST6] decodes only the canonical form", () => {
     const near = fc.array(fc.constantFrom(..."AQg=/+-_é \n"), { maxLength: 8 })
     fc.assert(
       fc.property(near, (parts) => {
@@ -113,7 +114,7 @@ describe("fingerprints", () => {
     ])
   })
 
-  it("[ST1] of a text and of its units are the same", () => {
+  it("[ST1] are equal for a string and its code units", () => {
     fc.assert(
       fc.property(text, (some) => {
         const codes = new Uint16Array(some.length + 3).fill(7)
@@ -124,7 +125,7 @@ describe("fingerprints", () => {
     )
   })
 
-  it("[ST1] add up to the same in any order, and can be taken back", () => {
+  it("[ST1] have an order-independent sum that subtract reverses", () => {
     const print = fc.string().map(Fingerprint.of)
     fc.assert(
       fc.property(fc.array(print), print, (all, one) => {
@@ -137,7 +138,7 @@ describe("fingerprints", () => {
     )
   })
 
-  it("tell texts apart that differ little", () => {
+  it("differ for similar strings", () => {
     const seen = new Set<number>()
     for (let at = 0; at < 20_000; at += 1) {
       seen.add(Fingerprint.of(`{"_id":"${at}"}`))

@@ -1,10 +1,10 @@
-/** Random values, few and odd enough to meet each other and every special case. */
+/** Generates values from a small pool of edge cases, so that they often collide. */
 import * as fc from "fast-check"
 import { vi } from "vitest"
 import { date, isDate } from "../../src/value/Compare.ts"
 import type { Document, Fields, Value } from "../../src/value/Value.ts"
 
-// Many runs take long on a machine that does other things as well; how long is not what is tested.
+// Many runs are slow on a busy machine, and these tests do not measure speed.
 vi.setConfig({ testTimeout: 120_000 })
 
 export const runs = (few: number) => ({ numRuns: Number(process.env["RUNS"] ?? few) })
@@ -55,7 +55,7 @@ export const time = fc
 
 export const bytes = fc.uint8Array({ maxLength: 7 })
 
-/** Names that stand before others in an object, that every object inherits, or that sort apart. */
+/** Field names that enumerate first, that every object inherits, or that sort unusually. */
 export const name = fc.oneof(
   fc.constantFrom("a", "b", "B", "aa", "10", "9", "_id", "_tag", "constructor", "toString"),
   fc.constantFrom(
@@ -96,7 +96,7 @@ export const fields: fc.Arbitrary<Fields> = fc.dictionary(fieldName, value, {
 
 export const document: fc.Arbitrary<Document> = fields.map((some) => ({ ...some, _id: "id" }))
 
-/** The same value: other keys order, -0 for 0, members that are undefined, nothing shared. */
+/** An equal deep copy with a different key order, -0 for 0, and extra undefined fields. */
 export const disguised = (of: Value): Value => {
   if (Object.is(of, 0)) return -0
   if (typeof of !== "object" || of === null) return of
