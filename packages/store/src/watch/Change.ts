@@ -1,10 +1,10 @@
-/** What a command did to one document. */
+/** Defines the change events that `apply` emits for watchers. */
 import type { Stored } from "../state/State.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 
 /**
- * In log order. `op` is the position among the changes of its entry; `before` and `after` are the
- * documents as they were kept.
+ * A change to one document. `op` is its position among the changes of the log entry `index`. `before` and
+ * `after` are the stored versions of the document.
  *
  * @category models
  */
@@ -12,7 +12,7 @@ export interface Change {
   readonly index: LogIndex
   readonly op: number
   readonly collection: string
-  /** Of the collection: one that is dropped and created again has another. */
+  /** The collection's uid, which changes if the collection is dropped and created again. */
   readonly uid: LogIndex
   readonly id: string
   readonly kind: "added" | "updated" | "deleted" | "expired"
@@ -20,7 +20,7 @@ export interface Change {
   readonly after?: Stored
 }
 
-/** A collection was dropped; its documents went with it. @category models */
+/** A collection was dropped with all its documents. @category models */
 export interface Dropped {
   readonly index: LogIndex
   readonly op: number

@@ -1,12 +1,12 @@
 /**
- * The last changes of a node, for everyone who watches.
+ * Buffers a node's most recent changes for all of its watchers.
  *
- * A watcher is no more than a place in it, so one that stands still costs nothing: when there is no
- * room the oldest changes are forgotten, and whoever had not read them learns it. That may begin
- * in the middle of an entry, since one command can change more than fits.
+ * A watcher is only a position in the ring, so a stalled watcher costs nothing. When the ring is full it
+ * evicts the oldest changes, and a watcher that has not read them gets `Forgotten`. Eviction can stop in
+ * the middle of an entry, because one command can make more changes than fit.
  *
- * Changes refer to documents, which never change, so the ring copies nothing. It is not part of the
- * state: on a node that starts from a snapshot it begins there.
+ * Changes reference immutable documents, so the ring copies nothing. The ring is not replicated: after a
+ * node loads a snapshot, its ring starts at the snapshot's index.
  */
 import { invariant } from "../invariant.ts"
 import { start, type LogIndex } from "../value/LogIndex.ts"
@@ -29,7 +29,7 @@ export const defaultLimits: RingLimits = { changesMax: 100_000, bytesMax: 64 * 1
 /** @category models */
 export class ChangeRing {
   readonly #limits: RingLimits
-  /** Those before `#first` are forgotten. */
+  /** The slots before `#first` have been evicted. */
   #changes: Array<Change | Dropped | undefined> = []
   #first = 0
   #bytes = 0
@@ -41,27 +41,27 @@ export class ChangeRing {
     this.#limits = limits
   }
 
-  /** How many changes are remembered. */
+  /** The number of buffered changes. */
   get length(): number {
     return this.#changes.length - this.#first
   }
 
-  /** What the remembered documents take. */
+  /** The canonical size of the buffered documents. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Every change from here on is remembered. */
+  /** The ring holds every change from this position on. */
   get oldest(): WatchPosition.WatchPosition {
     return this.#oldest
   }
 
-  /** After the last entry that was pushed. */
+  /** The position after the last pushed entry. */
   get end(): WatchPosition.WatchPosition {
     return this.#end
   }
 
-  /** Takes all changes of the entry at `index`, in order. */
+  /** Appends all changes of the entry at `index`, in order. */
   push(index: LogIndex, changes: ReadonlyArray<Change | Dropped>): void {
     invariant(index >= this.#end.index, "ST16: changes are remembered in the order of the log")
     for (const change of changes) {
@@ -75,14 +75,14 @@ export class ChangeRing {
       this.length > 0 &&
       (this.length > changesMax || this.#bytes > bytesMax || this.#footprint > footprintMax)
     )
-      this.#forget()
+      this.#evict()
     if (this.#first > spareMax && this.#first > this.length) {
       this.#changes = this.#changes.slice(this.#first)
       this.#first = 0
     }
   }
 
-  /** Changes up to `index` were skipped: nothing of what was before can be told. */
+  /** Empties the ring and restarts it after `index`, for when a snapshot has skipped entries. */
   reset(index: LogIndex): void {
     this.#changes = []
     this.#first = 0
@@ -92,7 +92,7 @@ export class ChangeRing {
     this.#oldest = this.#end
   }
 
-  /** The number, from 0 for the oldest, of the first change that is not before `place`. */
+  /** Returns the offset of the first change at or after `place`. The oldest change has offset 0. */
   find(place: WatchPosition.WatchPosition): number {
     let low = 0
     let high = this.length
@@ -104,12 +104,12 @@ export class ChangeRing {
     return low
   }
 
-  /** The change of number `number`, which is below `length`. Numbers are good until the next push. */
+  /** Returns the change at an offset below `length`. Offsets are valid until the next push. */
   at(number: number): Change | Dropped {
     return this.#changes[this.#first + number]!
   }
 
-  #forget(): void {
+  #evict(): void {
     const change = this.at(0)
     this.#changes[this.#first] = undefined
     this.#first += 1
@@ -119,7 +119,7 @@ export class ChangeRing {
   }
 }
 
-/** Forgotten slots that may stand before the first one that is used. */
+/** The number of evicted slots above which the array may be compacted. */
 const spareMax = 1024
 
 const bytesOf = (change: Change | Dropped) =>

@@ -1,8 +1,8 @@
 /**
- * Where a watch goes on, as text that its consumer can keep. It means the same on every node.
+ * Encodes a watch position as a resume token: a string that a consumer can store and use on any node.
  *
- * `w1.<uid>.<index>.<op>.<collection>.<log>`, the numbers in base 36. A token of another collection,
- * or of another log under the same name, is told apart instead of leading somewhere else.
+ * The format is `w1.<uid>.<index>.<op>.<collection>.<log>`, with numbers in base 36. It identifies the
+ * collection and the log, so that a token from another collection or log can be rejected.
  */
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import { isName, isWellFormed } from "../value/Text.ts"
@@ -21,17 +21,17 @@ export interface Token {
 export const encode = ({ collection, log, place, uid }: Token): string =>
   `${format}.${digits(uid)}.${digits(place.index)}.${digits(place.op)}.${collection}.${log}`
 
-/** Nothing, unless `text` is exactly what `encode` gives for some token. @category decoding */
+/** Returns undefined unless `text` is exactly what `encode` produces for some token. @category decoding */
 export const decode = (text: string): Token | undefined => {
   if (text.length > textMax) return undefined
   const parts = text.split(".")
   const [kind, uid, index, op, collection] = parts
-  // A log may be named with dots.
+  // The log's id may contain dots.
   const log = parts.slice(5).join(".")
   if (kind !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
   const [created, at, change] = [natural(uid), natural(index), natural(op)]
   if (created === undefined || at === undefined || change === undefined) return undefined
-  // Nothing happens to a collection before it is created.
+  // A position cannot precede the creation of its collection.
   if (created === start || at < created) return undefined
   return {
     log,
@@ -46,7 +46,7 @@ const textMax = 1024
 
 const digits = (number: number) => number.toString(36)
 
-/** The number that `text` writes, as no other text would. */
+/** Parses a base-36 number, and accepts only its canonical spelling. */
 const natural = (text: string | undefined): number | undefined => {
   if (text === undefined) return undefined
   const number = Number.parseInt(text, 36)

@@ -1,9 +1,9 @@
 /**
- * The watchers of one collection that wait for a change, indexed by what their filters ask for.
+ * Indexes the idle watchers of one collection by their filters, to find those that a change may wake.
  *
- * A filter that requires one of some plain values at a path, as `{ to: "ada" }` does, is found by the values
- * that a document has there. So a change costs the same with 10 such watchers as with 10,000. All other
- * watchers are candidates for every change.
+ * If a filter requires one of a few primitive values at a path, as `{ to: "ada" }` does, its watcher is
+ * looked up by the document's values at that path. So a change costs the same with 10 such watchers as with
+ * 10,000. All other watchers are candidates for every change.
  */
 import type { Node } from "../filter/Node.ts"
 import { values as valuesAt, type Path } from "../filter/Path.ts"
@@ -27,7 +27,7 @@ export const keysOf = (node: Node): ReadonlyArray<Key> => {
   return isKey ? [{ path, values }] : []
 }
 
-/** Each value takes a set in the index. */
+/** Longer `$in` lists are not indexed, because each value needs its own set. */
 const valuesMax = 16
 
 const isPlain = (value: Value) => typeof value !== "object"
@@ -46,7 +46,7 @@ export class Waiting<W> {
     return Array.from(this.#keys.keys())
   }
 
-  /** Files the watcher under that one of its `keys` which the fewest others share. */
+  /** Indexes the watcher under the key that the fewest other watchers share. */
   add(watcher: W, keys: ReadonlyArray<Key>): void {
     const [key] = keys.toSorted((a, b) => this.#sharing(a) - this.#sharing(b))
     this.#keys.set(watcher, key)
@@ -72,7 +72,7 @@ export class Waiting<W> {
     return true
   }
 
-  /** The watchers whose filters may match the document. One with several values may come for each. */
+  /** Returns the watchers whose filters may match the document. The result can contain duplicates. */
   candidates({ bytes, document }: Stored): Work.Work<Array<W>> {
     return Work.reduce(
       [...this.#paths.values()],

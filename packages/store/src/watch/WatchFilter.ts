@@ -1,9 +1,9 @@
 /**
- * What changes mean to somebody who watches the documents that match a filter.
+ * Reads the `ChangeRing` for one watcher, and turns the changes that match its filter into events.
  *
- * A document enters the watched set, changes in it, or leaves it; whether it matched is asked of
- * the document before and after. So the set at a place, and what is seen from there on, give the
- * set as it is now (ST16).
+ * The filter is tested on the document before and after each change, to decide whether the document entered
+ * the watched set, changed in it or left it. Applying the events after a position to the set at that
+ * position yields the current set (ST16).
  *
  * **Gotchas**
  *
@@ -30,7 +30,7 @@ export interface Watcher {
 /** @category models */
 export type Kind = "entered" | "changed" | "left"
 
-/** `next`: where to go on after it. The same on every node, whatever its ring remembers. @category models */
+/** One event. `next` is the position to resume from, and is the same on every node. @category models */
 export interface Seen {
   readonly kind: Kind
   readonly change: Change
@@ -38,9 +38,9 @@ export interface Seen {
 }
 
 /**
- * - `Seen`: in order; they may be none. `done`: there is nothing more up to the state.
- * - `Dropped`: the collection is gone; `seen` is what happened before.
- * - `Forgotten`: something happened that is not remembered.
+ * - `Seen`: zero or more events, in order. `done` means that the watcher has caught up with the state.
+ * - `Dropped`: the collection was dropped. `seen` holds the events before that.
+ * - `Forgotten`: the ring has evicted changes that the watcher has not read.
  *
  * @category models
  */
@@ -54,13 +54,13 @@ export type Look =
   | { readonly _tag: "Dropped"; readonly seen: ReadonlyArray<Seen> }
   | { readonly _tag: "Forgotten" }
 
-/** How much one look may take. @category configuration */
+/** The limits of one call of `look`. @category configuration */
 export interface LookLimits {
-  /** Changes of any collection that it goes over. Default 1,000. */
+  /** Changes scanned, in any collection. Default 1,000. */
   readonly changesMax: number
-  /** Default 1,000. */
+  /** Events returned. Default 1,000. */
   readonly seenMax: number
-  /** Canonical bytes of the documents that were seen; the first change may exceed it. Default 768 KiB. */
+  /** Canonical bytes of the returned documents. The first event may exceed this. Default 768 KiB. */
   readonly bytesMax: number
 }
 
@@ -71,27 +71,31 @@ export const defaultLimits: LookLimits = {
   bytesMax: pageMaxBytes
 }
 
-/** What `change` means to those who watch what `matches`. Nothing, if it never matched. @category getters */
+/**
+ * Classifies a change. Returns undefined if the document matches neither before nor after it.
+ *
+ * @category getters
+ */
 export const meaning = (
   matches: Watcher["matches"],
   { after, before }: Pick<Change, "before" | "after">
 ): Kind | undefined => {
-  const did = before !== undefined && matches(before.document)
-  return kindOf(did, after !== undefined && matches(after.document))
+  const matchedBefore = before !== undefined && matches(before.document)
+  return kindOf(matchedBefore, after !== undefined && matches(after.document))
 }
 
 const meaningInSteps = (matcher: Matcher.Matcher, { after, before }: Change) =>
-  Work.andThen(before !== undefined && Matcher.test(matcher, before), (did: boolean) =>
-    Work.andThen(after !== undefined && Matcher.test(matcher, after), (does: boolean) =>
-      kindOf(did, does)
+  Work.andThen(before !== undefined && Matcher.test(matcher, before), (matchedBefore: boolean) =>
+    Work.andThen(after !== undefined && Matcher.test(matcher, after), (matchesAfter: boolean) =>
+      kindOf(matchedBefore, matchesAfter)
     )
   )
 
-const kindOf = (did: boolean, does: boolean): Kind | undefined =>
-  does ? (did ? "changed" : "entered") : did ? "left" : undefined
+const kindOf = (matchedBefore: boolean, matchesAfter: boolean): Kind | undefined =>
+  matchesAfter ? (matchedBefore ? "changed" : "entered") : matchedBefore ? "left" : undefined
 
 /**
- * What `watcher` sees from `from` on, up to the version of `state`. The ring may be ahead of it.
+ * Returns the watcher's events from `from` up to the version of `state`, even if the ring is further ahead.
  *
  * @category getters
  */
@@ -106,7 +110,7 @@ export const look = (
     lookInSteps(ring, state, { ...watcher, ...Matcher.of(watcher.matches) }, from, limits)
   )
 
-/** As `look`, with pauses, during which the ring may change. @category getters */
+/** Like `look`, with pauses, during which the ring may change. @category getters */
 export const lookInSteps = Work.fn(function* (
   ring: ChangeRing,
   state: State,
@@ -119,7 +123,7 @@ export const lookInSteps = Work.fn(function* (
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
   if (WatchPosition.isBefore(from, ring.oldest)) {
     if (current === undefined) return { _tag: "Dropped", seen: [] }
-    // What is forgotten happened to others: nothing is missed.
+    // If the collection has not changed since `from`, the evicted changes were in other collections.
     return current.version < from.index
       ? { _tag: "Seen", seen: [], next: end, done: true }
       : { _tag: "Forgotten" }
@@ -149,21 +153,21 @@ export const lookInSteps = Work.fn(function* (
 })
 
 /**
- * What was seen before `change`. The place is a copy: whoever stands there must not hold on to the
- * documents of a change.
+ * Ends the batch before `change`. Copies the position, so that a stalled watcher does not retain the
+ * documents of the change.
  */
 const until = ({ index, op }: Change | Dropped, seen: ReadonlyArray<Seen>): Look => {
   const next = WatchPosition.later({ index, op }, seen.at(-1)?.next ?? { index, op })
   return { _tag: "Seen", seen, next, done: false }
 }
 
-/** One that was created in the same entry has the same `uid`. */
+/** Compares the name too, because collections created in the same entry share a `uid`. */
 const concerns = ({ collection, uid }: Change | Dropped, watcher: Watcher) =>
   uid === watcher.uid && collection === watcher.collection
 
 /**
- * The next change of the collection in the same entry, else the next entry: then nothing has to be
- * remembered for as long as the collection stays as it is.
+ * The position of the collection's next change in the same entry, or else the start of the next entry. The
+ * latter stays resumable after eviction, as long as the collection does not change.
  */
 const following = (ring: ChangeRing, at: number, watcher: Watcher): WatchPosition.WatchPosition => {
   const { index } = ring.at(at)

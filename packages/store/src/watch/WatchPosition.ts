@@ -1,4 +1,4 @@
-/** A place between two changes of the log. It is named by the change that comes next. */
+/** A position between two changes in the log, identified by the change that comes next. */
 import { next, type LogIndex } from "../value/LogIndex.ts"
 
 /**
@@ -11,7 +11,7 @@ export interface WatchPosition {
   readonly op: number
 }
 
-/** After everything that entry `index` changes. @category constructors */
+/** The position after all changes of entry `index`. @category constructors */
 export const after = (index: LogIndex): WatchPosition => ({ index: next(index), op: 0 })
 
 /** @category predicates */

@@ -1,3 +1,4 @@
+/** Tests eviction from the buffer of recent changes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import type { LogIndex } from "../../src/value/LogIndex.ts"
@@ -28,7 +29,7 @@ const sizes = fc.array(fc.array(fc.nat({ max: 50 }), { maxLength: 8 }), { maxLen
 const limits = fc.record({ changesMax: fc.nat({ max: 40 }), bytesMax: fc.nat({ max: 400 }) })
 
 describe("ChangeRing", () => {
-  it("[ST16] it remembers the newest changes that fit, and says from where", () => {
+  it("[ST16] keeps the newest changes that fit, and reports its oldest position", () => {
     fc.assert(
       fc.property(sizes, limits, fc.nat({ max: 100 }), (sizes, limits, resetAt) => {
         const ring = new ChangeRing(limits)
@@ -53,7 +54,7 @@ describe("ChangeRing", () => {
           const actual = Array.from({ length: ring.length }, (_, number) => ring.at(number))
           assert.deepStrictEqual(actual, expected)
           assert.deepStrictEqual(ring.end, WatchPosition.after(index))
-          // The oldest place is right after the last change that was forgotten.
+          // The oldest position directly follows the last evicted change.
           const forgotten = pushed[pushed.length - expected.length - 1]
           assert.deepStrictEqual(
             ring.oldest,

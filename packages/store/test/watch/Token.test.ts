@@ -1,3 +1,4 @@
+/** Tests the encoding of resume tokens. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import type { LogIndex } from "../../src/value/LogIndex.ts"
@@ -30,11 +31,11 @@ const strict = (text: string) => {
 }
 
 describe("Token", () => {
-  it("[ST16] a token says the same after it was text", () => {
+  it("[ST16] a token round-trips", () => {
     fc.assert(fc.property(token, roundTrip), { numRuns })
   })
 
-  it("[ST16] there is one text for a token, and other text is none", () => {
+  it("[ST16] decodes only the canonical encoding", () => {
     const texts = fc.oneof(
       fc.string(),
       fc
@@ -59,7 +60,7 @@ describe("Token", () => {
     "w1.1.-1.0.a.log",
     "w1.1.zzzzzzzzzzzzz.0.a.log",
     `w1.1.1.0.a.${"l".repeat(2000)}`
-  ])("[ST16] %j is no token", (text) => {
+  ])("[ST16] rejects %j", (text) => {
     assert.isUndefined(Token.decode(text))
   })
 })

@@ -1,3 +1,4 @@
+/** Tests watch events and resumption on random histories. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import type { Stored } from "../../src/state/State.ts"
@@ -10,7 +11,7 @@ import { entries, number, play, type Moment, type Step } from "./history.ts"
 
 const numRuns = Number(process.env["RUNS"] ?? 300)
 
-/** Some of the nodes forget soon. Every document counts 10 bytes, before and after. */
+/** Some nodes have small rings. Every document counts as 10 bytes, before and after. */
 const ringLimits: fc.Arbitrary<RingLimits> = fc.oneof(
   fc.constant({ changesMax: 100_000, bytesMax: 1_000_000 }),
   fc.record({
@@ -38,7 +39,7 @@ const matching =
   ({ n }) =>
     (n as number) >= from && (n as number) <= to
 
-/** A node: how far it is, and what it remembers. */
+/** A node, with its applied index and its ring. */
 class Node {
   at = 0
   readonly ring: ChangeRing
@@ -62,7 +63,7 @@ class Node {
     return this
   }
 
-  /** Takes over a snapshot that is `count` entries ahead. */
+  /** Installs a snapshot that is `count` entries ahead. */
   jump(count: number): void {
     this.at = Math.min(this.at + count, this.moments.length - 1)
     this.ring.reset(this.at as LogIndex)
@@ -78,7 +79,7 @@ const setAt = ({ documents }: Moment, { collection, matches }: WatchFilter.Watch
     Array.from(documents.get(collection) ?? []).filter(([, { document }]) => matches(document))
   )
 
-/** Somebody who keeps the watched set by what is seen. */
+/** A consumer that maintains the watched set from events. */
 class Rebuilt {
   readonly watcher: WatchFilter.Watcher
   place: WatchPosition.WatchPosition
@@ -90,7 +91,7 @@ class Rebuilt {
     this.set = setAt(moment, watcher)
   }
 
-  /** Each kind must fit to what is known: an event too many or too few shows at once. */
+  /** Checks each event against the set, so that a duplicate or missing event fails at once. */
   take({ change, kind, next }: WatchFilter.Seen): void {
     assert.isFalse(WatchPosition.isBefore(change, this.place), "it was seen before")
     assert.isTrue(WatchPosition.isBefore(change, next), "tokens grow")
@@ -105,7 +106,7 @@ class Rebuilt {
 
 const collectionOf = ({ state }: Moment, name: string) => Tree.get(state.collections, name)
 
-/** Everything that `watcher` sees from `place` on at a node, up to a look that ends it. */
+/** Reads all events of `watcher` from `place` on, until `look` has no more. */
 const seenFrom = (
   node: Node,
   watcher: WatchFilter.Watcher,
@@ -136,8 +137,8 @@ const beginnings = (moments: ReadonlyArray<Moment>, matches: WatchFilter.Watcher
 
 const put = (collection: string, id: string, n = 1): Step => ({ _tag: "Put", collection, id, n })
 
-describe("Watched", () => {
-  it("[ST16] the set at a place and what is seen after it give the set as it is, on nodes that forget, restart and lag", () => {
+describe("WatchFilter", () => {
+  it("[ST16] replaying the events after a position yields the current set, on nodes that evict, restart and lag", () => {
     const act = fc.record({
       node: fc.nat({ max: 2 }),
       what: fc.constantFrom("apply", "apply", "look", "look", "look", "jump"),
@@ -165,7 +166,7 @@ describe("Watched", () => {
             rebuilt = new Rebuilt({ collection: name, uid, matches }, moment)
           }
           const { place, watcher } = rebuilt
-          // A node that is behind is waited for before it is asked.
+          // Let a lagging node catch up before reading from it.
           if (moment.index < place.index - 1) continue
           const looked = WatchFilter.look(node.ring, moment.state, watcher, place, limits)
           const current = collectionOf(moment, watcher.collection)
@@ -184,7 +185,7 @@ describe("Watched", () => {
           }
           assert.isFalse(WatchPosition.isBefore(looked.next, rebuilt.place))
           rebuilt.place = looked.next
-          // A node that has not applied the entry in which the watch stands shows an older set.
+          // A node that has not applied the entry at the watch position has an older set.
           if (!looked.done || WatchPosition.isBefore(WatchPosition.after(moment.index), place))
             continue
           assert.isTrue(alive)
@@ -195,7 +196,7 @@ describe("Watched", () => {
     )
   }, 120_000)
 
-  it("[ST16] every node shows the same events with the same tokens, and a resume at any of them shows the rest", () => {
+  it("[ST16] every node returns the same events and tokens, and each token resumes with the rest", () => {
     fc.assert(
       fc.property(entries, ringLimits, lookLimits, range, (log, ring, limits, range) => {
         const moments = play(log)
@@ -209,7 +210,7 @@ describe("Watched", () => {
             const expected = { end, seen: seen.slice(nth) }
             assert.deepStrictEqual(seenFrom(remembers, watcher, place, limits), expected)
             const other = seenFrom(forgets, watcher, place, limits)
-            // Of a collection that is gone the rest may be forgotten; the watch ends all the same.
+            // The last changes of a dropped collection may have been evicted. The watch still ends.
             if (other.end === "Dropped" && WatchPosition.isBefore(place, forgets.ring.oldest))
               assert.deepStrictEqual(other, { end, seen: [] })
             else if (other.end !== "Forgotten") assert.deepStrictEqual(other, expected)
@@ -221,7 +222,7 @@ describe("Watched", () => {
     )
   }, 120_000)
 
-  it("[ST16] each change is seen once, with the kind that the documents before and after say", () => {
+  it("[ST16] reports each change once, with the kind that follows from the documents before and after", () => {
     fc.assert(
       fc.property(entries, range, (log, range) => {
         const moments = play(log)
@@ -253,7 +254,7 @@ describe("Watched", () => {
     )
   }, 120_000)
 
-  it("[ST16] a token in the middle of an entry goes on in the middle, and after its last change with the next entry", () => {
+  it("[ST16] a token resumes within its entry, or at the next entry after the last change", () => {
     const two = [put("a", "2"), put("b", "1"), put("a", "3"), put("b", "1")]
     const node = all(play([[put("a", "1")], two, [put("a", "4")]]))
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
@@ -277,7 +278,7 @@ describe("Watched", () => {
     assert.deepStrictEqual(looked, { _tag: "Seen", seen: [], next: place, done: true })
   })
 
-  it("[ST22] a watch of a collection that was dropped never sees the next one of that name, wherever it stands", () => {
+  it("[ST22] a watch of a dropped collection never sees a new collection of the same name", () => {
     const drop: Step = { _tag: "Drop", collection: "a" }
     const moments = play([[put("a", "1")], [drop], [put("a", "2")], [put("a", "3")]])
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
@@ -290,7 +291,7 @@ describe("Watched", () => {
     }
   })
 
-  it("[ST16] a watcher of a quiet collection outlives everything that others make the ring forget", () => {
+  it("[ST16] a watcher of an idle collection survives evictions caused by other collections", () => {
     const noise = Array.from({ length: 50 }, (_, n) => [put("b", "1", n)])
     const moments = play([[put("a", "1")], ...noise, [put("a", "2")]])
     const node = new Node(moments, { changesMax: 3, bytesMax: 1000 }).apply(51)

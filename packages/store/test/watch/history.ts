@@ -6,13 +6,13 @@ import * as Tree from "../../src/tree/Tree.ts"
 import type { LogIndex } from "../../src/value/LogIndex.ts"
 import type { Change, Dropped } from "../../src/watch/Change.ts"
 
-/** `put` with the number of its document, of which filters ask. */
+/** `put` carries the document's number, which the filters test. */
 export type Step =
   | { readonly _tag: "Put"; readonly collection: string; readonly id: string; readonly n: number }
   | { readonly _tag: "Delete"; readonly collection: string; readonly id: string }
   | { readonly _tag: "Drop"; readonly collection: string }
 
-/** What stands in one entry; none: it changes nothing. */
+/** The actions of one entry. An empty list changes nothing. */
 export type Entry = ReadonlyArray<Step>
 
 /** After an entry: its changes, and what each collection holds. */
