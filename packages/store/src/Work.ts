@@ -1,12 +1,12 @@
 /**
  * Cuts long computations into steps, so that a node can send heartbeats and answer calls in between.
  *
- * Code that does something costly reports it with `spend`. Once the allowance of the running `step` is
- * used up, the combinators here return `Paused` instead of a result, and the caller resumes that in a
- * later step. Short work is plain calls that return plain values. Outside of a step nothing pauses.
+ * Expensive code reports its cost with `spend`. Once the budget of the current `step` is used up, the
+ * combinators here return `Paused` instead of a result, and the caller resumes it in a later step. Work
+ * that fits the budget runs as plain calls that return plain values. Outside a step nothing pauses.
  *
- * The unit is a byte of a document that is walked once: about 10 ns where documents are dense.
- * Costs decide where work pauses, never what its result is (LI10).
+ * One unit of cost is one document byte traversed once: about 10 ns for dense documents. Costs decide where
+ * work pauses, and never affect its result (LI10).
  */
 
 /** @category models */
@@ -24,21 +24,21 @@ export class Paused<A> {
 /** Work as a generator, for loops: each `yield` is a pause. @category models */
 export type Steps<A> = Generator<void, A, void>
 
-/** The allowance of a step. @category configuration */
+/** The default budget of a step. @category configuration */
 export const stepCost = 256 * 1024
 
 /** The cost of handling one entry of a tree, apart from its bytes. @category configuration */
 export const entryCost = 64
 
-const allowance = { left: Infinity }
+const budget = { left: Infinity }
 
 /** @category combinators */
 export const spend = (cost: number): void => {
-  allowance.left -= cost
+  budget.left -= cost
 }
 
-/** Whether it is time to pause. @category predicates */
-export const isDue = (): boolean => allowance.left <= 0
+/** Whether the current step has used up its budget and should pause. @category predicates */
+export const isDue = (): boolean => budget.left <= 0
 
 /** @category guards */
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
@@ -48,12 +48,12 @@ export const isReady = <A>(work: Work<A>): work is A => !isDue() && !isPaused(wo
 
 /** Runs work until it ends or has spent `cost`. @category running */
 export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {
-  const outer = allowance.left
-  allowance.left = cost
+  const outer = budget.left
+  budget.left = cost
   try {
     return run()
   } finally {
-    allowance.left = outer
+    budget.left = outer
   }
 }
 
@@ -61,14 +61,18 @@ export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {
 export const finish = <A>(work: Work<A>): A =>
   isPaused(work) ? finish(step(work.resume, Infinity)) : work
 
-/** Goes on with the result of `work`, after a pause if one is due. @category combinators */
+/** Calls `next` with the result of `work`, after a pause if one is due. @category combinators */
 export const andThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Work<B> =>
   isReady(work) ? next(work) : later(work, next)
 
 const later = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B> =>
   new Paused(() => (isPaused(work) ? andThen(work.resume(), next) : next(work)))
 
-/** Work that cannot pause. It waits for the next step if it does not fit into this one. @category constructors */
+/**
+ * Runs work that cannot pause. If `cost` exceeds the remaining budget, defers it to the next step.
+ *
+ * @category constructors
+ */
 export const costing = <A>(cost: number, run: () => A): Work<A> => {
   spend(cost)
   if (!isDue()) return run()
@@ -78,7 +82,7 @@ export const costing = <A>(cost: number, run: () => A): Work<A> => {
   })
 }
 
-/** Goes on with `recover` if the work throws, in whichever step. @category combinators */
+/** Calls `recover` if the work throws, in this step or a later one. @category combinators */
 export const orElse = <A>(run: () => Work<A>, recover: (thrown: unknown) => Work<A>): Work<A> => {
   try {
     const work = run()
@@ -88,7 +92,7 @@ export const orElse = <A>(run: () => Work<A>, recover: (thrown: unknown) => Work
   }
 }
 
-/** As `Array.reduce`, with pauses between items and inside them. @category combinators */
+/** Like `Array.reduce`, with pauses between items and inside them. @category combinators */
 export const reduce = <A, B>(
   items: ReadonlyArray<A>,
   initial: B,
@@ -104,24 +108,24 @@ export const reduce = <A, B>(
   return sum
 }
 
-// Apart, since a closure in the loop would move its variables to the heap.
+// A separate function, because a closure in the loop would move the loop's variables to the heap.
 const reduceFrom =
   <A, B>(items: ReadonlyArray<A>, add: (sum: B, item: A, at: number) => Work<B>, from: number) =>
   (sum: B): Work<B> =>
     reduce(items, sum, add, from)
 
-/** As `Array.map`, with pauses between items. @category combinators */
+/** Like `Array.map`, with pauses between items. @category combinators */
 export const map = <A, B>(
   items: ReadonlyArray<A>,
   make: (item: A, at: number) => B
 ): Work<Array<B>> =>
-  // A copy has the right length: an array that grows by `push` keeps room to spare.
+  // Start from a copy of the exact length: an array grown by `push` keeps spare capacity.
   reduce(items, items.slice() as unknown as Array<B>, (made, item, at) => {
     made[at] = make(item, at)
     return made
   })
 
-/** Makes a function that returns work of a generator function. @category constructors */
+/** Turns a generator function into a function that returns `Work`. @category constructors */
 export const fn =
   <Args extends ReadonlyArray<unknown>, A>(body: (...args: Args) => Steps<A>) =>
   (...args: Args): Work<A> =>

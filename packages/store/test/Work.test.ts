@@ -1,4 +1,4 @@
-/** Long work pauses. Documents count how often they are read, so no test here looks at a clock. */
+/** Tests that long work pauses. The documents count their reads, so no test depends on a clock. */
 import { assert, it } from "@effect/vitest"
 import { applyInSteps } from "../src/apply/apply.ts"
 import { compile } from "../src/filter/compile.ts"
@@ -63,14 +63,14 @@ it("[LI11] the indexes of a restored collection are built with pauses", () => {
   assert.strictEqual(decoder.finish()._tag, "State")
 })
 
-it("[LI10] a cost that is no number, as of a malformed command, causes no pause", () => {
+it("[LI10] a NaN cost, as from a malformed command, causes no pause", () => {
   assert.strictEqual(
     Work.step(() => Work.andThen(Work.spend(NaN), () => 1)),
     1
   )
 })
 
-it("[LI10] what is thrown after a pause is caught as well", () => {
+it("[LI10] orElse catches an exception thrown after a pause", () => {
   assert.deepStrictEqual(
     inSteps(() => Work.orElse(failing, () => "caught")),
     { result: "caught", pauses: 1 }
@@ -93,7 +93,7 @@ it.each([Number, (n: number) => ({ n })])(
   }
 )
 
-it("[LI12][ST10] a long $all comes to the verdicts of the interpreter", () => {
+it("[LI12][ST10] a long $all agrees with the interpreter", () => {
   const values = [null, 0, "0", date(0), [0], [0, "0"], { b: 0 }, Uint8Array.of(0)]
   const pairs = values.flatMap((one) => values.map((other) => [one, other]))
   const reached = [...values, ...pairs, ...pairs.map((pair) => [{}, ...pair.map((b) => ({ b }))])]

@@ -1,7 +1,8 @@
+/** Searches the store's source for APIs that could make replicas diverge. */
 import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 
-/** What differs from one node, run or runtime to the next. */
+/** Sources of nondeterminism between nodes, runs or runtimes. */
 const impure: ReadonlyArray<readonly [what: string, pattern: RegExp]> = [
   ["a clock", /\bDate\.now\b|\bnew Date\(\)|\bperformance\b/],
   ["randomness", /\bMath\.random\b|\bcrypto\b/],
@@ -12,7 +13,7 @@ const impure: ReadonlyArray<readonly [what: string, pattern: RegExp]> = [
   ["the end of objects", /\bWeakRef\b|\bFinalizationRegistry\b/]
 ]
 
-it("[ST5] nothing in the store can differ between two nodes", () => {
+it("[ST5] the store's source uses no nondeterministic API", () => {
   const files = globSync(`${import.meta.dirname}/../src/**/*.ts`)
   assert.isAbove(files.length, 30)
   for (const file of files) {
@@ -21,7 +22,7 @@ it("[ST5] nothing in the store can differ between two nodes", () => {
   }
 })
 
-it("[ST5] the search finds what it looks for", () => {
+it("[ST5] the patterns detect examples of such APIs", () => {
   for (const [what, text] of [
     ["a clock", "const t = Date.now()"],
     ["randomness", "Math.random() < 0.5"],

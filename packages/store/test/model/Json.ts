@@ -1,6 +1,6 @@
 /**
- * Values as plain JSON, as a test sees them: obvious, slow, and by other means than the store's own.
- * A date is `{"$date": ms}`, bytes are `{"$bytes": base64}`.
+ * A simple JSON form of values, independent of the store's code. A date is `{"$date": ms}`, and bytes are
+ * `{"$bytes": base64}`.
  */
 
 export type Json = null | boolean | number | string | ReadonlyArray<Json> | { [name: string]: Json }
@@ -56,7 +56,7 @@ const rank = (json: Json | undefined): number => {
   return { number: 1, string: 2, boolean: 6 }[typeof json as string]!
 }
 
-/** Where a dotted path without arrays on the way leads. */
+/** Resolves a dotted path that passes through no array. */
 export const at = (doc: Json | undefined, path: string): Json | undefined =>
   path
     .split(".")

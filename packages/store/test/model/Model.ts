@@ -130,7 +130,7 @@ export class Model {
             forgotten += 1 + results.size
             this.sessions.delete(id)
           }
-        // They stand in the order in which they were remembered.
+        // The keys are in insertion order.
         const old = [...this.keys].filter(([, { time }]) => time <= op.keysBefore)
         for (const [key] of old.slice(0, 10_000)) this.keys.delete(key)
         return this.written(0, 0)
@@ -294,7 +294,7 @@ export class Model {
     return typeof date?.$date === "number" && date.$date <= this.time
   }
 
-  /** Ids of what has expired, in the order of the dates. */
+  /** The ids of the expired documents, by expiry time. */
   private due(name: string): Array<string> {
     const coll = this.collections.get(name)!
     const date = ([, { doc }]: [string, Held]) => doc[coll.expires!] as Json
@@ -341,7 +341,7 @@ export class Model {
   }
 }
 
-/** What is seen to be wrong with an operation before the state is looked at. */
+/** Validates an operation without reading the state. */
 const check = (op: SingleOperation) => {
   if (!/^[A-Za-z][\w-]{0,63}$/.test(op.collection)) refuse("InvalidCommand")
   const paths =

@@ -1,8 +1,6 @@
 /**
- * Random commands, few of everything so that they meet: ids, names, keys, sessions, times.
- *
- * A revision cannot be guessed, so a command says which it means (`Rev`), and `commandOf` looks it
- * up in the model.
+ * Generates commands from small pools of ids, names, keys, sessions and times, so that they collide. A
+ * revision cannot be guessed, so a command holds a symbolic `Rev` that `commandOf` resolves in the model.
  */
 import * as fc from "fast-check"
 import * as Validate from "../../src/command/validate.ts"
@@ -14,9 +12,9 @@ export interface Step {
   readonly elapsedMs: number
   readonly sender: Sender
   readonly rev: "none" | "right" | "wrong" | "zero"
-  /** Sends a command of before again: the one of that number, modulo their count. */
+  /** Resends the earlier command with this number, modulo the number of commands. */
   readonly again?: number
-  /** None: an entry of the log itself. */
+  /** Undefined for an entry without a command. */
   readonly operation?: Operation
 }
 
@@ -238,7 +236,7 @@ const opened = (operation: Operation): Step => ({
   operation
 })
 
-/** Logs that begin with collections and a session, so that most commands find theirs. */
+/** Logs that first create collections and a session, so that most commands can succeed. */
 export const steps: fc.Arbitrary<ReadonlyArray<Step>> = fc
   .tuple(
     create.map((made) => ({ ...made, collection: "a" }) as Operation),
@@ -252,7 +250,7 @@ export const steps: fc.Arbitrary<ReadonlyArray<Step>> = fc
     ...rest
   ])
 
-/** What `step` asks for, now that the model knows the revisions. */
+/** Builds the command of `step`, with revisions from the model. */
 export const commandOf = ({ operation, rev, sender }: Step, model: Model): Command | undefined => {
   if (operation === undefined) return undefined
   const addressed = operation._tag === "UpdateDocument" || operation._tag === "DeleteDocument"

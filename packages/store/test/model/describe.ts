@@ -5,7 +5,7 @@ import * as Tree from "../../src/tree/Tree.ts"
 import type { Change } from "../../src/watch/Change.ts"
 import { plain, text } from "./Json.ts"
 
-/** As `Model.contents`. */
+/** Like `Model.contents`. */
 export const contents = (state: State): unknown =>
   Object.fromEntries(
     Array.from(Tree.entries(state.collections), ([name, { documents }]) => [
@@ -14,7 +14,7 @@ export const contents = (state: State): unknown =>
     ])
   )
 
-/** All that is in a state, whatever shape its trees have. */
+/** The contents of a state, independent of the shape of its trees. */
 export const describe = (state: State): string =>
   text({
     ...state,
@@ -34,7 +34,7 @@ export const describe = (state: State): string =>
     keyOrder: [...Tree.entries(state.keyOrder)]
   })
 
-/** An effect as `Model.run` gives it. Where an issue is told in words, the words do not count. */
+/** An effect in the form that `Model.run` returns. Ignores the wording of issues. */
 export const effect = ({ changes, result }: Effects): unknown => ({
   result: wordless(result),
   changes: changes.map((change) =>

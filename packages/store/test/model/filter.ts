@@ -1,4 +1,4 @@
-/** The part of the filter language that the random commands speak, read off its table. */
+/** A reference implementation of the filter operators that the random commands use. */
 import { at, compare, same, type Doc, type Json } from "./Json.ts"
 
 export const matches = (filter: Json, doc: Doc): boolean =>

@@ -7,7 +7,7 @@ import * as Describe from "./describe.ts"
 
 export const system: Sender = { _tag: "System" }
 
-/** A command as tests write it: what the types say of its parts is checked by the commands. */
+/** A loosely typed command for tests. The store validates it at run time. */
 export type Op = { readonly _tag: Operation["_tag"]; readonly [member: string]: unknown }
 
 export class Node {

@@ -1,6 +1,6 @@
 import { text, type Doc } from "./Json.ts"
 
-/** Carries what a command is refused with. */
+/** Carries the refusal of a command out of the model. */
 export class Refusal extends Error {
   readonly refused: Doc
   constructor(refused: Doc) {

@@ -1,4 +1,4 @@
-/** The sums that a state keeps up to date, made anew. */
+/** Recomputes the totals that a state maintains incrementally. */
 import { bytesOfSession } from "../../src/apply/deduplication.ts"
 import { ofKey } from "../../src/state/resultFingerprints.ts"
 import type { State } from "../../src/state/State.ts"

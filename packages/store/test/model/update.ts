@@ -1,4 +1,4 @@
-/** What an update makes of a document, on a deep copy of plain JSON. */
+/** A reference implementation of updates, on a deep copy of plain JSON. */
 import type { UpdateDocument } from "../../src/command/Command.ts"
 import { plain, type Doc, type Json } from "./Json.ts"
 import { refuse } from "./refuse.ts"
@@ -38,7 +38,7 @@ const write = (doc: Doc, path: string, make: (old: Json | undefined) => Json) =>
   held[last] = make(held[last])
 }
 
-/** Refuses where `name` cannot stand: in a scalar, or in an array beyond its end. */
+/** Refuses `name` in a scalar, or beyond the end of an array. */
 const room = (inside: Json, name: string) => {
   if (Array.isArray(inside) && /^\d+$/.test(name) && Number(name) <= inside.length) return
   if (Array.isArray(inside) || typeof inside !== "object" || inside === null || "$date" in inside)
