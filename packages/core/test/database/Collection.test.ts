@@ -83,7 +83,7 @@ it.effect(
       yield* notes.add({}, { idempotencyKey: "varies" })
       const reused = yield* Effect.flip(notes.add({}, { idempotencyKey: "varies" }))
       assert.strictEqual(reused._tag, "IdempotencyKeyReused")
-      assert.include(reused.message, "the same values for defaults")
+      assert.include(reused.message, "including default values")
     })
 )
 

@@ -136,7 +136,7 @@ export const someCase: fc.Arbitrary<Case> = fc
     documents: [document, ...others]
   }))
 
-/** Adds clauses that target values in `document`, selected by `picks`. */
+/** Points the clauses at values in `document`, selected by `picks`. */
 const aim = (filter: Fields, document: Fields, picks: Iterator<number>): Fields => {
   const places = placesOf(document)
   const clauses = Object.entries(filter).map(([name, asked]): readonly [string, Value] => {

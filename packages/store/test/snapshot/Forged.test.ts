@@ -90,7 +90,7 @@ describe("snapshot contents are validated like commands", () => {
     ],
     ["a collection of a later entry", put("c", collection.with(2, small.index + 1)), "later entry"],
     ["an index on no path", withIndex({ keys: [] }), "InvalidCommand"],
-    ["an index on a path that is not right", withIndex({ keys: ["a..b"] }), "InvalidCommand"],
+    ["an index on an invalid path", withIndex({ keys: ["a..b"] }), "InvalidCommand"],
     ["an index with the system's name", withIndex({ name: "_expires" }), "InvalidCommand"],
     ["an index that does not say whether it is unique", withIndex({ unique: null }), "unique"],
     ["a result outside of a session", [result, ...contents], "outside of a session"],
@@ -98,7 +98,7 @@ describe("snapshot contents are validated like commands", () => {
     ["a result of no kind", put("r", result.with(4, { _tag: "Lost" })), "[4]"],
     ["a result of a later entry", put("r", result.with(2, small.index + 1)), "later entry"],
     ["a session twice", put("s", session, session), "out of order"],
-    ["a session that nobody owns", put("s", session.with(2, null)), "[2]"],
+    ["a session without an owner", put("s", session.with(2, null)), "[2]"],
     ["one-shot commands out of order", [...contents, key], "out of order"],
     [
       "a one-shot command of a later entry",

@@ -285,7 +285,7 @@ describe("a collection", () => {
     assert.strictEqual(withIndex(full, index)._tag, "CollectionFull")
   })
 
-  it("ignores the removal of something that does not exist", () => {
+  it("ignores the removal of a missing index", () => {
     const collection = filled(make(definitions), { _id: "1" })
     assert.strictEqual(Collections.withoutIndex(collection, "nope"), collection)
   })
