@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import SortedBTree from "sorted-btree"
-import { comfortable } from "../../src/tree/Node.ts"
+import { targetWidth } from "../../src/tree/Node.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { assertSound, leafWidths } from "./sound.ts"
 
@@ -106,7 +106,7 @@ describe("filling and emptying", () => {
   it("keys that come in order leave the leaves three quarters full", () => {
     let tree = Tree.empty<number, number>(byNumber)
     for (let key = 0; key < 3000; key += 1) tree = Tree.set(tree, key, key, Tree.makeEdit())
-    for (const width of leafWidths(tree.root).slice(0, -1)) assert.strictEqual(width, comfortable)
+    for (const width of leafWidths(tree.root).slice(0, -1)) assert.strictEqual(width, targetWidth)
   })
 
   it("a key that is set again replaces the key too, not only the value", () => {
@@ -205,7 +205,7 @@ describe("scanning", () => {
     let count = 0
     while (entry.next()) count += 1
     assert.strictEqual(count, 10_000 - 50)
-    assert.isBelow(asked, 2 * Math.ceil(10_000 / comfortable))
+    assert.isBelow(asked, 2 * Math.ceil(10_000 / targetWidth))
   })
 
   it("stops calling the range function at the end of the range", () => {
