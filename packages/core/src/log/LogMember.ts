@@ -1,17 +1,18 @@
 /**
- * This node as a member of its log: who leads, who votes, and how members come and go.
+ * The membership side of the log: its status, and joining, leaving and leadership transfer.
  *
- * `ReplicatedLog` is what the database needs of a log; this is what the cloud around it needs.
+ * The database uses `ReplicatedLog`; `CloudNode` uses this service. `membership/logMember.ts` implements
+ * it.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import type { JoinAnswer, JoinQuestion } from "./LogServices.ts"
-import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 import type { Received } from "../rpc/ServerConnection.ts"
 import type { LogRole } from "../rpc/UpdateInfo.ts"
+import type { JoinAnswer, JoinQuestion } from "./LogServices.ts"
+import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 
 /**
- * How the log stands, as this node sees it.
+ * The state of the log as this node sees it.
  *
  * @category models
  * @since 0.1.0
@@ -19,17 +20,17 @@ import type { LogRole } from "../rpc/UpdateInfo.ts"
 export interface LogStatus {
   readonly role: LogRole
   readonly term: number
-  /** The node that leads, if this one knows. */
+  /** The name of the leader, if known. */
   readonly leader: string | undefined
-  /** Nodes, not incarnations. */
+  /** Node names, not incarnation ids. */
   readonly voters: ReadonlyArray<string>
   readonly learners: ReadonlyArray<string>
-  /** Entries up to here are known to be committed. */
+  /** The highest index known to be committed. */
   readonly commit: number
   readonly retainedBytes: number
   /**
-   * How many more voters may be lost before writes stop: of those that vote, as far as this node
-   * hears them. Negative: writes have stopped.
+   * How many more voters can fail before writes stop. Negative if writes have already stopped. The leader
+   * counts only responsive voters; other nodes assume that all voters are up.
    */
   readonly survives: number
 }
@@ -42,44 +43,45 @@ export class LogMember extends Context.Service<
   LogMember,
   {
     readonly status: Effect.Effect<LogStatus>
-    /** While this node has found no cloud: those that it was told of, and that do not answer. */
+    /** The known addresses that do not respond. Empty once this node has joined or founded a cloud. */
     readonly missing: () => ReadonlyArray<string>
 
-    /** This node's own part of the log: asks nobody, and refuses what it cannot know by itself. */
+    /** This node's own log. It never forwards a request, and rejects what it cannot serve locally. */
     readonly local: ReplicatedLog["Service"]
 
-    /** Messages from the log of the node `from`. Never waits. */
+    /** Accepts a frame of Raft messages from the node `from`. Never blocks. */
     readonly receive: (from: string, frame: Uint8Array) => Received
 
-    /** Another node says who it is and asks what part it has. */
+    /** Handles a `JoinLog` request from another node. */
     readonly join: (question: JoinQuestion) => Effect.Effect<JoinAnswer>
 
-    /** The member `id` has fetched a piece of a snapshot from here. */
+    /** Records that the member `id` has fetched a snapshot chunk from this node. */
     readonly fetched: (id: string) => void
 
-    /** Ends when nobody has been there for 2 s: where the other nodes should be, all is refused. */
+    /** Completes when every known address has refused connections for 2 s. */
     readonly alone: Effect.Effect<void>
 
-    /** Ends when this node has the part that the leader wants it to have. */
+    /** Completes when this node is a voter, or the leader has replied that it is not needed as a member. */
     readonly settled: Effect.Effect<void>
 
-    /** If this node leads, another one does when this ends; or none could be found. */
+    /** If this node is the leader, transfers leadership. Fails if no other voter takes over. */
     readonly handOver: Effect.Effect<void, Unavailable>
 
     /**
-     * This node gives up its vote, so that the others need it no more. What only it holds ends with
-     * it. `Unavailable`: it is still a member, for instance the last one, and stays one.
+     * Removes this node from the members, so that the quorum no longer depends on it. Data that only this
+     * node holds is lost when it stops. On `Unavailable` the node remains a member, for example because it
+     * is the last one.
      */
     readonly leave: Effect.Effect<void, Unavailable>
 
-    /** As `leave`, of a node that ends in any case, and so says to none that it stays. */
+    /** Like `leave`, for a node that stops regardless: a failure does not withdraw the request to leave. */
     readonly end: Effect.Effect<void, Unavailable>
 
-    /** The leader takes the vote and the place of `node` away, as if it had left. */
+    /** On the leader, removes `node` from the members as if it had left. */
     readonly remove: (node: string) => Effect.Effect<void, Unavailable>
   }
 >()("@distri/core/log/LogMember") {}
 
-/** Why there is no database yet where `missing` do not answer, and what to do. */
+/** The error text for a node that has no database yet because the addresses `missing` do not respond. */
 export const noCloud = (missing: ReadonlyArray<string>): string =>
-  `it has found no cloud yet, since ${missing.join(", ")} did not answer: start what should be there, or correct its address (seeds)`
+  `it has found no cloud yet, since ${missing.join(", ")} did not answer: start the missing nodes, or correct their addresses (seeds)`

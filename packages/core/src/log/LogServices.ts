@@ -1,17 +1,18 @@
 /**
- * The log of a node, for the other nodes: internal services over `LogMember`.
+ * The internal RPC services through which other nodes use this node's log. The handlers call `LogMember`.
  *
- * Every request names the cloud, and the log that the caller follows once it knows one; every
- * answer names the log it came from. So nobody takes the log of another cloud, or of an earlier life
- * of this one, for the one it follows.
+ * Each request carries the cluster id and, once the caller knows it, the log id. Replies carry the log id
+ * too. A node therefore never mistakes the log of another cloud, or of a recreated cloud, for its own.
  */
+import { next, start } from "@distri/store/value/LogIndex"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { next, start } from "@distri/store/value/LogIndex"
+import { Overloaded } from "../rpc/RpcError.ts"
+import * as Service from "../rpc/Service.ts"
 import { LogMember } from "./LogMember.ts"
 import {
   Ambiguous,
@@ -28,17 +29,15 @@ import {
   Unavailable,
   WrongCluster
 } from "./ReplicatedLog.ts"
-import { Overloaded } from "../rpc/RpcError.ts"
-import * as Service from "../rpc/Service.ts"
 
 const origin = { cluster: ClusterId, log: Schema.optionalKey(LogId) }
 const otherLog = [Unavailable, LogRegressed, WrongCluster] as const
 
-/** Names a member: `node/incarnation`. */
+/** `node/incarnation`. A node gets a new incarnation whenever it starts with empty storage. */
 const MemberId = Schema.String.check(Schema.isBetweenLength(3, 256))
 
 /**
- * Who asks: a node, under the name of its present log memory.
+ * The request of `JoinLog`. It identifies the calling node and its current incarnation.
  *
  * @category models
  */
@@ -46,19 +45,21 @@ export const JoinQuestion = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
-  /** It has given up its vote, and only wants to hear where the log is. False: it could not, and stays. */
+  /** True: the caller is leaving, and polls only to locate the log. False: it withdraws an earlier leave. */
   leaves: Schema.optionalKey(Schema.Boolean),
-  /** It has something of this log, and follows no other. */
+  /** Set if the caller holds data of this log, and therefore cannot join a different one. */
   log: Schema.optionalKey(LogId)
 })
 /** @category models */
 export type JoinQuestion = typeof JoinQuestion.Type
 
 /**
- * Who answers, and what it knows. Without `log` it is part of none yet. `holds`: whether it has
- * anything of that log; undefined is yes. `members`: those that have
- * the log, as far as it knows. `wanted`: the leader, who alone can say, has or wants the asking node
- * as a member.
+ * The reply of `JoinLog`: what the responding node knows about the log.
+ *
+ * - `log`: absent if the responder has not joined a log yet.
+ * - `holds`: whether the responder holds any data of that log. Absent means true.
+ * - `members`: the voters and learners, as far as the responder knows.
+ * - `wanted`: whether the caller is a member or will become one. Only the leader sets it.
  *
  * @category models
  */
@@ -75,8 +76,8 @@ export const JoinAnswer = Schema.Struct({
 export type JoinAnswer = typeof JoinAnswer.Type
 
 /**
- * Says that a node is there, and asks about the log. A node that is no member asks again and again:
- * so the leader knows whom it could ask to vote.
+ * Announces the caller and asks for the state of the log. Non-members call it periodically, which is how
+ * the leader learns about candidates for membership.
  *
  * @category protocols
  * @since 0.1.0
@@ -90,8 +91,8 @@ export class JoinLog extends Service.make("JoinLog", {
 }) {}
 
 /**
- * Asks the leader to take a node out of the members. Answered once it is none, or at once by a node
- * that does not lead.
+ * Asks the leader to remove a node from the members, and replies when the node is removed. A node that is
+ * not the leader rejects the request immediately.
  *
  * @category protocols
  * @since 0.1.0
@@ -104,8 +105,8 @@ export class LeaveLog extends Service.make("LeaveLog", {
 }) {}
 
 /**
- * Appends at the leader, and nowhere else. Never repeated by the way there, so that the log holds at most as many
- * copies as the caller made attempts (RL3).
+ * Appends an entry. Only the leader accepts it. The RPC layer never retries this call, so the log holds at
+ * most one copy for each attempt of the caller (RL3).
  *
  * @category protocols
  * @since 0.1.0
@@ -136,8 +137,8 @@ export class LogBarrier extends Service.make("LogBarrier", {
 }) {}
 
 /**
- * The entries from `from` on: at most 512 KiB, or one larger entry. At the end of the log it waits
- * up to `waitMs`, at most 20 s, and then answers with none.
+ * Returns entries starting at `from`: at most 512 KiB, or one larger entry. At the end of the log it waits
+ * up to `waitMs` (capped at 20 s), and then returns an empty array.
  *
  * @category protocols
  * @since 0.1.0
@@ -151,8 +152,8 @@ export class ReadEntries extends Service.make("ReadEntries", {
 }) {}
 
 /**
- * Without `snapshot`: which one is the latest. With it: its bytes from `offset` on, at most
- * 256 KiB.
+ * Without `snapshot`, returns a reference to the latest snapshot. With `snapshot`, returns up to 256 KiB of
+ * it, starting at `offset`.
  *
  * @category protocols
  * @since 0.1.0
@@ -162,7 +163,7 @@ export class ReadSnapshot extends Service.make("ReadSnapshot", {
     ...origin,
     snapshot: Schema.optionalKey(SnapshotRef),
     offset: Schema.Natural,
-    /** The member that needs it to go on. */
+    /** The caller's id, if it is a member that is catching up. The leader tracks such transfers. */
     member: Schema.optionalKey(MemberId)
   }),
   success: Schema.Struct({
@@ -187,7 +188,7 @@ export class LogServices extends RpcGroup.make(
   JoinLog,
   LeaveLog
 ) {
-  /** Serves this node's part of the log. */
+  /** Serves this node's local log. */
   static readonly layer = LogServices.toLayer(
     Effect.gen(function* () {
       const member = yield* LogMember
@@ -199,45 +200,45 @@ export class LogServices extends RpcGroup.make(
           ? Effect.void
           : Effect.fail(new WrongCluster({ ours: cluster, theirs: ours }))
 
-      /** The id of this log, if the caller asks for this cloud and this log. */
-      const check = Effect.fnUntraced(function* (asked: {
+      /** Checks that the request is for this cloud and this log, and returns the log id. */
+      const check = Effect.fnUntraced(function* (request: {
         readonly cluster: ClusterId
         readonly log?: LogId
       }) {
-        yield* sameCluster(asked)
+        yield* sameCluster(request)
         const found = yield* local.identity
-        if (asked.log === undefined || asked.log === found) return found
-        return yield* new LogRegressed({ index: start, expected: asked.log, found })
+        if (request.log === undefined || request.log === found) return found
+        return yield* new LogRegressed({ index: start, expected: request.log, found })
       })
 
       return LogServices.of({
-        AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs, id, ...asked }) {
-          const found = yield* check(asked)
+        AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs, id, ...request }) {
+          const found = yield* check(request)
           return { log: found, index: yield* local.append(data, { id, deadline: deadlineMs }) }
         }),
-        LogBarrier: Effect.fnUntraced(function* (asked) {
-          return { log: yield* check(asked), index: yield* local.barrier }
+        LogBarrier: Effect.fnUntraced(function* (request) {
+          return { log: yield* check(request), index: yield* local.barrier }
         }),
-        ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...asked }) {
-          const found = yield* check(asked)
+        ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
+          const found = yield* check(request)
           const head = yield* Stream.runHead(
             Stream.chunks(local.entries(from > start ? from : next(start)))
           ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))
           const entries = Option.getOrElse(Option.flatten(head), () => [])
-          // While it waited this node may have given that log up for another one.
-          yield* check({ ...asked, log: found })
+          // During the wait, this node may have abandoned the log and joined another.
+          yield* check({ ...request, log: found })
           return { log: found, entries: upTo(entries, batchMaxBytes) }
         }),
         ReadSnapshot: Effect.fnUntraced(function* ({
           member: fetching,
           offset,
           snapshot,
-          ...asked
+          ...request
         }) {
-          const found = yield* check(asked)
+          const found = yield* check(request)
           if (fetching !== undefined) member.fetched(fetching)
           if (snapshot !== undefined)
-            return { log: found, data: yield* piece(local.snapshots.read(snapshot, offset)) }
+            return { log: found, data: yield* firstChunk(local.snapshots.read(snapshot, offset)) }
           const none = { log: found, data: new Uint8Array() }
           return Option.match(yield* local.snapshots.latest, {
             onNone: () => none,
@@ -245,8 +246,8 @@ export class LogServices extends RpcGroup.make(
           })
         }),
         JoinLog: (question) => Effect.andThen(sameCluster(question), member.join(question)),
-        LeaveLog: Effect.fnUntraced(function* ({ node, ...asked }) {
-          yield* check(asked)
+        LeaveLog: Effect.fnUntraced(function* ({ node, ...request }) {
+          yield* check(request)
           yield* member.remove(node)
         })
       })
@@ -258,7 +259,7 @@ const waitMaxMs = 20_000
 const batchMaxBytes = 512 * 1024
 const pieceMaxBytes = 256 * 1024
 
-/** The first of `entries` that fit into `maxBytes`, and at least one. */
+/** The longest prefix of `entries` that fits into `maxBytes`, but at least one entry. */
 const upTo = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   let bytes = 0
   const over = entries.findIndex((entry, at) => {
@@ -268,8 +269,8 @@ const upTo = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   return over === -1 ? entries : entries.slice(0, over)
 }
 
-/** The first bytes of `data`, at most one piece. */
-const piece = <E>(data: Stream.Stream<Uint8Array, E>) =>
+/** The first non-empty chunk of `data`, truncated to `pieceMaxBytes`. */
+const firstChunk = <E>(data: Stream.Stream<Uint8Array, E>) =>
   data.pipe(
     Stream.filter((bytes) => bytes.length > 0),
     Stream.runHead,

@@ -1,47 +1,60 @@
 /**
- * The log of a cloud of nodes: an entry is committed when a majority of the voters has it.
+ * Builds `ReplicatedLog` and `LogMember` on Raft: an entry is committed when a majority of voters has it.
  *
  * ```
  *    append, barrier, entries                      messages of other nodes
  *          │                                                │
  *          ▼                                                ▼
- *     ┌── core: one fiber that owns the Raft state, a turn at a time ──┐
- *     ▼                    ▼                        ▼                   ▼
- *   disk: one write    senders: one fiber      readers wait at      who waits for
- *   and sync at a time a node, bounded         the end              an answer
+ *     ┌──────────────── RaftNode: owns the Raft state ────────────────┐
+ *     ▼                  ▼                     ▼                      ▼
+ *   GroupCommit       PeerSenders       CommittedEntries      Proposals, ReadIndex
+ *   writes to disk    sends messages    wakes readers         reply to callers
  * ```
  *
- * Every node has this log. Those that vote, and those that are about to, get entries sent; all others
- * copy them from a member, and count for nothing. What this node cannot do by itself it asks the
- * leader to do.
+ * Every node runs this layer. The leader replicates to the members (voters and learners). All other nodes
+ * are replicas: they pull entries from a member and do not count towards a quorum. A node forwards the
+ * requests that it cannot serve locally.
  *
  * **Gotchas**
  *
- * - An append is sent to the leader once. When nobody knows what became of it, it is `Ambiguous`.
- * - A rule of Raft that is broken, or a disk that fails, ends the node by `Halt`.
+ * - An append is sent to the leader once. If its outcome is unknown, it fails with `Ambiguous`.
+ * - A violated Raft invariant or a disk failure stops the node through `Halt`.
  */
+import type { IncarnationId } from "@distri/raft/IncarnationId"
+import { isOnlyVoter } from "@distri/raft/membership/Configuration"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
+import type { Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Random from "effect/Random"
-import type * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Scheduler from "effect/Scheduler"
+import * as Scope from "effect/Scope"
 import { Halt } from "../Halt.ts"
+import { Uptime } from "../Uptime.ts"
 import { LogMember } from "./LogMember.ts"
+import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
-import * as LocalLog from "./raft/internal/localLog.ts"
 import * as Member from "./membership/logMember.ts"
-import * as LogClient from "./raft/internal/logClient.ts"
-import * as Starting from "./raft/internal/starting.ts"
-import { Steward } from "./membership/autopilot.ts"
-import * as WholeLog from "./raft/internal/replicatedLog.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
+import { nodeOf } from "./membership/pure/VoterPolicy.ts"
+import * as LogClient from "./raft/internal/logClient.ts"
+import { PeerSenders } from "./raft/internal/peerSenders.ts"
+import * as Log from "./raft/internal/replicatedLog.ts"
+import * as SnapshotTransfer from "./raft/internal/snapshotTransfer.ts"
+import { CurrentMutations } from "./raft/Mutations.ts"
+import { LogClock } from "./raft/pure/LogClock.ts"
+import { staleFolderError } from "./raft/pure/staleFolder.ts"
+import { RaftNode } from "./raft/RaftNode.ts"
 import { RaftTransport } from "./RaftTransport.ts"
-import { type ClusterId, ReplicatedLog } from "./ReplicatedLog.ts"
+import { type ClusterId, LogId, LogIndex, ReplicatedLog } from "./ReplicatedLog.ts"
 import { LogStorage } from "./storage/LogStorage.ts"
 
 /**
@@ -54,18 +67,19 @@ export interface Options {
   /** The name of this node. */
   readonly node: string
   /**
-   * Committed entries that are held in memory, 64 bytes each on top of their data. Default 64 MiB.
-   * A node that is further behind needs a snapshot; a full one refuses appends.
+   * The memory limit for committed entries, counting 64 bytes of overhead each. Default 64 MiB. A node that
+   * lags further behind needs a snapshot. At the limit, the leader rejects appends.
    */
   readonly retainedMaxBytes?: number | undefined
   /**
-   * The unit of time: a heartbeat every third, and an election after 10 to 20 without one. Default 100 ms,
-   * not below 50. Less means quicker failover, and elections whenever a process only pauses.
+   * Raft's unit of time. The leader sends a heartbeat every 3 ticks, and an election starts after 10 to 20
+   * ticks without one. Default 100 ms; do not go below 50. A shorter tick speeds up failover, but brief
+   * process pauses then cause elections.
    */
   readonly tick?: Duration.Input | undefined
-  /** Who should vote; each field says its default. */
+  /** Limits for choosing voters. Each field documents its default. */
   readonly membership?: Partial<VoterPolicy.Limits> | undefined
-  /** @internal What a test sets about the core. */
+  /** @internal Overrides of the Raft configuration, for tests. */
   readonly raft?: Partial<RaftConfig> | undefined
 }
 
@@ -84,7 +98,10 @@ export const layer = (
 > => Layer.effectContext(make(options))
 
 const mebibyte = 1024 * 1024
-/** An idle cloud has little else to do. A leader whose process ends is missed by its connections. */
+/**
+ * Heartbeats are most of an idle cloud's work. They can be rare, because failed connections reveal a
+ * crashed leader.
+ */
 const heartbeatTicks = 3
 
 const make = Effect.fnUntraced(function* (options: Options) {
@@ -97,8 +114,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const limits = { ...VoterPolicy.defaultLimits, ...options.membership }
   const id = `${node}/${storage.incarnation}`
-  const own: Starting.Own = {
-    core: undefined,
+  const state: MemberState = {
+    raftNode: undefined,
     isClosed: false,
     isLeaving: false,
     begun: yield* Deferred.make<void>()
@@ -108,53 +125,215 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const shared = {
     cluster,
     durability,
-    core: () => own.core,
+    raftNode: () => state.raftNode,
     id,
-    begun: Effect.suspend(() => Deferred.await(own.begun)),
-    isClosed: () => own.isClosed,
+    begun: Effect.suspend(() => Deferred.await(state.begun)),
+    isClosed: () => state.isClosed,
     nowMs,
     peers
   }
 
   const wanted = Latch.makeUnsafe()
-  const { giveUp, start } = yield* Starting.make({
+  const { abandon, start } = yield* makeLifecycle({
     id,
-    own,
+    state,
     remote,
     nowMs,
     retainedMaxBytes: options.retainedMaxBytes ?? 64 * mebibyte,
     tickMs: Duration.toMillis(options.tick ?? "100 millis"),
     raft: { heartbeatTicks, ...options.raft },
-    onWanted: () => {
+    onSnapshotNeeded: () => {
       wanted.openUnsafe()
       wanted.closeUnsafe()
     }
   })
-  const { hearsay, isAlone, run } = yield* Bootstrap.make({
+  const { peerView, isAlone, run } = yield* Bootstrap.make({
     ...shared,
     votersMax: limits.votersMax,
-    isLeaving: () => own.isLeaving,
+    isLeaving: () => state.isLeaving,
     begin: (log, restored) =>
       Effect.andThen(Effect.orDie(storage.begin(log, restored)), start(log, restored)),
-    giveUp
+    abandon
   })
-  const steward = new Steward(shared.core, nowMs, limits)
+  const autopilot = new Autopilot(shared.raftNode, nowMs, limits)
   yield* Effect.addFinalizer(() =>
     Effect.suspend(() => {
-      own.isClosed = true
-      own.core?.close("Stopping")
-      return Deferred.succeed(own.begun, undefined)
+      state.isClosed = true
+      state.raftNode?.close("Stopping")
+      return Deferred.succeed(state.begun, undefined)
     })
   )
 
   const info = { engine: "RaftLog", cluster, durability: storage.durability }
-  const local = LocalLog.make({ ...shared, info, storage, guard, wanted })
-  const log = WholeLog.make({ ...shared, hearsay, local, remote, random })
-  const leaves = (isLeaving: boolean) => void (own.isLeaving = isLeaving)
-  const member = Member.make({ ...shared, hearsay, local, steward, isAlone, leaves })
+  const local = Log.makeLocal({ ...shared, info, storage, guard, wanted })
+  const log = Log.make({ ...shared, peerView, local, remote, random })
+  const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
+  const member = Member.make({ ...shared, peerView, local, autopilot, isAlone, setLeaving })
 
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
   yield* Effect.forkScoped(guard(run))
-  yield* Effect.forkScoped(guard(steward.run))
+  yield* Effect.forkScoped(guard(autopilot.run))
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
+})
+
+/** Mutable state that the components of the log share. */
+export interface MemberState {
+  raftNode: RaftNode | undefined
+  isClosed: boolean
+  isLeaving: boolean
+  /** Completes when `raftNode` is set or the log is closed. Replaced when a log is abandoned. */
+  begun: Deferred.Deferred<void>
+}
+
+interface LifecycleOptions {
+  readonly id: IncarnationId
+  readonly state: MemberState
+  readonly remote: LogClient.LogClient
+  readonly nowMs: () => number
+  readonly retainedMaxBytes: number
+  readonly tickMs: number
+  readonly raft: Partial<RaftConfig>
+  readonly onSnapshotNeeded: () => void
+}
+
+/**
+ * Returns `start`, which creates `state.raftNode` and runs it until the scope closes, and `abandon`, which
+ * stops it early. Exported for tests.
+ */
+export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOptions) {
+  const { id, state, remote, ...config } = options
+  const storage = yield* LogStorage
+  const halt = yield* Halt
+  const mutations = yield* CurrentMutations
+  const scope = yield* Effect.scope
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const platform = yield* makePlatform(config.nowMs)
+  const peers = yield* RaftTransport
+  /** Owns the fibers of the current `RaftNode`. */
+  let nodeScope = yield* Scope.fork(scope)
+
+  const start = Effect.fnUntraced(function* (log: LogId, restored: Restored) {
+    nodeScope = yield* Scope.fork(scope)
+    const senders = new PeerSenders({
+      peers,
+      log,
+      nowMs: config.nowMs,
+      onUnreachable: (peer) => raftNode.unreachable(peer),
+      fork: (effect) => void fork(Effect.forkIn(effect, nodeScope))
+    })
+    const receiver = SnapshotTransfer.makeReceiver({
+      storage,
+      restored: restored.snapshot,
+      halt,
+      fetch: ({ from, snapshot: { bytes, index, reference } }) =>
+        remote.snapshot(
+          { node: nodeOf(from), log },
+          { id: reference, index: LogIndex.make(index), bytes },
+          0,
+          id
+        ),
+      onComplete: (message) => raftNode.input({ _tag: "Received", message })
+    })
+    const hasSnapshot = yield* Scope.provide(receiver, nodeScope)
+    const raftNode = new RaftNode({
+      ...config,
+      id,
+      log,
+      restored,
+      storage,
+      senders,
+      mutations,
+      hasSnapshot,
+      soon: platform.soon,
+      random: platform.random,
+      clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastTime(restored) })
+    })
+    state.raftNode = raftNode
+    const loops = [raftNode.run, Effect.orDie(raftNode.disk.run), tickLoop(raftNode, config.tickMs)]
+    yield* Effect.forEach(loops, (loop) => Effect.forkIn(halt.guard(loop), nodeScope))
+    yield* Effect.forkIn(halt.guard(campaignAtStart(raftNode, restored, peers, remote)), nodeScope)
+    yield* Deferred.succeed(state.begun, undefined)
+  })
+
+  /** Returns this node to its state before it joined. If it holds log data, does nothing and returns false. */
+  const abandon = Effect.suspend(() => {
+    const { raftNode } = state
+    if (raftNode === undefined || !raftNode.isEmpty) return Effect.succeed(false)
+    state.raftNode = undefined
+    state.begun = Deferred.makeUnsafe()
+    raftNode.close("NoLeader")
+    return Effect.as(Scope.close(nodeScope, Exit.void), true)
+  })
+
+  return { start, abandon }
+})
+
+/** Wraps the clock, scheduler and random services in plain functions, because `RaftNode` is synchronous. */
+const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
+  const clock = yield* Clock.Clock
+  const random = yield* Random.Random
+  const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const uptimeMs = yield* Uptime
+  return {
+    soon: (task: () => void) => dispatcher.scheduleTask(task, 0),
+    random: () => random.nextDoubleUnsafe(),
+    wallMs: () => clock.currentTimeMillisUnsafe(),
+    asleepMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
+    onJump: (aheadMs: number) => void fork(warnOfClockJump(aheadMs))
+  }
+})
+
+const lastTime = ({ entries, snapshot }: Restored): number => entries.at(-1)?.time ?? snapshot.time
+
+const warnOfClockJump = (aheadMs: number) =>
+  Effect.logWarning(
+    `the clock of this node has leapt ${Duration.format(Duration.seconds(Math.round(aheadMs / 1000)))} ahead; expiry in the database follows elapsed time instead. If the clock was wrong before and is now correct, restart this node`
+  )
+
+const tickLoop = (raftNode: RaftNode, tickMs: number) =>
+  Effect.andThen(
+    Effect.sleep(tickMs),
+    Effect.sync(() => raftNode.tick())
+  ).pipe(Effect.forever({ disableYield: true }))
+
+/** A founder or a sole voter has no leader to wait for, so it campaigns before the election timeout. */
+const campaignAtStart = Effect.fnUntraced(function* (
+  raftNode: RaftNode,
+  { entries, snapshot: { configuration, index } }: Restored,
+  peers: RaftTransport["Service"],
+  remote: LogClient.LogClient
+) {
+  const founds = index === 1 && entries.length === 0 && configuration.voters.includes(raftNode.id)
+  if (!founds) yield* checkFolderAgainstPeers(raftNode, peers, remote)
+  if (!founds && !isOnlyVoter(configuration, raftNode.id)) return
+  yield* Effect.suspend(() => {
+    if (!raftNode.hasLeader) raftNode.input({ _tag: "CampaignRequested" })
+    return Effect.sleep("200 millis")
+  }).pipe(Effect.repeat({ times: 5 }))
+})
+
+/** Shorter than the election timeout, so that the check finishes before this node elects itself. */
+const folderCheckTimeout = "500 millis"
+
+/**
+ * Stops this node if its data folder lists it as the sole voter while another leader has more of the same
+ * log. The folder is then an outdated copy, and using it would split the cloud in two.
+ */
+const checkFolderAgainstPeers = Effect.fnUntraced(function* (
+  raftNode: RaftNode,
+  { known }: RaftTransport["Service"],
+  { barrierAt }: LogClient.LogClient
+) {
+  if (raftNode.isEmpty) return
+  const ask = (address: string) =>
+    barrierAt(address, LogId.make(raftNode.log)).pipe(
+      Effect.timeoutOption(folderCheckTimeout),
+      Effect.map(Option.getOrElse(() => 0)),
+      Effect.orElseSucceed(() => 0)
+    )
+  const confirmed = yield* Effect.forEach(yield* known, ask, { concurrency: "unbounded" })
+  const missing = Math.max(0, ...confirmed) - raftNode.view.log.lastIndex
+  if (missing > 0 && !raftNode.leads && isOnlyVoter(raftNode.view.configuration, raftNode.id))
+    yield* Effect.die(staleFolderError(missing))
 })

@@ -1,8 +1,8 @@
 /**
- * The way to the other nodes of a cloud, as the log needs it. The cloud supplies it.
+ * The network interface that the log uses to reach other nodes. `cloud/` implements it.
  *
- * Messages of Raft are posted: whether they arrive nobody learns, and nobody has to. Everything else
- * is a call with an answer.
+ * Raft messages are one-way and unacknowledged, because Raft tolerates their loss. Everything else is a
+ * request with a reply.
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -10,8 +10,8 @@ import * as Schema from "effect/Schema"
 import type * as Service from "../rpc/Service.ts"
 
 /**
- * No answer came. `started: false`: the request certainly did not reach a handler; in doubt, true.
- * `refused`: nothing listens where the node should be.
+ * No reply arrived. `started` is false only if the request certainly did not reach a handler. `refused` is
+ * true if nothing listens at the node's address.
  *
  * @category errors
  * @since 0.1.0
@@ -21,7 +21,7 @@ export class LinkFailed extends Schema.TaggedError<LinkFailed>()("LinkFailed", {
   refused: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    return `the other node did not answer (${this.started ? "it may have started" : "it did not start"})`
+    return `the other node did not answer (${this.started ? "the request may have started" : "the request did not start"})`
   }
 }
 
@@ -37,8 +37,8 @@ export type Caller = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | LinkFailed>
 
 /**
- * Nodes are called by their names. `known` says where they are, which is all that is known of a node before
- * it has answered.
+ * Addresses nodes by name. `known` and `at` use network addresses instead, because a node's name is unknown
+ * until it has replied.
  *
  * @category services
  * @since 0.1.0
@@ -46,20 +46,20 @@ export type Caller = <S extends Service.Any>(
 export class RaftTransport extends Context.Service<
   RaftTransport,
   {
-    /** The addresses of all other nodes that this one knows of: given to it, or heard of. */
+    /** The addresses of all other nodes, configured or discovered. */
     readonly known: Effect.Effect<ReadonlyArray<string>>
-    /** Calls whichever node is at an address. Absent: addresses are names. */
+    /** Calls the node at an address. If absent, addresses are node names. */
     readonly at?: (address: string) => Caller
-    /** The node that answered at an address, or that is said to be there. Absent: addresses are names. */
+    /** The name of the node last seen or reported at an address. If absent, addresses are node names. */
     readonly nodeAt?: (address: string) => string | undefined
     readonly call: (node: string) => Caller
-    /** Hands `frame` to the connection, dialled if there is none. Bounded; waits while it is full. */
+    /** Sends `frame`, connecting first if necessary. Waits while the send buffer is full. */
     readonly post: (node: string, frame: Uint8Array) => Effect.Effect<void, LinkFailed>
-    /** Hands `frame` to an open connection that has room, at once. Absent or `false`: `post` it. */
+    /** Sends `frame` synchronously if an open connection has room. If absent or false, use `post`. */
     readonly offer?: (node: string, frame: Uint8Array) => boolean
-    /** Whether there is a connection to the node now. Absent: nobody knows. */
+    /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
-    /** The node was heard just now: a pause before it is dialled again is over. */
+    /** Reports that a request from the node has just arrived, which cancels its reconnect backoff. */
     readonly heard: (node: string) => void
   }
 >()("@distri/core/log/RaftTransport") {}

@@ -50,19 +50,19 @@ it.effect(
 
 it.effect("[LI13] an entry is applied completely even if the leader is lost meanwhile", () =>
   Effect.gen(function* () {
-    const published = {
+    const committed = {
       first: 1,
       last: 2,
       listeners: new Set(),
       changed: Effect.never,
       from: (index: number) => [{ index }]
     }
-    const core = { follows: true, published }
+    const raftNode = { hasLeader: true, committed }
     const log = ReplicatedLog.make({
       local: { snapshots: { latest: Effect.never } },
-      core: () => core,
+      raftNode: () => raftNode,
       isClosed: () => false,
-      hearsay: () => ({ members: [] })
+      peerView: () => ({ members: [] })
     } as never)
     const applied: Array<number> = []
     yield* start(
@@ -74,7 +74,7 @@ it.effect("[LI13] an entry is applied completely even if the leader is lost mean
       )
     )
     yield* TestClock.adjust("2500 millis")
-    core.follows = false
+    raftNode.hasLeader = false
     yield* TestClock.adjust("2 seconds")
     assert.deepStrictEqual(applied, [1, 2])
   })

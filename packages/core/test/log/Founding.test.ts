@@ -1,4 +1,4 @@
-/** A founder in memory that is gone before others have its log, and what must not be taken for that. */
+/** Tests when nodes abandon the log of an in-memory founder that died early, and when they must not. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -11,12 +11,12 @@ import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { ReadEntries } from "../../src/log/LogServices.ts"
 import { simulated } from "../simulated.ts"
 import { cluster, leaderOf, makeNetwork, type NodeOptions } from "./raftNodes.ts"
-import { append, bytes, commands, soon, until } from "./words.ts"
+import { append, bytes, commands, soon, until } from "./commands.ts"
 
 const names = ["a", "b", "c"]
 
-describe("a founder that is gone before others have its log", () => {
-  simulated("[LM19] the nodes found the cloud anew, when it is back", () =>
+describe("a founder that dies before it has replicated its log", () => {
+  simulated("[LM19] the nodes found a new cloud when the founder restarts", () =>
     Effect.gen(function* () {
       const { log, nodes, start } = yield* foundedInVain()
       yield* Effect.sleep("1 minute")
@@ -32,7 +32,7 @@ describe("a founder that is gone before others have its log", () => {
     })
   )
 
-  simulated("[LM20] [LM2] they wait, and nobody joins, while one of them is silent", () =>
+  simulated("[LM20] [LM2] no node joins while one node is silent", () =>
     Effect.gen(function* () {
       const { cut, log, nodes, start } = yield* foundedInVain()
       const [b] = nodes
@@ -46,7 +46,7 @@ describe("a founder that is gone before others have its log", () => {
     })
   )
 
-  simulated("[LM20] on disks they wait for what may still be on one of them", () =>
+  simulated("[LM20] nodes with disks wait, because a disk may still hold the log", () =>
     Effect.gen(function* () {
       const { log, nodes, start } = yield* foundedInVain({ storage: onDisk })
       const a = yield* start("a", names, { storage: onDisk })
@@ -56,7 +56,7 @@ describe("a founder that is gone before others have its log", () => {
     })
   )
 
-  simulated("[LM20] who waits for entries of that log gets none of the next", () =>
+  simulated("[LM20] a reader of the abandoned log gets no entries of the next log", () =>
     Effect.gen(function* () {
       const { caller, log, nodes, start } = yield* foundedInVain()
       const asked = { cluster, log, from: LogIndex.make(1), waitMs: 20_000 }
@@ -67,8 +67,8 @@ describe("a founder that is gone before others have its log", () => {
   )
 })
 
-describe("a log of which something is left", () => {
-  simulated("[LM20] is not given up while one voter has an entry", () =>
+describe("a log whose data survives on some node", () => {
+  simulated("[LM20] is not abandoned while one voter has an entry", () =>
     Effect.gen(function* () {
       const { cut, start, startAll } = yield* makeNetwork
       yield* cut((from, to, way) => way === "frame" && (from === "c" || to === "c"))
@@ -85,7 +85,7 @@ describe("a log of which something is left", () => {
   )
 
   simulated.each(["entries", "a snapshot"])(
-    "[LM20] is not given up while a node that is no member has copied %s",
+    "[LM20] is not abandoned while a replica has copied %s",
     (what) =>
       Effect.gen(function* () {
         const { start, startAll } = yield* makeNetwork
@@ -99,7 +99,7 @@ describe("a log of which something is left", () => {
         else {
           const at = yield* leader.log.barrier
           yield* leader.log.snapshots.write(at, Stream.make(bytes("one")))
-          // It asks any member, and only one of them has it.
+          // The replica asks a random member, and only one member has the data.
           yield* Effect.repeat(replica.log.snapshots.latest, { ...soon, until: Option.isSome })
         }
         yield* Effect.forEach(nodes.slice(0, 3), ({ stop }) => stop)
@@ -110,7 +110,7 @@ describe("a log of which something is left", () => {
   )
 })
 
-/** The first of three nodes founds a cloud, and dies when the others know no more than the name of its log. */
+/** The first of three nodes founds a cloud, and dies while the others know only the log id. */
 const foundedInVain = Effect.fnUntraced(function* (options?: NodeOptions) {
   const { caller, cut, start, startAll } = yield* makeNetwork
   yield* cut((_from, _to, way) => way === "frame")
@@ -122,7 +122,7 @@ const foundedInVain = Effect.fnUntraced(function* (options?: NodeOptions) {
   return { caller, cut, log, nodes, start }
 })
 
-/** Its processes die for good in these tests, so nothing has to be kept. */
+/** The processes never restart in these tests, so nothing has to be stored. */
 const onDisk = Layer.effect(
   LogStorage,
   Effect.map(MemoryStorage.make(), (storage) => ({ ...storage, durability: "disk" as const }))

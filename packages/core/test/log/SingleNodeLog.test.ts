@@ -1,4 +1,4 @@
-/** The laws of every log run on this one in packages/simulation/test/contract. */
+/** Tests behaviour that is specific to SingleNodeLog. Its contract tests are in packages/simulation. */
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import { ClusterId, LogIndex, LogRegressed, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import * as SingleNodeLog from "./SingleNodeLog.ts"
 
-it.effect("[RL12] a log in memory that starts again is another log, and empty", () =>
+it.effect("[RL12] a restarted in-memory log is empty and has a new id", () =>
   Effect.gen(function* () {
     const before = yield* Effect.scoped(
       Effect.gen(function* () {
@@ -23,7 +23,7 @@ it.effect("[RL12] a log in memory that starts again is another log, and empty", 
   })
 )
 
-it.effect("[RL6] a reader that is past the end learns that the log ends before it", () =>
+it.effect("[RL6] reading past the end fails with LogRegressed", () =>
   Effect.gen(function* () {
     const log = yield* open
     yield* log.append(new Uint8Array(1), { id: "only" })

@@ -1,13 +1,8 @@
 /**
- * Keeps the log in the memory of one process: an entry is committed when it is added.
+ * A minimal in-memory `ReplicatedLog` for tests: an entry is committed as soon as it is appended.
  *
- * For a cloud with one writer. What it holds ends with the process, and the next one draws another
- * log id, so nodes that followed the old log notice instead of mixing the two.
- *
- * **Gotchas**
- *
- * Memory is bounded by refusing, not by forgetting: when the retained entries reach their limit,
- * `append` fails with `Overloaded` until a snapshot is written and the log is trimmed (RL13).
+ * Each instance has a new log id. When the retained entries reach their limit, `append` fails with
+ * `Overloaded` until a snapshot is written and the log is compacted (RL13).
  */
 import { type LogTime, next, start } from "@distri/store/value/LogIndex"
 import * as Clock from "effect/Clock"
@@ -171,23 +166,23 @@ const makeEntries = (maxBytes: number) => {
   return {
     first: () => first,
     last,
-    /** Ends the wait of every reader; each looks again. */
+    /** Wakes all waiting readers. */
     wake,
     /** Waits until the next `wake`. */
     changed: Effect.suspend(() => Deferred.await(grown)),
-    /** Waits until the next entry for which there is no room. */
+    /** Waits until an entry is rejected for lack of space. */
     full: full.await,
-    /** Nothing, if there is no room. */
+    /** Returns undefined if the log is full. */
     add: (nowMs: number, data: Uint8Array): LogIndex | undefined => {
       if (bytes + entryBytes(data) > maxBytes) {
-        // Only who waits now goes on.
+        // Release only the fibers that are waiting now.
         full.openUnsafe()
         full.closeUnsafe()
         return undefined
       }
       time = Math.max(time, Math.floor(nowMs)) as LogTime
       const index = next(last())
-      // A copy: the caller may go on to use its buffer.
+      // Copy the data, because the caller may reuse its buffer.
       entries.push({ index, time, kind: "command", data: data.slice() })
       bytes += entryBytes(data)
       wake()
@@ -195,7 +190,7 @@ const makeEntries = (maxBytes: number) => {
     },
     from: (index: LogIndex): ReadonlyArray<LogEntry> =>
       entries.slice(index - first, index - first + batchMax),
-    /** Lets go of everything up to `through`. */
+    /** Compacts the entries up to `through`. */
     drop: (through: LogIndex) => {
       const dropped = entries.splice(0, Math.max(0, through - first + 1))
       for (const entry of dropped) bytes -= entryBytes(entry.data)
@@ -231,7 +226,7 @@ const makeSnapshots = (log: LogId, maxBytes: number) => {
         pieces.push(piece.slice())
         return Effect.void
       })
-      // From here on nothing waits, so a snapshot is either complete or was never there (RL11).
+      // The rest is synchronous, so a snapshot becomes visible atomically (RL11).
       const newest = latest()
       if (newest !== undefined && newest.index >= at) return newest
       const ref: SnapshotRef = { id: `${log}/${at}`, index: at, bytes }

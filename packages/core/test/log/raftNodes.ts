@@ -18,19 +18,19 @@ import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { LogServices } from "../../src/log/LogServices.ts"
 import { SeededRandom } from "../seededRandom.ts"
 
-/** A node that runs. */
+/** A running node. */
 export interface Running {
   readonly name: string
   readonly log: ReplicatedLog["Service"]
   readonly member: LogMember["Service"]
   readonly halt: Halt["Service"]
-  /** Ends it as if it had never been there; what it keeps on a disk stays. */
+  /** Stops the node abruptly. Its data on disk is kept. */
   readonly stop: Effect.Effect<void>
 }
 
 export interface NodeOptions extends Omit<Partial<RaftLog.Options>, "node"> {
   readonly storage?: Layer.Layer<LogStorage, never, SecureRandom.SecureRandom>
-  /** What the wall clocks of nodes show, in ms. Default: the time that passes. */
+  /** The wall clock of the nodes, in ms. Defaults to the elapsed time. */
   readonly wallMs?: () => number
 }
 
@@ -40,13 +40,13 @@ export const makeNetwork = Effect.gen(function* () {
   const calls = new Map<string, Caller>()
   const members = new Map<string, LogMember["Service"]>()
   const frozen = new Set<string>()
-  let isCut = nobody
+  let isDisconnected = neverDisconnected
 
   const peersOf = (from: string, known: ReadonlyArray<string>) => {
     const reached = <A>(all: ReadonlyMap<string, A>, to: string, way: Way) =>
       Effect.suspend(() => {
         if (frozen.has(to) || frozen.has(from)) return Effect.never
-        if (isCut(from, to, way)) return Effect.fail(new LinkFailed({ started: false }))
+        if (isDisconnected(from, to, way)) return Effect.fail(new LinkFailed({ started: false }))
         const found = all.get(to)
         return found === undefined
           ? Effect.fail(new LinkFailed({ started: false, refused: true }))
@@ -103,7 +103,7 @@ export const makeNetwork = Effect.gen(function* () {
       member,
       log: Context.get(context, ReplicatedLog),
       halt: Context.get(context, Halt),
-      // From here on nobody hears it.
+      // From now on, the node's messages are dropped.
       stop: Effect.andThen(leave, Scope.close(own, Exit.void))
     }
     return running
@@ -111,27 +111,27 @@ export const makeNetwork = Effect.gen(function* () {
 
   return {
     start,
-    /** Nodes that are told of each other. */
+    /** Starts nodes that know each other's addresses. */
     startAll: (names: ReadonlyArray<string>, options?: (name: string) => NodeOptions) =>
       Effect.forEach(names, (name) => start(name, names, options?.(name))),
     cut: (cut: (from: string, to: string, way: Way) => boolean) =>
-      Effect.sync(() => void (isCut = cut)),
-    /** From now on it neither says nor answers anything, and its connections stay open. */
+      Effect.sync(() => void (isDisconnected = cut)),
+    /** Freezes the node: it neither sends nor replies, but its connections stay open. */
     freeze: (name: string) => Effect.sync(() => void frozen.add(name)),
     caller: (name: string) => calls.get(name)!
   }
 })
 
-/** Calls have an answer; frames are messages of Raft. */
+/** Calls are requests with a reply; frames carry Raft messages. */
 type Way = "call" | "frame"
 
-const nobody = (_from: string, _to: string, _way: Way): boolean => false
+const neverDisconnected = (_from: string, _to: string, _way: Way): boolean => false
 
 export const cluster = ClusterId.make("test")
 
 const soon = Schedule.spaced("5 millis")
 
-/** The one that leads, once all of `nodes` know it. */
+/** Returns the leader once all of `nodes` know it. */
 export const leaderOf = (nodes: ReadonlyArray<Running>) =>
   Effect.forEach(nodes, ({ member }) => member.status).pipe(
     Effect.map((all) => {

@@ -1,8 +1,17 @@
+/**
+ * Adds, promotes and removes Raft members automatically while this node is the leader.
+ *
+ * `pure/VoterPolicy.ts` chooses each change. This file collects the policy's input (which nodes poll, leave
+ * or are silent) and proposes the result. It also transfers leadership if the leader's disk is full or
+ * slow.
+ */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { pause } from "../../sharedTimer.ts"
+import type { RaftNode } from "../raft/RaftNode.ts"
+import { handOver } from "./leadershipTransfer.ts"
 import {
   type Candidate,
   inOneChange,
@@ -12,79 +21,73 @@ import {
   nodeOf,
   type Situation
 } from "./pure/VoterPolicy.ts"
-import type { Core } from "../raft/RaftNode.ts"
-import { handOver } from "./leave.ts"
 
-/** How often the leader looks whether the membership should change, */
-const lookEveryMs = 100
-/** and how often when nothing was to be done and no node has come or gone since. */
-const calmMs = 500
-/** How often the others only look whom to forget. */
-const forgetEveryMs = 10_000
-/** A change that is not applied by then was lost with a leadership; it is looked at anew. */
+/** How often the leader checks whether the membership should change. */
+const reconcileEveryMs = 100
+/** The longer interval, used while no change is needed and no node has arrived or left. */
+const stableEveryMs = 500
+/** How often a follower prunes expired records. */
+const pruneEveryMs = 10_000
+/** A change that is not applied within this time is assumed lost, and the policy runs again. */
 const changeMaxMs = 5000
-/** A node that asked so long ago, and is no member, is not counted as part of the cloud. */
+/** A non-member that has not polled for this long no longer counts towards the size of the cloud. */
 const rememberedMs = 600_000
-/** By then a new leader was asked by all who are there, and are no members. */
+/** Within this time, every live non-member is expected to have polled a new leader. */
 const knownAfterMs = 1000
-/** Who left may ask to come back after so long; before, its question may be an old one. */
+/** Polls from a node that left are ignored for this long, because they may be delayed requests. */
 const leavingMs = 60_000
-/** Nodes that leave within so long are stopped together; one that left before may be starting again. */
+/** Nodes that leave within this window are stopping together. A node that left earlier may be restarting. */
 const togetherMs = 100
-/** What hinders this leader may hinder the next one too: leadership does not go round. */
+/** Limits leadership transfers: the next leader's disk may have the same problem. */
 const handOverEveryMs = 300_000
-/** More returns of one node in a minute than this are two processes that take turns, or a crash loop. */
-const returnsMax = 6
-const returnsWithinMs = 60_000
+/** More rejoins a minute indicate a crash loop, or two processes with the same node name. */
+const rejoinsMax = 6
+const rejoinsWithinMs = 60_000
 
-/**
- * Keeps the membership as it should be, wherever this node leads. The rules are in
- * `../pure/Membership.ts`; here is what they are asked about.
- */
-export class Steward {
-  readonly #core: () => Core | undefined
+export class Autopilot {
+  readonly #raftNode: () => RaftNode | undefined
   readonly #nowMs: () => number
   readonly #limits: Limits
-  /** By node: the memory that asked last, and when. */
-  readonly #asked = new Map<string, { readonly id: IncarnationId; readonly atMs: number }>()
-  /** Those that were asked to go, and when. */
+  /** For each node name, the incarnation that polled last, and when. */
+  readonly #candidates = new Map<string, { readonly id: IncarnationId; readonly atMs: number }>()
+  /** The incarnations to remove, and when the removal was requested. */
   readonly #leaving = new Map<IncarnationId, number>()
-  /** When this leader first had each of its members. */
-  readonly #metMs = new Map<IncarnationId, number>()
-  readonly #returns = new Map<string, ReadonlyArray<number>>()
+  /** When this leader first saw each member. */
+  readonly #memberSinceMs = new Map<IncarnationId, number>()
+  readonly #rejoins = new Map<string, ReadonlyArray<number>>()
   #pendingSinceMs: number | undefined = undefined
   #leadsSinceMs: number | undefined = undefined
   #handedOverMs = -Infinity
-  #isCalm = false
-  /** A node has come or gone. */
-  readonly #news = Latch.makeUnsafe(false)
+  #isStable = false
+  /** Opens when a node arrives or leaves. */
+  readonly #peersChanged = Latch.makeUnsafe(false)
 
-  constructor(core: () => Core | undefined, nowMs: () => number, limits: Limits) {
-    this.#core = core
+  constructor(raftNode: () => RaftNode | undefined, nowMs: () => number, limits: Limits) {
+    this.#raftNode = raftNode
     this.#nowMs = nowMs
     this.#limits = limits
   }
 
-  /** A node says which memory it has now. */
-  asked(id: IncarnationId): void {
+  /** Records a `JoinLog` poll, which makes the caller a candidate for membership. */
+  addCandidate(id: IncarnationId): void {
     const node = nodeOf(id)
-    // A late question does not bring back a node that left.
+    // A delayed poll must not re-add a node that left.
     if (this.#leaving.has(id)) return
     const atMs = this.#nowMs()
-    const known = this.#asked.get(node)
-    const isThere = known?.id === id && atMs - known.atMs < this.#limits.presentMs
-    if (!isThere) this.#news.openUnsafe()
-    this.#asked.set(node, { id, atMs })
+    const known = this.#candidates.get(node)
+    const isPresent = known?.id === id && atMs - known.atMs < this.#limits.presentMs
+    if (!isPresent) this.#peersChanged.openUnsafe()
+    this.#candidates.set(node, { id, atMs })
   }
 
-  /** The memory is to be removed; it is not asked to come back. */
+  /** Marks the incarnation for removal, and stops treating it as a candidate. */
   leaving(id: IncarnationId): void {
     this.#leaving.set(id, this.#nowMs())
-    this.#asked.delete(nodeOf(id))
-    this.#news.openUnsafe()
+    this.#candidates.delete(nodeOf(id))
+    this.#peersChanged.openUnsafe()
   }
 
-  /** It wanted to go, and could not. */
+  /** Withdraws an earlier `leaving`. */
   stays(id: IncarnationId): void {
     this.#leaving.delete(id)
   }
@@ -100,96 +103,96 @@ export class Steward {
     return Array.from(this.#leaving).some(stops)
   }
 
-  /** Whether a node is there that could take the vote of this one. */
-  get hasHeir(): boolean {
-    const core = this.#core()
-    const heardMs = (core?.view.configuration.learners ?? [])
+  /** Whether a live learner or candidate could replace this node as a voter. */
+  get hasSuccessor(): boolean {
+    const raftNode = this.#raftNode()
+    const lastContactMs = (raftNode?.view.configuration.learners ?? [])
       .filter((id) => !this.#leaving.has(id))
-      .map((id) => core?.heardMs.get(id) ?? -Infinity)
-    const all = [...heardMs, ...Array.from(this.#asked.values(), ({ atMs }) => atMs)]
+      .map((id) => raftNode?.lastContactMs.get(id) ?? -Infinity)
+    const all = [...lastContactMs, ...Array.from(this.#candidates.values(), ({ atMs }) => atMs)]
     return all.some((atMs) => this.#nowMs() - atMs < this.#limits.presentMs)
   }
 
-  /** Whether it will be a member, as far as the rules say now. Undefined: not known yet. */
+  /** Whether `id` is a member or will become one. Undefined on a follower, or if it is too early to tell. */
   wants(id: IncarnationId): boolean | undefined {
-    const core = this.#core()
-    if (core === undefined || !core.leads) return undefined
-    if (isWanted(this.#situation(core), id)) return true
+    const raftNode = this.#raftNode()
+    if (raftNode === undefined || !raftNode.leads) return undefined
+    if (isWanted(this.#situation(raftNode), id)) return true
     const since = this.#leadsSinceMs
     return since !== undefined && this.#nowMs() - since >= knownAfterMs ? false : undefined
   }
 
-  readonly run: Effect.Effect<never> = Effect.suspend(() => this.#look()).pipe(
+  readonly run: Effect.Effect<never> = Effect.suspend(() => this.#reconcile()).pipe(
     Effect.andThen(Effect.suspend(() => this.#pause())),
     Effect.forever({ disableYield: true })
   )
 
-  /** Where another node leads there is next to nothing to do until that changes. */
+  /** Waits until the next check is due. A follower mostly sleeps until the leader changes. */
   #pause(): Effect.Effect<void> {
-    const core = this.#core()
-    const soon = Effect.sleep(lookEveryMs)
-    if (core === undefined || !core.follows) return soon
-    if (!core.leads) return Effect.raceFirst(core.leaderChanged, Effect.sleep(forgetEveryMs))
-    if (!this.#isCalm) return soon
-    const news = Effect.andThen(this.#news.await, soon)
-    return Effect.raceAllFirst([news, core.leaderChanged, pause(calmMs)])
+    const raftNode = this.#raftNode()
+    const soon = Effect.sleep(reconcileEveryMs)
+    if (raftNode === undefined || !raftNode.hasLeader) return soon
+    if (!raftNode.leads) return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
+    if (!this.#isStable) return soon
+    const peersChanged = Effect.andThen(this.#peersChanged.await, soon)
+    return Effect.raceAllFirst([peersChanged, raftNode.leaderChanged, pause(stableEveryMs)])
   }
 
-  #look(): Effect.Effect<void> {
-    const core = this.#core()
+  #reconcile(): Effect.Effect<void> {
+    const raftNode = this.#raftNode()
     const now = this.#nowMs()
-    this.#news.closeUnsafe()
-    this.#isCalm = false
-    this.#leadsSinceMs = core?.leads === true ? (this.#leadsSinceMs ?? now) : undefined
-    this.#forget(now)
-    this.#meet(core)
-    if (core === undefined || !core.leads || core.view.transferee !== undefined) {
+    this.#peersChanged.closeUnsafe()
+    this.#isStable = false
+    this.#leadsSinceMs = raftNode?.leads === true ? (this.#leadsSinceMs ?? now) : undefined
+    this.#prune(now)
+    this.#trackMembers(raftNode)
+    if (raftNode === undefined || !raftNode.leads || raftNode.view.transferee !== undefined) {
       this.#pendingSinceMs = undefined
       return Effect.void
     }
-    const { hindrance } = core
-    if (hindrance !== undefined && now - this.#handedOverMs >= handOverEveryMs) {
+    const { stepDownReason } = raftNode
+    if (stepDownReason !== undefined && now - this.#handedOverMs >= handOverEveryMs) {
       this.#handedOverMs = now
       return Effect.andThen(
-        Effect.logWarning(`this node hands the lead of the log to another one: ${hindrance}`),
-        Effect.ignore(handOver({ core: this.#core, nowMs: this.#nowMs, steward: this }))
+        Effect.logWarning(`this node transfers leadership of the log: ${stepDownReason}`),
+        Effect.ignore(handOver({ raftNode: this.#raftNode, nowMs: this.#nowMs, autopilot: this }))
       )
     }
-    const { log, pendingConfIndex } = core.view
+    const { log, pendingConfIndex } = raftNode.view
     const isPending = pendingConfIndex > log.applied
     if (isPending && now - (this.#pendingSinceMs ?? now) < changeMaxMs) {
       this.#pendingSinceMs ??= now
       return Effect.void
     }
     this.#pendingSinceMs = undefined
-    const step = next(this.#situation(core))
-    // A learner may vote as soon as it has caught up.
-    this.#isCalm = step === undefined && core.view.configuration.learners.length === 0
-    if (step === undefined || (step.kind === "AddLearner" && this.#returnsTooOften(step, now)))
+    const step = next(this.#situation(raftNode))
+    // Keep checking often while there is a learner, to promote it as soon as it has caught up.
+    this.#isStable = step === undefined && raftNode.view.configuration.learners.length === 0
+    if (step === undefined || (step.kind === "AddLearner" && this.#rejoinsTooOften(step, now)))
       return Effect.void
-    core.change(inOneChange(this.#situation(core), step))
-    // It is as much there as it was: who joins meanwhile finds a cloud with it.
-    const heardMs = core.heardMs.get(step.node)
-    if (step.kind === "Remove" && heardMs !== undefined && !this.#leaving.has(step.node))
-      this.#remember(step.node, heardMs)
-    return Effect.logInfo(`the log's members change: ${described(step)}`)
+    raftNode.change(inOneChange(this.#situation(raftNode), step))
+    // A node that is removed but not leaving still counts towards the size of the cloud.
+    const lastContactMs = raftNode.lastContactMs.get(step.node)
+    if (step.kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(step.node))
+      this.#remember(step.node, lastContactMs)
+    return Effect.logInfo(`the log's members change: ${describe(step)}`)
   }
 
-  #situation(core: Core): Situation {
+  #situation(raftNode: RaftNode): Situation {
     const now = this.#nowMs()
-    const { configuration, log, progress } = core.view
+    const { configuration, log, progress } = raftNode.view
     return {
-      self: core.id,
+      self: raftNode.id,
       configuration,
       lastIndex: log.lastIndex,
       members: new Map(
         progress.map(({ id, match }) => {
-          const silentMs = id === core.id ? 0 : now - (core.heardMs.get(id) ?? 0)
-          const missedMs = Math.min(silentMs, now - (this.#metMs.get(id) ?? now))
+          const silentMs = id === raftNode.id ? 0 : now - (raftNode.lastContactMs.get(id) ?? 0)
+          const missedMs = Math.min(silentMs, now - (this.#memberSinceMs.get(id) ?? now))
           return [id, { match, silentMs, missedMs }]
         })
       ),
-      candidates: Array.from(this.#asked.values(), ({ atMs, id }): Candidate => ({
+      candidates: Array.from(this.#candidates.values(), ({ atMs, id }): Candidate => ({
         id,
         silentMs: now - atMs
       })),
@@ -199,39 +202,41 @@ export class Steward {
     }
   }
 
-  /** On every node: whoever is told may lead one day. */
-  #forget(now: number): void {
-    for (const [node, { atMs }] of this.#asked)
-      if (now - atMs > rememberedMs) this.#asked.delete(node)
+  /** Runs on followers too: they keep the same records, because they may become the leader. */
+  #prune(now: number): void {
+    for (const [node, { atMs }] of this.#candidates)
+      if (now - atMs > rememberedMs) this.#candidates.delete(node)
     for (const [id, atMs] of this.#leaving) if (now - atMs > leavingMs) this.#leaving.delete(id)
-    for (const [node, times] of this.#returns)
-      if (now - times.at(-1)! > returnsWithinMs) this.#returns.delete(node)
+    for (const [node, times] of this.#rejoins)
+      if (now - times.at(-1)! > rejoinsWithinMs) this.#rejoins.delete(node)
   }
 
-  #meet(core: Core | undefined): void {
-    const members = core?.leads === true ? core.view.progress.map(({ id }) => id) : []
-    for (const id of this.#metMs.keys()) if (!members.includes(id)) this.#metMs.delete(id)
-    for (const id of members) if (!this.#metMs.has(id)) this.#metMs.set(id, this.#nowMs())
+  #trackMembers(raftNode: RaftNode | undefined): void {
+    const members = raftNode?.leads === true ? raftNode.view.progress.map(({ id }) => id) : []
+    for (const id of this.#memberSinceMs.keys())
+      if (!members.includes(id)) this.#memberSinceMs.delete(id)
+    for (const id of members)
+      if (!this.#memberSinceMs.has(id)) this.#memberSinceMs.set(id, this.#nowMs())
   }
 
   #remember(id: IncarnationId, atMs: number): void {
-    const known = this.#asked.get(nodeOf(id))
+    const known = this.#candidates.get(nodeOf(id))
     if (known === undefined || (known.id === id && known.atMs < atMs))
-      this.#asked.set(nodeOf(id), { id, atMs })
+      this.#candidates.set(nodeOf(id), { id, atMs })
   }
 
-  #returnsTooOften({ node: id }: ConfChangeStep, now: number): boolean {
+  #rejoinsTooOften({ node: id }: ConfChangeStep, now: number): boolean {
     const node = nodeOf(id)
-    const recent = (this.#returns.get(node) ?? []).filter((at) => now - at < returnsWithinMs)
-    const tooOften = recent.length >= returnsMax
-    this.#returns.set(node, tooOften ? recent : [...recent, now])
+    const recent = (this.#rejoins.get(node) ?? []).filter((at) => now - at < rejoinsWithinMs)
+    const tooOften = recent.length >= rejoinsMax
+    this.#rejoins.set(node, tooOften ? recent : [...recent, now])
     return tooOften
   }
 }
 
-const described = ({ kind, node }: ConfChangeStep): string =>
+const describe = ({ kind, node }: ConfChangeStep): string =>
   kind === "Remove"
     ? `${node} is removed`
     : kind === "AddLearner"
       ? `${node} joins`
-      : `${node} may vote`
+      : `${node} becomes a voter`

@@ -1,37 +1,47 @@
-import { founding, joining, type Restored } from "@distri/raft/Restored"
+/**
+ * Finds the cloud's log and joins it, or founds a new cloud, by polling the other nodes.
+ *
+ * The node whose name sorts first founds the cloud, but only after every known address has replied that it
+ * has no log. An unreachable node therefore never causes a second cloud. The other nodes join when a reply
+ * comes from a node that holds data of the log. If an in-memory founder dies before it has replicated
+ * anything, all nodes abandon its log id permanently and start over.
+ *
+ * Non-members keep polling, so that the leader knows them as candidates. A member polls while it has no
+ * leader, to detect that the other nodes are gone.
+ */
 import { withVoters } from "@distri/raft/membership/Configuration"
+import { founding, joining, type Restored } from "@distri/raft/Restored"
+import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import * as SecureRandom from "effect/crypto/SecureRandom"
-import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
 import { pause } from "../../sharedTimer.ts"
-import { type ClusterId, LogId } from "../ReplicatedLog.ts"
+import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
+import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
+import { type ClusterId, LogId } from "../ReplicatedLog.ts"
+import * as PollPeers from "./pollPeers.ts"
+import type { PollResult } from "./pollPeers.ts"
 import { holds, meshMax } from "./pure/PollTargets.ts"
 import { nodeOf, votersWanted } from "./pure/VoterPolicy.ts"
-import type { Core } from "../raft/RaftNode.ts"
-import { Forsaken } from "./forsaken.ts"
-import { Kindred } from "./kindred.ts"
-import * as PollPeers from "./pollPeers.ts"
 
-/** A node that has not found its small cloud asks so often; any other, less. */
-const askEveryMs = 150
-const presentEveryMs = 500
-/** For so long a node says that it is back: it may have left a moment ago, with the same folder. */
-const backMs = 3000
-/** Where every address refused for so long, there is nobody to wait for. */
+/** The poll interval of a node that has yet to join a small cloud. All other nodes use `pollMs`. */
+const eagerPollMs = 150
+const pollMs = 500
+/** For this long after a start, polls withdraw any leave that the previous process announced. */
+const rejoinMs = 3000
+/** If every address refuses connections for this long, this node considers itself alone. */
 const aloneAfterMs = 2000
-/** After so long in vain, and then every so often, the log says what is waited for. */
-const sayEveryMs = 5000
+/** The delay before the first warning about a stalled bootstrap, and between later warnings. */
+const warnEveryMs = 5000
 
-/** What other nodes said last about the log. */
-export interface Hearsay {
+/** The state of the log according to the latest replies of other nodes. */
+export interface PeerView {
   readonly leader: string | undefined
-  /** Ids of those that have the log. */
+  /** The ids of the voters and learners. */
   readonly members: ReadonlyArray<string>
-  /** Whether the leader has or wants this node as a member; undefined: it has not said. */
+  /** Whether this node is a member or will become one. Undefined until the leader has decided. */
   readonly wanted: boolean | undefined
-  /** Nodes that this one has asked, and of which there is no answer. */
+  /** The polled addresses that have not replied. */
   readonly silent: ReadonlyArray<string>
 }
 
@@ -41,75 +51,80 @@ interface Options {
   readonly durability: JoinQuestion["durability"]
   readonly votersMax: number
   readonly peers: RaftTransport["Service"]
-  readonly core: () => Core | undefined
+  readonly raftNode: () => RaftNode | undefined
   readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void>
-  /** False: something of the log has come meanwhile. */
-  readonly giveUp: Effect.Effect<boolean>
+  /** Abandons the current log. Returns false instead if data of the log has arrived in the meantime. */
+  readonly abandon: Effect.Effect<boolean>
   readonly isLeaving: () => boolean
   readonly nowMs: () => number
 }
 
-/**
- * Finds the log of the cloud, and lets the leader know of this node as long as it is no member. A member
- * asks too while it knows no leader, since nobody may be there.
- *
- * A cloud is founded by the node with the first name, once every node it was told of has answered
- * and none has a log: so never because somebody could not be reached. Everybody else waits for it,
- * and joins a log when it hears from one that has something of it. So a founder in memory that is gone
- * before others have its log leaves nothing behind but its name, which all then give up for good.
- */
+export interface Bootstrap {
+  /** Polls until interrupted. */
+  readonly run: Effect.Effect<never>
+  readonly peerView: () => PeerView
+  /** Whether every known address has refused connections for `aloneAfterMs`. */
+  readonly isAlone: () => boolean
+}
+
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { begin, core, durability, giveUp, id, isLeaving, nowMs, peers } = options
+  const { begin, raftNode, durability, abandon, id, isLeaving, nowMs, peers } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
-  const bornMs = nowMs()
-  const isBack = () => nowMs() - bornMs < backMs
-  const { ledNow, survey } = yield* PollPeers.make(peers, () => question(options, isBack()), nowMs)
-  const forsaken = new Forsaken()
-  const kindred = new Kindred()
-  /** Never joined again: a vote that was given in one is forgotten. */
-  const givenUp = new Set<LogId>()
-  let hearsay: Hearsay = heard([], [])
-  /** When all refused for the first time in a row, and for the last. */
+  const startedMs = nowMs()
+  const isRejoining = () => nowMs() - startedMs < rejoinMs
+  const { resetWait, poll } = yield* PollPeers.make(
+    peers,
+    () => question(options, isRejoining()),
+    nowMs
+  )
+  const detector = new AbandonedLogDetector()
+  let lastMembers: ReadonlyArray<string> = []
+  /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
+  const abandonedLogs = new Set<LogId>()
+  let peerView: PeerView = toPeerView([], [])
+  /** The times of the first and the latest consecutive round in which every address refused. */
   let refusedMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
-    const said = yield* survey({
+    const result = yield* poll({
       id,
-      log: core()?.log,
-      // Every member has to hear that this node is back: any of them may lead next.
-      leader: isBack() ? undefined : hearsay.leader,
-      members: membersOf(core())
+      log: raftNode()?.log,
+      // After a start, poll all members: any of them may be the next leader and must know of the return.
+      leader: isRejoining() ? undefined : peerView.leader,
+      members: membersOf(raftNode())
     })
-    const { answers, isRefused, silent } = said
-    const own = core()
+    const { answers, isRefused, silent } = result
+    const own = raftNode()
     const empty = own?.isEmpty === true ? LogId.make(own.log) : undefined
-    const found = own === undefined ? logOf(answers, givenUp) : empty
-    const isSucceeded = own !== undefined && !own.isEmpty && kindred.haveLeft(own, answers)
-    // Who has something of a log, or copies it, takes nothing from another one.
-    const followed = isSucceeded ? undefined : (found ?? own?.log)
-    hearsay = heard(
+    const found = own === undefined ? logToJoin(answers, abandonedLogs) : empty
+    const isSuperseded =
+      own !== undefined && !own.isEmpty && majorityMovedOn(own, lastMembers, answers)
+    // Once this node has a log, it ignores replies about other logs, unless its own is superseded.
+    const followed = isSuperseded ? undefined : (found ?? own?.log)
+    peerView = toPeerView(
       followed === undefined ? answers : answers.filter(({ log }) => log === followed),
       silent
     )
-    if (!isSucceeded) kindred.know(hearsay.members)
-    // No answer in time is no sign that nobody is there, nor is a time in which nobody was asked.
+    if (!isSuperseded && peerView.members.length > 0) lastMembers = peerView.members
+    // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
     refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
-    if (forsaken.look(durability === "memory" ? empty : undefined, said, nowMs())) {
-      if (yield* giveUp) givenUp.add(empty!)
-      return yield* Effect.logWarning(foundedInVain)
+    if (detector.isAbandoned(durability === "memory" ? empty : undefined, result, nowMs())) {
+      if (yield* abandon) abandonedLogs.add(empty!)
+      return yield* Effect.logWarning(founderLost)
     }
     if (own !== undefined) {
       const other = answers.find(({ log }) => log !== undefined && log !== own.log)
-      if (other !== undefined) return yield* warn(isSucceeded ? beganAnew(other) : isForeign(other))
-      const isLed = own.follows || hearsay.leader !== undefined
-      return yield* isLed ? Effect.void : warn(leaderless(silent, durability))
+      if (other !== undefined)
+        return yield* warn(isSuperseded ? cloudRecreated(other) : foreignLog(other))
+      const hasLeader = own.hasLeader || peerView.leader !== undefined
+      return yield* hasLeader ? Effect.void : warn(leaderless(silent, durability))
     }
     if (isLeaving()) return undefined
-    const unlike = answers.find((answer) => answer.durability !== durability)
-    if (unlike !== undefined) return yield* warn(keepsOtherwise(unlike, durability))
+    const mismatch = answers.find((answer) => answer.durability !== durability)
+    if (mismatch !== undefined) return yield* warn(durabilityMismatch(mismatch, durability))
     if (found !== undefined) return yield* begin(found, joining)
-    // What a node is called by others may differ: only how it calls itself can be compared.
+    // Compare the names that the nodes report, because one node can have several addresses.
     const isFirst = answers.every((other) => nodeOf(id) < nodeOf(other.id))
     const isNew = answers.every(({ log }) => log === undefined)
     if (isFirst && isNew && silent.length === 0) return yield* foundCloud(options, random, answers)
@@ -117,39 +132,41 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   })
 
   const run = Effect.gen(function* () {
-    if (isMember(core(), id) && !isLeaving() && core()?.view.leader !== undefined) {
+    if (isMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
       refusedMs = undefined
-      ledNow()
-      return yield* pause(presentEveryMs)
+      resetWait()
+      return yield* pause(pollMs)
     }
     yield* round
-    const isEager = core() === undefined && (yield* peers.known).length < meshMax
-    const pauseMs = isEager ? askEveryMs : presentEveryMs
-    // Never in step with others that began at the same moment.
+    const isEager = raftNode() === undefined && (yield* peers.known).length < meshMax
+    const pauseMs = isEager ? eagerPollMs : pollMs
+    // Jitter keeps nodes that started together from polling in lockstep.
     yield* Effect.sleep(pauseMs * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
   const isAlone = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= aloneAfterMs
-  return { run, hearsay: () => hearsay, isAlone }
+  return { run, peerView: () => peerView, isAlone } satisfies Bootstrap
 })
 
-/** A node that leaves serves on for a while, and still has to know where the log is. */
+/** Builds the poll request. A leaving node polls too, because it keeps serving for a while. */
 const question = (
-  { cluster, core, durability, id, isLeaving }: Options,
-  isBack: boolean
+  { cluster, raftNode, durability, id, isLeaving }: Options,
+  isRejoining: boolean
 ): JoinQuestion => ({
   cluster,
   id,
   durability,
-  ...(core()?.isEmpty === false && { log: LogId.make(core()!.log) }),
-  ...(isLeaving() ? { leaves: true } : isBack && { leaves: false })
+  ...(raftNode()?.isEmpty === false && { log: LogId.make(raftNode()!.log) }),
+  ...(isLeaving() ? { leaves: true } : isRejoining && { leaves: false })
 })
 
-const membersOf = (core: Core | undefined): ReadonlyArray<string> =>
-  core === undefined ? [] : [...core.view.configuration.voters, ...core.view.configuration.learners]
+const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
+  raftNode === undefined
+    ? []
+    : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
 
-const isMember = (core: Core | undefined, id: string) =>
-  core?.follows === true && membersOf(core).includes(id)
+const isMember = (raftNode: RaftNode | undefined, id: string) =>
+  raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
 
 const foundCloud = Effect.fnUntraced(function* (
   { begin, cluster, id, votersMax }: Options,
@@ -161,40 +178,40 @@ const foundCloud = Effect.fnUntraced(function* (
   const ids = others.map((other) => other.id).toSorted()
   const voters = [id, ...ids.slice(0, wanted - 1)]
   yield* begin(logId, founding(withVoters(voters)))
-  // A cloud of one is no news to whoever started it.
+  // Founding a single-node cloud is routine, so it is logged at debug level.
   const log = others.length === 0 ? Effect.logDebug : Effect.logInfo
-  yield* log(`this node has founded the cloud "${cluster}"; ${voters.join(", ")} vote`)
+  yield* log(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
 })
 
-/** The log to join. Where they speak of several, the one that has a leader. */
-const logOf = (
+/** If the replies name several logs, chooses one that has a leader. */
+const logToJoin = (
   answers: ReadonlyArray<JoinAnswer>,
-  givenUp: ReadonlySet<LogId>
+  abandonedLogs: ReadonlySet<LogId>
 ): LogId | undefined => {
-  const able = answers.filter(({ log }) => log !== undefined && !givenUp.has(log))
-  const held = able.filter((answer) => holds(answer, answer.log!))
+  const eligible = answers.filter(({ log }) => log !== undefined && !abandonedLogs.has(log))
+  const held = eligible.filter((answer) => holds(answer, answer.log!))
   const logs = new Set(held.map(({ log }) => log))
   return logs.size === 1 ? held[0]!.log : held.find(({ leader }) => leader !== undefined)?.log
 }
 
-/** Says why it takes so long: not at once, and not again and again. */
+/** Returns a throttled logger: at most one warning every `warnEveryMs`, and none in the first interval. */
 const makeWarn = (nowMs: () => number) => {
-  let saidMs = nowMs()
-  return (why: string) =>
+  let warnedMs = nowMs()
+  return (message: string) =>
     Effect.suspend(() => {
-      if (nowMs() - saidMs < sayEveryMs) return Effect.void
-      saidMs = nowMs()
-      return Effect.logWarning(why)
+      if (nowMs() - warnedMs < warnEveryMs) return Effect.void
+      warnedMs = nowMs()
+      return Effect.logWarning(message)
     })
 }
 
 const waitsToFound = (silent: ReadonlyArray<string>) =>
-  `this node founds the cloud once all that it was told of have answered; ${silent.join(", ")} did not`
+  `this node founds the cloud once all known nodes have answered; ${silent.join(", ")} did not`
 
 const waitsToJoin = (silent: ReadonlyArray<string>) =>
-  `this node looks for a cloud to join; ${silent.length === 0 ? "all answered that they look for one too, and the first of them founds it" : `${silent.join(", ")} did not answer`}`
+  `this node looks for a cloud to join; ${silent.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${silent.join(", ")} did not answer`}`
 
-const keepsOtherwise = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
+const durabilityMismatch = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
   `${nodeOf(id)} keeps its log ${place(theirs)}, and this node ${place(ours)}; give all nodes of a cloud a folder for data, or none`
 
 const place = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
@@ -204,29 +221,78 @@ const leaderless = (silent: ReadonlyArray<string>, durability: string) =>
     silent.length > 0
       ? `${silent.join(", ")} did not answer: start them again`
       : durability === "memory"
-        ? "if this lasts, too many memories are gone, and only a restart of all nodes begins anew"
-        : "if this lasts, too many disks are gone: put them back"
+        ? "if this lasts, too many voters have lost their in-memory log: restart all nodes to create a new, empty cloud"
+        : "if this lasts, too many voters have lost their data folders: restore the folders"
   }`
 
-const foundedInVain =
-  "the node that founded the cloud is gone, and no other has anything of its log; the cloud is founded anew"
+const founderLost =
+  "the node that founded the cloud is gone, and no other node holds data of its log; the cloud is founded anew"
 
-/** A log that is on a disk is never given up by itself. */
-const toFollow =
-  "restart this node to follow it, with another folder if it has one (data): what only this node holds stays in the old one"
+/** The operator has to act, because a node never abandons a log on disk automatically. */
+const howToFollow =
+  "restart this node to follow it, with another folder if it has one (data): data that only this node holds stays in the old folder"
 
-/** After a cloud in memory was started anew, who slept through it follows a log that is gone. */
-const beganAnew = ({ id }: JoinAnswer) =>
-  `${nodeOf(id)} has another log than this node: the cloud began anew; ${toFollow}`
+/** For a node that was unreachable while its cloud was recreated, and still follows the old log. */
+const cloudRecreated = ({ id }: JoinAnswer) =>
+  `${nodeOf(id)} has another log than this node: the cloud was recreated; ${howToFollow}`
 
-const isForeign = ({ id }: JoinAnswer) =>
-  `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud began anew, ${toFollow}`
+const foreignLog = ({ id }: JoinAnswer) =>
+  `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${howToFollow}`
 
-const heard = (answers: ReadonlyArray<JoinAnswer>, silent: ReadonlyArray<string>): Hearsay => {
-  // The leader knows best; of the others, one that knows a leader.
+const toPeerView = (
+  answers: ReadonlyArray<JoinAnswer>,
+  silent: ReadonlyArray<string>
+): PeerView => {
+  // Prefer the leader's reply, then the reply of a node that knows the leader.
   const best =
     answers.find(({ wanted }) => wanted !== undefined) ??
     answers.find(({ leader }) => leader !== undefined) ??
     answers.find(({ members }) => members.length > 0)
   return { leader: best?.leader, members: best?.members ?? [], wanted: best?.wanted, silent }
+}
+
+/** How long all nodes must keep reporting that they hold no data of the log. */
+const certainAfterMs = 3000
+
+/**
+ * Detects that no node holds data of the log that this node joined, because the founder died before it
+ * replicated anything. Used only with in-memory storage, where a restarted founder has lost the data.
+ *
+ * Every node must report this twice: once to start the timer, and again in reply to a later request. This
+ * rules out stale replies that were in flight while some node still held data.
+ */
+export class AbandonedLogDetector {
+  #log: string | undefined
+  #sinceMs = 0
+
+  /** Records a poll result. `log` is this node's log if it is still empty here, and otherwise undefined. */
+  isAbandoned(log: string | undefined, poll: PollResult, nowMs: number): boolean {
+    const { answers, askedMs, silent } = poll
+    const isGone =
+      log !== undefined && silent.length === 0 && !answers.some((answer) => holds(answer, log))
+    if (!isGone || log !== this.#log) this.#sinceMs = nowMs
+    this.#log = isGone ? log : undefined
+    return isGone && nowMs - this.#sinceMs >= certainAfterMs && askedMs > this.#sinceMs
+  }
+}
+
+/**
+ * Whether so many voters now have a different log that this node's log can never reach a quorum again. This
+ * tells a recreated cloud from an unrelated one: a non-voter with a different log proves nothing.
+ * `lastMembers` stands in for the voters on a replica, which has no configuration of its own.
+ */
+export const majorityMovedOn = (
+  { log, view }: Pick<RaftNode, "log" | "view">,
+  lastMembers: ReadonlyArray<string>,
+  answers: ReadonlyArray<JoinAnswer>
+): boolean => {
+  const { voters } = view.configuration
+  const nodes = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
+  const elsewhere = new Set(
+    answers.flatMap((other) =>
+      other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]
+    )
+  )
+  const staying = nodes.filter((node) => !elsewhere.has(node))
+  return nodes.length > 0 && staying.length * 2 <= nodes.length
 }

@@ -1,163 +1,146 @@
+/**
+ * Removes a node from the members of the log without losing the quorum.
+ *
+ * The leaving node notifies its peers, transfers leadership if it is the leader, and sends `LeaveLog` to
+ * the leader, which runs `remove`. A sole voter first waits until the autopilot has promoted a successor.
+ */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { members } from "@distri/raft/membership/Configuration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { JoinLog, type JoinQuestion, LeaveLog } from "../LogServices.ts"
+import type { RaftNode } from "../raft/RaftNode.ts"
 import { callAt, nodeAt, type RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../ReplicatedLog.ts"
+import type { Autopilot } from "./autopilot.ts"
+import { handOver, presentMs, until } from "./leadershipTransfer.ts"
 import { meshMax } from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
-import type { Core } from "../raft/RaftNode.ts"
-import type { Steward } from "./autopilot.ts"
 
-const lookEvery = Schedule.spaced("20 millis")
-/** A successor that has not taken over by then never will. */
-const handOverMax = "1500 millis"
-const removeMax = "5 seconds"
-const tellMax = "300 millis"
-/** The successor may have to fetch all that there is. */
-const succeedMax = "30 seconds"
-/** A voter that was not heard for so long does not count as one that answers. */
-export const presentMs = 2000
+const removeTimeout = "5 seconds"
+const notifyTimeout = "300 millis"
+/** Generous, because the successor of a sole voter may have to fetch the whole database. */
+const replaceTimeout = "30 seconds"
 
-/** Ends as soon as `holds` does. */
-export const until = (holds: () => boolean): Effect.Effect<void> =>
-  Effect.asVoid(Effect.repeat(Effect.sync(holds), { until: (held) => held, schedule: lookEvery }))
+interface Options {
+  readonly cluster: ClusterId
+  readonly durability: JoinQuestion["durability"]
+  readonly id: IncarnationId
+  readonly raftNode: () => RaftNode | undefined
+  /** The name of the leader, if known. */
+  readonly leader: () => string | undefined
+  readonly nowMs: () => number
+  readonly peers: RaftTransport["Service"]
+  readonly autopilot: Autopilot
+  /** Whether every known address refuses connections. */
+  readonly isAlone: () => boolean
+  /** Sets whether this node's polls announce that it is leaving. */
+  readonly setLeaving: (isLeaving: boolean) => void
+}
 
 const unavailable = (reason: Unavailable["reason"]) => Effect.fail(new Unavailable({ reason }))
 
-/**
- * Another voter leads when this ends, if this node did. The one that has most is asked first, and last
- * one that is about to leave too.
- */
-export const handOver = ({
-  core,
-  nowMs,
-  steward
-}: Pick<Options, "core" | "nowMs" | "steward">): Effect.Effect<void, Unavailable> =>
-  Effect.suspend(() => {
-    const found = core()
-    if (found === undefined || !found.leads) return Effect.void
-    const { configuration, progress } = found.view
-    const now = nowMs()
-    const successors = progress
-      .filter(({ id }) => id !== found.id && configuration.voters.includes(id))
-      .filter(({ id }) => now - (found.heardMs.get(id) ?? -Infinity) < presentMs)
-      .toSorted(
-        (a, b) =>
-          Number(steward.isLeaving(a.id)) - Number(steward.isLeaving(b.id)) || b.match - a.match
-      )
-    return Effect.andThen(
-      Effect.forEach(successors, ({ id }) => offerTo(found, id), { discard: true }),
-      () => (found.leads ? unavailable("NoQuorum") : Effect.void)
-    )
-  })
-
-const offerTo = (core: Core, to: IncarnationId): Effect.Effect<void> =>
-  Effect.suspend(() => {
-    if (!core.leads) return Effect.void
-    core.input({ _tag: "TransferRequested", to })
-    const isDone = until(() => !core.leads)
-    return Effect.asVoid(Effect.timeoutOption(isDone, handOverMax))
-  })
-
-/** The leader takes out whatever memory `gone` has in the log, and waits for it. */
+/** On the leader, marks every incarnation of the node `gone` for removal and waits until all are removed. */
 export const remove = (
-  { core, steward }: Pick<Options, "core" | "steward">,
+  { raftNode, autopilot }: Pick<Options, "raftNode" | "autopilot">,
   gone: string
 ): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
-    const found = core()
-    if (found === undefined || !found.leads) return unavailable("NoLeader")
-    const { voters } = found.view.configuration
-    const ids = () => membersOf(found, gone)
+    const current = raftNode()
+    if (current === undefined || !current.leads) return unavailable("NoLeader")
+    const { voters } = current.view.configuration
+    const ids = () => membersOf(current, gone)
     if (voters.length === 1 && ids().includes(voters[0]!)) return unavailable("NoQuorum")
-    for (const member of ids()) steward.leaving(member)
-    return until(() => ids().length === 0 || !found.leads).pipe(
-      Effect.timeoutOrElse({ duration: removeMax, orElse: () => unavailable("NoQuorum") }),
+    for (const member of ids()) autopilot.leaving(member)
+    return until(() => ids().length === 0 || !current.leads).pipe(
+      Effect.timeoutOrElse({ duration: removeTimeout, orElse: () => unavailable("NoQuorum") }),
       Effect.andThen(() => (ids().length === 0 ? Effect.void : unavailable("NoLeader")))
     )
   })
 
-const membersOf = ({ view }: Core, node: string): ReadonlyArray<IncarnationId> =>
+const membersOf = ({ view }: RaftNode, node: string): ReadonlyArray<IncarnationId> =>
   members(view.configuration).filter((member) => nodeOf(member) === node)
 
 /**
- * This node asks the others to go on without it, again and again for a while. Where that fails it stays,
- * and the nodes that were told meanwhile that it leaves let it come back.
+ * Removes this node from the members, with retries. On failure the node remains a member, and notifies its
+ * peers that it is no longer leaving.
  */
 export const leave = (options: Options): Effect.Effect<void, Unavailable> =>
   Effect.tapError(end(options), () =>
     Effect.suspend(() => {
-      options.leaves(false)
-      options.steward.stays(options.id)
-      return tellAll(options, false)
+      options.setLeaving(false)
+      options.autopilot.stays(options.id)
+      return notifyPeers(options, false)
     })
   )
 
-/** As `leave`, of a node that ends in any case. */
+/** Like `leave`, for a node that stops regardless: a failure does not withdraw the request to leave. */
 export const end = (options: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
-    const { core, id, leaves } = options
-    const voters = core()?.view.configuration.voters ?? []
+    const { raftNode, id, setLeaving } = options
+    const voters = raftNode()?.view.configuration.voters ?? []
     const isOnly = voters.length === 1 && voters[0] === id
     const sinceMs = options.nowMs()
-    leaves(true)
-    if (voters.length === 0) return tellAll(options, true)
-    const asks = Effect.andThen(Effect.ignore(handOver(options)), askToLeave(options)).pipe(
+    setLeaving(true)
+    if (voters.length === 0) return notifyPeers(options, true)
+    const requestRemoval = Effect.andThen(
+      Effect.ignore(handOver(options)),
+      askToLeave(options)
+    ).pipe(
       Effect.retry({
         schedule: Schedule.spaced("100 millis"),
         times: 50,
         while: () => !options.isAlone() && (isOnly || hasOthers(options))
       })
     )
-    return tellAll(options, true).pipe(
-      Effect.andThen(isOnly ? succession(options, sinceMs) : Effect.void),
-      Effect.andThen(asks)
+    return notifyPeers(options, true).pipe(
+      Effect.andThen(isOnly ? replaceOnlyVoter(options, sinceMs) : Effect.void),
+      Effect.andThen(requestRemoval)
     )
   })
 
-/** Whether a node is there that stays: where all are gone or end too, none can let this one go. */
-const hasOthers = ({ core, id, nowMs, steward }: Options): boolean => {
-  const found = core()
-  const voters = found?.view.configuration.voters ?? []
-  const isThere = (voter: IncarnationId) =>
-    nowMs() - (found?.heardMs.get(voter) ?? -Infinity) < presentMs
+/** Whether any live node is staying. If not, no node can commit the removal and retrying is pointless. */
+const hasOthers = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
+  const current = raftNode()
+  const voters = current?.view.configuration.voters ?? []
+  const isPresent = (voter: IncarnationId) =>
+    nowMs() - (current?.lastContactMs.get(voter) ?? -Infinity) < presentMs
   return (
-    steward.hasHeir ||
-    voters.some((voter) => voter !== id && !steward.isLeaving(voter) && isThere(voter))
+    autopilot.hasSuccessor ||
+    voters.some((voter) => voter !== id && !autopilot.isLeaving(voter) && isPresent(voter))
   )
 }
 
-/** The only voter gives its vote to another node. */
-const succession = (options: Options, sinceMs: number): Effect.Effect<void, Unavailable> =>
+/** Waits until the autopilot has replaced this node, the sole voter, with another node. */
+const replaceOnlyVoter = (options: Options, sinceMs: number): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
-    const { core, id, steward } = options
-    steward.leaving(id)
-    const isMember = () => membersOf(core()!, nodeOf(id)).includes(id)
-    return awaitHeir(options, sinceMs).pipe(
-      Effect.andThen(until(() => !isMember() || !steward.hasHeir)),
-      Effect.timeoutOption(succeedMax),
+    const { raftNode, id, autopilot } = options
+    autopilot.leaving(id)
+    const isMember = () => membersOf(raftNode()!, nodeOf(id)).includes(id)
+    return awaitSuccessor(options, sinceMs).pipe(
+      Effect.andThen(until(() => !isMember() || !autopilot.hasSuccessor)),
+      Effect.timeoutOption(replaceTimeout),
       Effect.andThen(Effect.suspend(() => (isMember() ? unavailable("NoQuorum") : Effect.void)))
     )
   })
 
-/** What is only in memory is worth a wait: a node that is not there may be about to start again. */
-const awaitHeir = (
-  { durability, isAlone, peers, steward }: Options,
+/** Waits only with in-memory storage, where the data would be lost: an absent node may be restarting. */
+const awaitSuccessor = (
+  { durability, isAlone, peers, autopilot }: Options,
   sinceMs: number
 ): Effect.Effect<void> =>
   Effect.flatMap(durability === "memory" ? peers.known : Effect.succeed([]), (awaited) => {
     const allStop = () =>
-      awaited.every((address) => steward.stopsToo(nodeAt(peers, address) ?? address, sinceMs))
-    return until(() => steward.hasHeir || isAlone() || allStop())
+      awaited.every((address) => autopilot.stopsToo(nodeAt(peers, address) ?? address, sinceMs))
+    return until(() => autopilot.hasSuccessor || isAlone() || allStop())
   })
 
 /**
- * The next leader must not take an earlier question of this node for one that still stands, and
- * bring it back; nor let it go when it has stayed. In a large cloud only connected nodes were asked lately.
+ * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
+ * re-add a node that left or remove one that stayed. In a large cloud only connected nodes are notified,
+ * because only they were polled recently.
  */
-const tellAll = (
+const notifyPeers = (
   { cluster, durability, id, peers }: Options,
   leaves: boolean
 ): Effect.Effect<void> =>
@@ -168,7 +151,7 @@ const tellAll = (
       ),
       (address) =>
         callAt(peers, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
-          Effect.timeoutOption(tellMax),
+          Effect.timeoutOption(notifyTimeout),
           Effect.ignore
         ),
       { concurrency: "unbounded", discard: true }
@@ -177,40 +160,24 @@ const tellAll = (
 
 const askToLeave = ({
   cluster,
-  core,
+  raftNode,
   id,
   leader,
   peers
 }: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend((): Effect.Effect<void, Unavailable> => {
-    const found = core()
-    if (found === undefined) return Effect.void
+    const current = raftNode()
+    if (current === undefined) return Effect.void
     const node = nodeOf(id)
-    const said = leader()
-    // What others said last may be of the time when this node led: then its successor does now.
-    const [successor = id] = found.view.configuration.voters
-    const to = said === undefined || said === node ? nodeOf(successor) : said
+    const reported = leader()
+    // Stale replies may still name this node as the leader. In that case, try the first voter.
+    const [successor = id] = current.view.configuration.voters
+    const to = reported === undefined || reported === node ? nodeOf(successor) : reported
     if (to === node) return unavailable("NoLeader")
     return peers
-      .call(to)(LeaveLog, { cluster, log: LogId.make(found.log), node })
+      .call(to)(LeaveLog, { cluster, log: LogId.make(current.log), node })
       .pipe(
         Effect.catchTag("LinkFailed", () => unavailable("NoLeader")),
         Effect.catchTag(["LogRegressed", "WrongCluster"], ({ _tag }) => unavailable(_tag))
       )
   })
-
-interface Options {
-  readonly cluster: ClusterId
-  readonly durability: JoinQuestion["durability"]
-  readonly id: IncarnationId
-  readonly core: () => Core | undefined
-  /** The node that leads, as far as this one knows. */
-  readonly leader: () => string | undefined
-  readonly nowMs: () => number
-  readonly peers: RaftTransport["Service"]
-  readonly steward: Steward
-  /** Where the other nodes should be, all is refused. */
-  readonly isAlone: () => boolean
-  /** Whether from now on this node does not ask to be a member. */
-  readonly leaves: (isLeaving: boolean) => void
-}

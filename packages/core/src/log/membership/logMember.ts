@@ -1,53 +1,57 @@
+/**
+ * Implements the `LogMember` service: reports the log's status, decodes incoming Raft frames and answers
+ * `JoinLog` polls. It delegates the rest to `leave.ts` and `leadershipTransfer.ts`.
+ */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
-import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
-import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
-import type { LogMember, LogStatus } from "../LogMember.ts"
-import type { RaftTransport } from "../RaftTransport.ts"
-import * as Frame from "../raft/pure/Frame.ts"
-import { nodeOf } from "./pure/VoterPolicy.ts"
-import type { Core } from "../raft/RaftNode.ts"
-import * as Leave from "./leave.ts"
-import type { Hearsay } from "./bootstrap.ts"
-import type { Steward } from "./autopilot.ts"
 import type { Received } from "../../rpc/ServerConnection.ts"
+import type { LogMember, LogStatus } from "../LogMember.ts"
+import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
+import * as Frame from "../raft/pure/Frame.ts"
+import type { RaftNode } from "../raft/RaftNode.ts"
+import type { RaftTransport } from "../RaftTransport.ts"
+import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
+import type { Autopilot } from "./autopilot.ts"
+import type { PeerView } from "./bootstrap.ts"
+import { handOver, presentMs, until } from "./leadershipTransfer.ts"
+import * as Leave from "./leave.ts"
+import { nodeOf } from "./pure/VoterPolicy.ts"
 
 interface Options {
   readonly cluster: ClusterId
   readonly id: IncarnationId
   readonly durability: JoinAnswer["durability"]
-  readonly core: () => Core | undefined
-  readonly hearsay: () => Hearsay
+  readonly raftNode: () => RaftNode | undefined
+  readonly peerView: () => PeerView
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
   readonly peers: RaftTransport["Service"]
-  readonly steward: Steward
+  readonly autopilot: Autopilot
   readonly isAlone: () => boolean
-  /** Whether from now on this node does not ask to be a member. */
-  readonly leaves: (isLeaving: boolean) => void
+  /** Sets whether this node's polls announce that it is leaving. */
+  readonly setLeaving: (isLeaving: boolean) => void
 }
 
-/** What the cloud asks of this node's part in the log. */
 export const make = (options: Options): LogMember["Service"] => {
-  const { core, hearsay, id, local, nowMs } = options
+  const { raftNode, peerView, id, local, nowMs } = options
   const isSettled = () => {
-    const found = core()
-    if (found === undefined) return false
-    const votes = found.view.configuration.voters.includes(id)
-    return votes || (!found.follows && hearsay().wanted === false)
+    const current = raftNode()
+    if (current === undefined) return false
+    const votes = current.view.configuration.voters.includes(id)
+    return votes || (!current.hasLeader && peerView().wanted === false)
   }
   const departing = { ...options, leader: () => leaderOf(options) }
   return {
     local,
-    status: Effect.sync(() => status(core(), hearsay(), id, nowMs())),
-    missing: () => (core() === undefined ? hearsay().silent : []),
-    receive: (from, bytes) => receive(core(), from, bytes),
+    status: Effect.sync(() => status(raftNode(), peerView(), id, nowMs())),
+    missing: () => (raftNode() === undefined ? peerView().silent : []),
+    receive: (from, bytes) => receive(raftNode(), from, bytes),
     join: (question) => Effect.sync(() => join(options, question)),
-    fetched: (member) => core()?.transfers.fetched(member, nowMs()),
-    alone: Leave.until(options.isAlone),
-    settled: Leave.until(isSettled),
-    handOver: Leave.handOver(departing),
-    // The leader itself goes once another one leads.
+    fetched: (member) => raftNode()?.transfers.fetched(member, nowMs()),
+    alone: until(options.isAlone),
+    settled: until(isSettled),
+    handOver: handOver(departing),
+    // To remove itself, the leader must first transfer leadership, which `leave` does.
     remove: (node) =>
       node === nodeOf(id) ? Leave.leave(departing) : Leave.remove(departing, node),
     leave: Leave.leave(departing),
@@ -55,56 +59,60 @@ export const make = (options: Options): LogMember["Service"] => {
   }
 }
 
-const leaderOf = ({ core, hearsay }: Pick<Options, "core" | "hearsay">): string | undefined => {
-  const found = core()
-  const own = found?.follows === true ? found.view.leader : undefined
-  return own === undefined ? hearsay().leader : nodeOf(own)
+const leaderOf = ({
+  raftNode,
+  peerView
+}: Pick<Options, "raftNode" | "peerView">): string | undefined => {
+  const current = raftNode()
+  const own = current?.hasLeader === true ? current.view.leader : undefined
+  return own === undefined ? peerView().leader : nodeOf(own)
 }
 
-const receive = (core: Core | undefined, from: string, bytes: Uint8Array): Received => {
+const receive = (raftNode: RaftNode | undefined, from: string, bytes: Uint8Array): Received => {
   const frame = Frame.decode(bytes)
   if ("issue" in frame) return frame
-  // Nothing is lost by waiting until there is a core: whoever sent it sends again.
-  if (core === undefined || frame.log !== core.log) return undefined
-  if (frame.messages.length === 0) core.hurried(from)
-  else core.receive(frame.messages.filter((message) => nodeOf(message.from) === from))
+  // Dropping the frame is safe, because Raft resends. An empty frame is a ping.
+  if (raftNode === undefined || frame.log !== raftNode.log) return undefined
+  if (frame.messages.length === 0) raftNode.flushTo(from)
+  else raftNode.receive(frame.messages.filter((message) => nodeOf(message.from) === from))
   return undefined
 }
 
 const join = (options: Options, question: JoinQuestion): JoinAnswer => {
-  const { core, durability, hearsay, id, peers, steward } = options
-  const found = core()
-  // A copy that is gone with its process would count as much as one on a disk.
+  const { raftNode, durability, peerView, id, peers, autopilot } = options
+  const current = raftNode()
+  // Members must share one durability, or an in-memory copy would count in a quorum like one on disk.
   if (question.durability === durability) {
-    // Every node remembers it: the leader that was asked to let it go may not be the next one.
-    if (question.leaves === false) steward.stays(question.id)
-    if (question.leaves === true) steward.leaving(question.id)
-    // What follows another log would never take what it is sent of this one.
-    else if (question.log === undefined || question.log === found?.log) steward.asked(question.id)
+    // Followers record this too, because any of them may be the next leader.
+    if (question.leaves === false) autopilot.stays(question.id)
+    if (question.leaves === true) autopilot.leaving(question.id)
+    // A node with a different log is not a candidate: it would drop this log's messages.
+    else if (question.log === undefined || question.log === current?.log)
+      autopilot.addCandidate(question.id)
   }
   peers.heard(nodeOf(question.id))
-  if (found === undefined) return { id, durability, members: [] }
-  const { learners, voters } = found.view.configuration
+  if (current === undefined) return { id, durability, members: [] }
+  const { learners, voters } = current.view.configuration
   const leader = leaderOf(options)
-  const wanted = steward.wants(question.id)
+  const wanted = autopilot.wants(question.id)
   return {
     id,
     durability,
-    log: LogId.make(found.log),
-    holds: !found.isEmpty,
-    members: found.follows ? [...voters, ...learners] : hearsay().members,
+    log: LogId.make(current.log),
+    holds: !current.isEmpty,
+    members: current.hasLeader ? [...voters, ...learners] : peerView().members,
     ...(leader !== undefined && { leader }),
     ...(wanted !== undefined && { wanted })
   }
 }
 
 const status = (
-  core: Core | undefined,
-  hearsay: Hearsay,
+  raftNode: RaftNode | undefined,
+  peerView: PeerView,
   id: IncarnationId,
   nowMs: number
 ): LogStatus => {
-  if (core === undefined)
+  if (raftNode === undefined)
     return {
       role: "replica",
       term: 0,
@@ -115,15 +123,15 @@ const status = (
       retainedBytes: 0,
       survives: -1
     }
-  const { configuration, log, role, term } = core.view
-  // Who is no member knows of the others by what they say.
+  const { configuration, log, role, term } = raftNode.view
+  // A replica has no configuration of its own, so it reports the members that its peers named.
   const { learners, voters } =
-    core.follows || configuration.voters.length > 0
+    raftNode.hasLeader || configuration.voters.length > 0
       ? configuration
-      : { voters: hearsay.members, learners: [] as ReadonlyArray<string> }
+      : { voters: peerView.members, learners: [] as ReadonlyArray<string> }
   const answers = (voter: IncarnationId) =>
-    voter === id || nowMs - (core.heardMs.get(voter) ?? -Infinity) < Leave.presentMs
-  // A follower hears the leader only; what it does not hear it takes for well.
+    voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < presentMs
+  // A follower receives messages only from the leader, so it assumes that all voters are up.
   const present = role === "leader" ? voters.filter(answers).length : voters.length
   return {
     role:
@@ -135,13 +143,13 @@ const status = (
             ? "learner"
             : "replica",
     term,
-    leader: leaderOf({ core: () => core, hearsay: () => hearsay }),
+    leader: leaderOf({ raftNode: () => raftNode, peerView: () => peerView }),
     voters: voters.map(nodeOf),
     learners: learners.map(nodeOf),
-    commit: Math.max(log.commit, core.published.last),
-    retainedBytes: core.published.retainedBytes,
+    commit: Math.max(log.commit, raftNode.committed.last),
+    retainedBytes: raftNode.committed.retainedBytes,
     survives:
-      core.follows || hearsay.leader !== undefined
+      raftNode.hasLeader || peerView.leader !== undefined
         ? present - (Math.floor(voters.length / 2) + 1)
         : -1
   }

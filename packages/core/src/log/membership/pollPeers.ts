@@ -1,3 +1,9 @@
+/**
+ * Polls other nodes with `JoinLog` and collects their recent replies for `bootstrap.ts`.
+ *
+ * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies are
+ * sufficient. `pure/PollTargets.ts` chooses the addresses.
+ */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
@@ -6,132 +12,139 @@ import { callAt, LinkFailed, nodeAt, type RaftTransport } from "../RaftTransport
 import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
-/** How long an answer may take, and how long it counts. */
+/** The timeout of a request, and also how long its reply stays valid. */
 const answerMaxMs = 3000
-/** So long a round waits for those who answer at once. */
+/** How long a stage waits for replies. Slower replies count in a later round. */
 const roundMs = 150
-/** A leader that has not answered for so long may have been replaced. */
+/** A leader that has not replied for this long may have been replaced. */
 const leaderMaxMs = 1200
 
-/** What the other nodes said lately. */
-export interface Survey {
-  /** Of each other node one, however many addresses lead to it. */
+/** The recent replies of the polled nodes. */
+export interface PollResult {
+  /** One reply for each other node, even if it has several addresses. */
   readonly answers: ReadonlyArray<JoinAnswer>
-  /** The addresses from which there is no answer, but for those that a node has left that answers elsewhere. */
+  /** The addresses without a reply, except those whose node has replied at another address. */
   readonly silent: ReadonlyArray<string>
-  /** Nothing is there at all. Who only does not answer may be cut off, and have all that there is. */
+  /** Whether every address refused the connection. A node that only times out may be alive and hold data. */
   readonly isRefused: boolean
-  /** When the earliest of the questions was asked that these are the answers to. */
+  /** When the oldest of the requests behind this result was sent. */
   readonly askedMs: number
 }
 
-interface Asked {
+interface Reply {
   readonly answer: Result.Result<JoinAnswer, unknown>
   readonly askedMs: number
   readonly atMs: number
 }
 
-/** Asks the smallest circle whose answers are enough (`../pure/Circles.ts`). */
+type LocalState = Pick<PollTargets.Situation, "id" | "leader" | "log" | "members">
+
+export interface PollPeers {
+  /** Runs one round. */
+  readonly poll: (own: LocalState) => Effect.Effect<PollResult>
+  /** Resets the time spent without a leader, which drives the rotation through other addresses. */
+  readonly resetWait: () => void
+}
+
 export const make = Effect.fnUntraced(function* (
   peers: RaftTransport["Service"],
   question: () => JoinQuestion,
   nowMs: () => number
 ) {
-  const ask = yield* makeAsking(peers, question, nowMs)
-  let answers: Survey["answers"] = []
+  const ask = yield* makePoller(peers, question, nowMs)
+  let answers: PollResult["answers"] = []
   let log: string | undefined
   let sinceMs = nowMs()
   let roundAtMs = sinceMs
   let silentMs = 0
-  /** A leader was heard, or there is another log: the wait begins anew. */
-  const ledNow = () => {
+  const resetWait = () => {
     sinceMs = roundAtMs = nowMs()
     silentMs = 0
   }
 
-  const widening = Effect.fnUntraced(function* (situation: PollTargets.Situation) {
+  const pollInStages = Effect.fnUntraced(function* (situation: PollTargets.Situation) {
     const ofLeader = yield* ask(PollTargets.ofLeader(situation))
-    if (isLed(ofLeader) && nowMs() - ofLeader.lastAnsweredMs < leaderMaxMs) return ofLeader
-    const ofFew = yield* ask(PollTargets.few(situation))
-    // While one of them may still answer, the answers of all would decide nothing either.
-    if (ofFew.mayAnswer || PollTargets.areEnough(situation, ofFew.answers)) return ofFew
+    if (hasLeader(ofLeader) && nowMs() - ofLeader.lastAnsweredMs < leaderMaxMs) return ofLeader
+    const ofSubset = yield* ask(PollTargets.subset(situation))
+    // While a reply from the subset is outstanding, polling all nodes could not decide anything either.
+    if (ofSubset.mayAnswer || PollTargets.areEnough(situation, ofSubset.answers)) return ofSubset
     return yield* ask(Array.from(situation.known.keys()))
   })
-  const isLed = (said: Survey) => said.answers.some((answer) => PollTargets.leads(answer, log))
+  const hasLeader = (result: PollResult) =>
+    result.answers.some((answer) => PollTargets.leads(answer, log))
 
-  const survey = Effect.fnUntraced(function* (
-    own: Pick<PollTargets.Situation, "id" | "leader" | "log" | "members">
-  ) {
-    if (own.log !== log) ledNow()
+  const poll = Effect.fnUntraced(function* (own: LocalState) {
+    if (own.log !== log) resetWait()
     log = own.log
     const known = new Map((yield* peers.known).map((at) => [at, nodeAt(peers, at) ?? at]))
     const situation = { ...own, answers, known, silentMs, waitedMs: nowMs() - sinceMs }
-    const said = yield* widening(situation)
-    if (!PollTargets.areEnough(situation, said.answers)) silentMs += nowMs() - roundAtMs
+    const result = yield* pollInStages(situation)
+    if (!PollTargets.areEnough(situation, result.answers)) silentMs += nowMs() - roundAtMs
     roundAtMs = nowMs()
-    if (isLed(said)) ledNow()
-    if (said.answers.length > 0) answers = said.answers
-    return said
+    if (hasLeader(result)) resetWait()
+    if (result.answers.length > 0) answers = result.answers
+    return result
   })
-  return { ledNow, survey }
+  return { resetWait, poll } satisfies PollPeers
 })
 
 /**
- * Asks the nodes at some addresses, each as often as it answers, and reads what they said lately. One that
- * does not answer holds up no other.
+ * Returns a function that polls the given addresses and returns their recent replies. Each address has at
+ * most one request in flight, and a slow node does not delay the others.
  */
-const makeAsking = Effect.fnUntraced(function* (
+const makePoller = Effect.fnUntraced(function* (
   peers: RaftTransport["Service"],
   question: () => JoinQuestion,
   nowMs: () => number
 ) {
   const scope = yield* Effect.scope
-  const asked = new Map<string, Asked>()
-  const underWay = new Set<string>()
-  const quiet = yield* Latch.make()
+  const replies = new Map<string, Reply>()
+  const inFlight = new Set<string>()
+  const idle = yield* Latch.make()
 
   const askOne = (address: string) =>
     Effect.suspend(() => {
       const askedMs = nowMs()
-      underWay.add(address)
-      quiet.closeUnsafe()
+      inFlight.add(address)
+      idle.closeUnsafe()
       return callAt(peers, address)(JoinLog, question()).pipe(
         Effect.timeoutOption(answerMaxMs),
         Effect.flatMap((answer) => Effect.fromOption(answer)),
         Effect.result,
         Effect.map((answer) => {
-          asked.set(address, { answer, askedMs, atMs: nowMs() })
-          underWay.delete(address)
-          if (underWay.size === 0) quiet.openUnsafe()
+          replies.set(address, { answer, askedMs, atMs: nowMs() })
+          inFlight.delete(address)
+          if (inFlight.size === 0) idle.openUnsafe()
         })
       )
     })
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
-    for (const [address, { atMs }] of asked) if (nowMs() - atMs > answerMaxMs) asked.delete(address)
-    const free = addresses.filter((address) => !underWay.has(address))
+    for (const [address, { atMs }] of replies)
+      if (nowMs() - atMs > answerMaxMs) replies.delete(address)
+    const free = addresses.filter((address) => !inFlight.has(address))
     yield* Effect.forEach(free, (address) => Effect.forkIn(askOne(address), scope), {
       discard: true
     })
     if (addresses.length > 0) {
       yield* Effect.yieldNow
-      yield* Effect.timeoutOption(quiet.await, roundMs)
+      yield* Effect.timeoutOption(idle.await, roundMs)
     }
     const recent = addresses.flatMap((address) => {
-      const last = asked.get(address)
+      const last = replies.get(address)
       return last === undefined || nowMs() - last.atMs > answerMaxMs ? [] : [{ address, ...last }]
     })
     const answering = recent.flatMap(({ address, answer, atMs }) =>
       Result.isSuccess(answer) ? [{ address, answer: answer.success, atMs }] : []
     )
     const byId = new Map(answering.map(({ answer }) => [answer.id, answer]))
-    const there = new Set(answering.map(({ answer }) => nodeOf(answer.id)))
+    const responders = new Set(answering.map(({ answer }) => nodeOf(answer.id)))
     const isSilent = (address: string) =>
       !answering.some((other) => other.address === address) &&
-      !there.has(nodeAt(peers, address) ?? "")
-    // It was told of itself, under another name of this machine.
+      !responders.has(nodeAt(peers, address) ?? "")
+    // One of the addresses may be an alias of this node.
     byId.delete(question().id)
-    const survey: Survey = {
+    const poll: PollResult = {
       answers: Array.from(byId.values()),
       silent: addresses.filter(isSilent),
       isRefused:
@@ -140,9 +153,9 @@ const makeAsking = Effect.fnUntraced(function* (
     }
     const refusing = recent.filter(({ answer }) => isRefused(answer)).map(({ address }) => address)
     return {
-      ...survey,
+      ...poll,
       lastAnsweredMs: Math.max(...answering.map(({ atMs }) => atMs)),
-      mayAnswer: survey.silent.some((address) => !refusing.includes(address))
+      mayAnswer: poll.silent.some((address) => !refusing.includes(address))
     }
   })
 })

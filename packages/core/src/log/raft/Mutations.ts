@@ -1,18 +1,18 @@
 /**
- * Rules that the simulator breaks on purpose, to see that it would notice. All off; nothing but a
- * test may set one.
+ * Deliberate bugs for mutation testing. A test enables one and expects the simulator to detect the violated
+ * rule. All are off by default, and only tests may enable them.
  */
 import * as Context from "effect/Context"
 
 /** @category models */
 export interface Mutations {
-  /** Says that a batch is durable before it is written (RL2). */
+  /** Reports a batch as durable before it is written (RL2). */
   readonly acknowledgeBeforeSync?: boolean
-  /** Applies a write as if it came for the first time (ST7). */
+  /** Skips deduplication, so that a retried write is applied again (ST7). */
   readonly skipSessions?: boolean
-  /** Answers a linearizable read with what this node has (RL5). */
+  /** Serves a linearizable read from local state, without a barrier (RL5). */
   readonly readLocally?: boolean
-  /** Lets a read join a round that is under way (RL5). */
+  /** Lets a read join a ReadIndex round that has already started (RL5). */
   readonly joinRunningRound?: boolean
 }
 

@@ -1,11 +1,15 @@
-import type { Entry } from "@distri/raft/Entry"
+/**
+ * Owns this node's Raft state and drives the pure state machine of `@distri/raft`.
+ *
+ * Messages, proposals, reads and ticks are queued. A *turn* is one synchronous call that steps Raft with
+ * the queued input, passes the output to `OutputHandler`, and then replies to waiting callers.
+ */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex } from "@distri/raft/LogIndex"
-import { isLearner, isOnlyVoter, isVoter } from "@distri/raft/membership/Configuration"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
+import { isLearner, isVoter } from "@distri/raft/membership/Configuration"
 import type { Message, Snap } from "@distri/raft/Message"
-import type { Output } from "@distri/raft/Output"
 import { hasOutput, make, type Raft, step, take, view } from "@distri/raft/Raft"
 import { defaults, type RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
@@ -15,42 +19,37 @@ import * as Effect from "effect/Effect"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import { Unavailable } from "../ReplicatedLog.ts"
 import type { LogStorage } from "../storage/LogStorage.ts"
+import { CommittedEntries, ConfigurationHistory } from "./internal/committedEntries.ts"
+import { type Durable, GroupCommit } from "./internal/groupCommit.ts"
+import { type LastContact, LeaderMonitor } from "./internal/leaderMonitor.ts"
+import { OutputHandler } from "./internal/outputHandler.ts"
+import type { PeerSenders } from "./internal/peerSenders.ts"
+import { type Proposal, Proposals } from "./internal/proposals.ts"
+import { ReadIndex } from "./internal/readIndex.ts"
+import { Snapshots } from "./internal/snapshots.ts"
+import { OutgoingTransfers } from "./internal/snapshotTransfer.ts"
+import { TurnScheduler } from "./internal/turns.ts"
 import type { Mutations } from "./Mutations.ts"
 import type { LogClock } from "./pure/LogClock.ts"
-import { checkMemory } from "./pure/checkMemory.ts"
-import { Barriers } from "./internal/readIndex.ts"
-import { Configurations } from "./internal/configurations.ts"
-import { DiskQueue, type Durable } from "./internal/groupCommit.ts"
-import { Heard } from "./internal/heard.ts"
-import { LeaderChange } from "./internal/leaderChange.ts"
-import { LeaderLoss } from "./internal/leaderMonitor.ts"
-import type { Outboxes } from "./internal/peerSenders.ts"
-import { type Proposal, Proposals } from "./internal/proposals.ts"
-import { Published } from "./internal/committedEntries.ts"
-import { Snapshots } from "./internal/snapshots.ts"
-import { Transfers } from "./internal/transfers.ts"
-import { Turns } from "./internal/turns.ts"
+import { checkHeartbeat } from "./pure/staleFolder.ts"
 
-/** What comes in during one turn at most, so that answers are not held up for long. */
-const turnMax = 1024
+/** Bounds the length of a turn, so that replies are not delayed for long. */
+const eventsPerTurnMax = 1024
 const inboxMax = 4096
-/** So much may wait for this node's disk. Beyond it, what the leader sends is dropped until there is room. */
+/** While this many batches wait for the disk, entries and snapshots from the leader are dropped. */
 const writesMax = 1024
-/** Entries that are proposed together. */
+/** The maximum size of one batch of proposals. */
 const proposedMaxBytes = 1024 * 1024
 
-/** Made once: many may ask again and again. */
+/** Shared, to avoid allocating an error for each rejection under overload. */
 const full = new Overloaded({ retryAfterMs: 500, reason: "log" })
 
-/** So many entries are not held back from the readers any longer. */
-const unreadMax = 256
-
-export interface CoreOptions {
+export interface Options {
   readonly id: IncarnationId
   readonly log: string
   readonly restored: Restored
   readonly storage: LogStorage["Service"]
-  readonly outboxes: Outboxes
+  readonly senders: PeerSenders
   readonly random: () => number
   /** Monotonic. */
   readonly nowMs: () => number
@@ -59,250 +58,236 @@ export interface CoreOptions {
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
   readonly mutations: Mutations
-  /** Runs a task after all that happens at this moment. */
+  /** Schedules a task to run after the work that is already queued. */
   readonly soon: (task: () => void) => void
-  /** An offered snapshot whose bytes have to be fetched first. Whether they are here already. */
+  /** Whether the offered snapshot is stored locally. If it is not, starts the download. */
   readonly hasSnapshot: (message: Snap) => boolean
-  /** Another node needs a snapshot of what was forgotten here. */
-  readonly onWanted: () => void
+  /** Called when a reader needs compacted entries that no snapshot covers yet. */
+  readonly onSnapshotNeeded: () => void
 }
 
-/**
- * Owns the Raft state of this node. Inputs are queued. The next turn takes all of them, hands the output to
- * the disk, the other nodes and the readers, and answers appends and reads.
- */
-export class Core {
+export class RaftNode {
   readonly id: IncarnationId
   readonly log: string
   readonly view: RaftView
-  readonly published: Published
-  readonly configurations: Configurations
-  readonly transfers: Transfers
-  readonly disk: DiskQueue
-  readonly heardMs = new Heard()
-  readonly #options: CoreOptions
+  readonly committed: CommittedEntries
+  readonly configurations: ConfigurationHistory
+  readonly transfers: OutgoingTransfers
+  readonly disk: GroupCommit
+  readonly lastContactMs: LastContact
+  readonly #options: Options
   readonly #raft: Raft
   readonly #proposals: Proposals
-  readonly #barriers: Barriers
-  readonly #isMemory: boolean
+  readonly #readIndex: ReadIndex
+  readonly #output: OutputHandler
   #inbox: Array<Event> = []
-  /** Batches that have become durable since the last turn. */
-  #durable: Array<Durable> = []
   readonly #snapshots: Snapshots
   #isTickDue = false
-  readonly #turns: Turns
-  /** What this turn has committed, and the reads that it can answer. */
-  #committed: ReadonlyArray<Entry> = []
-  #reads: Array<Output["reads"][number]> = []
+  readonly #turns: TurnScheduler
   #changeToken = 0
   #steppedDownMs = 0
-  /** The leader was asked to hurry, and no entry was committed since. */
-  #isHurried = false
   #isClosed = false
   #isCopied = false
-  readonly #leaderLoss = new LeaderLoss()
-  readonly #leaderChange = new LeaderChange()
-  /** Ends when another node leads, or none, or when this log is closed. */
-  readonly leaderChanged = this.#leaderChange.next
+  readonly #monitor: LeaderMonitor
+  /** Completes when the leader changes or is lost, or when the log is closed. */
+  readonly leaderChanged: Effect.Effect<void>
 
-  constructor(options: CoreOptions) {
+  constructor(options: Options) {
     const { mutations, id, log, random, restored, soon, storage } = options
     this.#options = options
-    this.#turns = new Turns(() => this.#turn(), soon)
+    this.#turns = new TurnScheduler(() => this.#turn(), soon)
     this.id = id
     this.log = log
     const config = { ...defaults, ...options.raft, id }
     this.#raft = make(config, restored)
     this.view = view(this.#raft)
-    this.published = new Published(this.view.log)
+    this.committed = new CommittedEntries(this.view.log)
     const { configuration, index } = restored.snapshot
-    this.configurations = new Configurations(index, configuration)
-    this.transfers = new Transfers()
+    this.configurations = new ConfigurationHistory(index, configuration)
+    this.transfers = new OutgoingTransfers()
     const { configurations, transfers } = this
     this.#snapshots = new Snapshots({ ...options, log: this.view.log, configurations, transfers })
-    this.#isMemory = storage.durability === "memory"
+    const heartbeatMs = options.tickMs * config.heartbeatTicks
+    this.#monitor = new LeaderMonitor({ ...options, view: this.view, heartbeatMs })
+    this.lastContactMs = this.#monitor.lastContactMs
+    this.leaderChanged = this.#monitor.change.next
     const slowAfterMs = options.tickMs * config.electionTicks
     const onDurable = (durable: Durable) => {
-      this.#durable.push(durable)
+      this.#output.addDurable(durable)
       this.#turns.now()
     }
-    this.disk = new DiskQueue(storage, onDurable, mutations, { nowMs: options.nowMs, slowAfterMs })
+    this.disk = new GroupCommit(storage, onDurable, mutations, {
+      nowMs: options.nowMs,
+      slowAfterMs
+    })
     this.#proposals = new Proposals({
       proposalsMax: 10_000,
       proposalsMaxBytes: config.uncommittedMaxBytes
     })
-    // Far away from the tokens of every other life of this memory.
-    this.#barriers = new Barriers((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, mutations)
+    // Start at a random token, so that late replies from before a restart match no round.
+    this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, mutations)
+    this.#output = new OutputHandler(this, {
+      ...options,
+      proposals: this.#proposals,
+      readIndex: this.#readIndex,
+      snapshots: this.#snapshots,
+      monitor: this.#monitor,
+      isMemory: storage.durability === "memory",
+      step: this.#step
+    })
   }
 
   get leads(): boolean {
     return this.view.role === "leader"
   }
 
-  /** Why another node should lead, if one can. */
-  get hindrance(): string | undefined {
+  /** Why this node should transfer leadership, or undefined if it is healthy. */
+  get stepDownReason(): string | undefined {
     if (this.#options.storage.isFull()) return "its disk is full"
-    return this.disk.isSlow ? "its disk takes longer than an election" : undefined
+    return this.disk.isSlow ? "its disk writes take longer than the election timeout" : undefined
   }
 
-  /** It leads only until its successor needs it no more. */
-  get #isReplaced(): boolean {
+  /** Whether a membership change in progress is removing this leader from the voters. */
+  get #isOutgoingLeader(): boolean {
     return !this.view.configuration.voters.includes(this.id)
   }
 
-  /** Whether somebody leads that this node hears, or it leads itself. */
-  get follows(): boolean {
-    // One that was taken out remembers who led, and is sent nothing by it any more.
-    return this.view.leader !== undefined && this.#isMember(this.id)
+  /** Whether this node is a member and knows the leader, which may be itself. */
+  get hasLeader(): boolean {
+    // A removed member still remembers its leader, but no longer receives anything from it.
+    return this.view.leader !== undefined && this.isMember(this.id)
   }
 
-  /** It retains so much that it takes nothing more before it is trimmed. */
+  /** Whether appends are rejected until the log is compacted. */
   get isFull(): boolean {
-    return this.published.retainedBytes >= this.#options.retainedMaxBytes
+    return this.committed.retainedBytes >= this.#options.retainedMaxBytes
   }
 
-  /** Nothing of this log was ever here: not in the core, and not in a copy that others feed. */
+  /** Whether this node has never held data of this log, either through Raft or as a replica. */
   get isEmpty(): boolean {
     return this.view.log.lastIndex === 0 && !this.#isCopied
   }
 
-  /** What other nodes have of this log is copied here, past the core. */
-  copied(): void {
+  /** Records that this node has pulled data of this log as a replica, bypassing Raft. */
+  markCopied(): void {
     this.#isCopied = true
   }
 
-  /** The newest complete one; the first of a cloud, which is empty, is none. */
+  /** The newest complete snapshot, not counting the empty one that a cloud starts with. */
   get latestSnapshot(): SnapshotMeta | undefined {
     return this.#snapshots.latest
   }
 
-  /** Waits until a snapshot reaches the first entry that is retained, if any entry is gone. */
-  readonly reached: Effect.Effect<void> = Effect.suspend(() => {
-    const { first } = this.published
+  /** Waits until a snapshot covers all compacted entries, and requests one if necessary. */
+  readonly awaitSnapshot: Effect.Effect<void> = Effect.suspend(() => {
+    const { first } = this.committed
     if (this.#isClosed || first === 1 || (this.latestSnapshot?.index ?? 0) >= first - 1)
       return Effect.void
-    this.#options.onWanted()
-    return Effect.andThen(this.published.changed, this.reached)
+    this.#options.onSnapshotNeeded()
+    return Effect.andThen(this.committed.changed, this.awaitSnapshot)
   })
 
-  /**
-   * Lets go of entries that are applied here, in memory only. A node that needs them gets a snapshot,
-   * which is written when the first one asks.
-   */
+  /** Compacts applied entries in memory only. Their snapshot is written when a node first needs it. */
   forget(through: LogIndex): void {
-    const rest = this.#snapshots.without(through)
-    if (rest !== undefined) this.input({ _tag: "SnapshotTaken", ...rest })
+    const compaction = this.#snapshots.compactionThrough(through)
+    if (compaction !== undefined) this.input({ _tag: "SnapshotTaken", ...compaction })
   }
 
-  /** The disk has `snapshot`, and has let go of the entries before `keepFrom`. */
+  /** Records that the storage holds `snapshot` and has compacted the entries before `keepFrom`. */
   taken(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     this.#snapshots.taken(snapshot)
-    this.published.isNew = true
+    this.committed.hasChanges = true
     this.input({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
 
-  /** Runs until it is interrupted. Dies if a rule of Raft is broken. */
+  /** Runs until interrupted. Dies if a Raft invariant is violated. */
   get run(): Effect.Effect<never> {
     return this.#turns.run
   }
 
-  /**
-   * Whether the readers go on in this turn. Those of a follower take longer than its disk, and its leader
-   * waits for that: so they come behind it, but never later than at the next tick.
-   */
-  #isReadable(hadTick: boolean): boolean {
-    const isUrgent = this.leads || hadTick || this.#reads.length > 0
-    // There is another turn once the disk is done.
-    return isUrgent || this.published.unread >= unreadMax || this.disk.isIdle
-  }
-
-  /** A tick has passed. Ticks that were missed are not made up for: who was asleep knows nothing. */
+  /** Missed ticks are not replayed: after a pause, the node has no recent information. */
   tick(): void {
     this.#isTickDue = true
-    this.#turns.ask()
+    this.#turns.schedule()
   }
 
-  /** Nothing reaches `peer`. */
+  /** Reports that a send to `peer` has failed. */
   unreachable(peer: IncarnationId): void {
     this.input({ _tag: "PeerUnreachable", peer })
-    if (peer !== this.view.leader || this.leads) return
-    const others = this.view.configuration.voters.filter((voter) => voter !== peer)
-    if (this.#leaderLoss.failed(this.#options.nowMs(), others.indexOf(this.id)))
-      this.input({ _tag: "LeaderForgotten" })
+    if (this.#monitor.sendFailed(peer)) this.input({ _tag: "LeaderForgotten" })
   }
 
-  /** A reader here waits for new entries: asks the leader to send the commit index now. */
+  /** Asks the leader to send its commit index now, because a local reader is waiting. */
   hurry(): void {
-    const { leader } = this.view
-    if (this.#isHurried || leader === undefined || this.leads) return
-    this.#isHurried = true
-    this.#options.outboxes.poke(leader)
-    this.#turns.ask()
+    if (this.#monitor.requestCommitIndex()) this.#turns.schedule()
   }
 
-  /** `node` asks for what is held back for it. */
-  hurried(node: string): void {
-    this.#options.outboxes.release(node)
-    this.#turns.ask()
+  /** Sends the delayed commit index to `node`, in response to its `hurry`. */
+  flushTo(node: string): void {
+    this.#options.senders.release(node)
+    this.#turns.schedule()
   }
 
-  /** Messages that came in. What is too much is dropped: Raft sends again. */
+  /** Queues incoming messages. Drops them under overload, which is safe because Raft resends. */
   receive(messages: ReadonlyArray<Message>): void {
     const now = this.#options.nowMs()
     for (const message of messages) {
-      this.heardMs.set(message.from, now)
-      if (message.from === this.view.leader) this.#leaderLoss.reset()
-      if (this.#inbox.length >= inboxMax || this.#isTooMuch(message)) continue
-      if (message._tag === "Snap" && this.#isNews(message) && !this.#options.hasSnapshot(message))
+      this.#monitor.received(message.from, now)
+      if (this.#inbox.length >= inboxMax || this.#isBacklogged(message)) continue
+      if (
+        message._tag === "Snap" &&
+        this.#isAheadOfLog(message) &&
+        !this.#options.hasSnapshot(message)
+      )
         continue
       this.#options.clock.received(message)
       this.#inbox.push({ _tag: "Received", message })
     }
-    // Entries that come at the same moment share a write to the disk. Answers gain nothing by waiting.
+    // A follower defers the turn, so that entries share a disk write. A leader gains nothing by waiting.
     if (this.leads) this.#turns.now()
-    else this.#turns.ask()
+    else this.#turns.schedule()
   }
 
   input(event: Event): void {
     this.#inbox.push(event)
-    this.#turns.ask()
+    this.#turns.schedule()
   }
 
-  /** Proposes an entry, or says why not. Nothing happens here if another node leads. */
+  /** Queues a proposal, or returns the reason for rejecting it. Only the leader accepts proposals. */
   propose(proposal: Proposal): Overloaded | Unavailable | undefined {
     return this.proposeAll([proposal])[0]
   }
 
-  /** As `propose` of each, and they go together. */
+  /** Like `propose` for each element, within one turn. */
   proposeAll(
     proposals: ReadonlyArray<Proposal>
   ): ReadonlyArray<Overloaded | Unavailable | undefined> {
     const refused = proposals.map((proposal) => this.#admit(proposal))
-    this.#turns.ask()
+    this.#turns.schedule()
     return refused
   }
 
   #admit(proposal: Proposal): Overloaded | Unavailable | undefined {
     if (this.#isClosed) return new Unavailable({ reason: "Stopping" })
-    if (!this.leads || this.view.transferee !== undefined || this.#isReplaced)
+    if (!this.leads || this.view.transferee !== undefined || this.#isOutgoingLeader)
       return new Unavailable({ reason: "NoLeader" })
     if (this.#options.storage.isFull()) return new Unavailable({ reason: "StorageFull" })
     if (this.isFull) return full
     return this.#proposals.add(proposal)
   }
 
-  /** Waits for an index at or after all that is acknowledged. Returns what gives the place up. */
+  /** Calls `answer` with an index at or after every acknowledged entry. Returns a cancel function. */
   barrier(answer: (answer: LogIndex | Unavailable) => void): () => void {
     if (this.#isClosed) {
       answer(new Unavailable({ reason: "Stopping" }))
       return () => {}
     }
-    const giveUp = this.#barriers.add(this.#options.nowMs(), answer)
-    this.#turns.ask()
-    return giveUp
+    const cancel = this.#readIndex.add(this.#options.nowMs(), answer)
+    this.#turns.schedule()
+    return cancel
   }
 
-  /** Proposes a change of membership. What comes of it shows in the configuration. */
+  /** Proposes a membership change. There is no reply: observe `view.configuration` for the result. */
   change(changes: ReadonlyArray<ConfChangeStep>): void {
     this.#changeToken -= 1
     this.input({
@@ -313,58 +298,48 @@ export class Core {
     })
   }
 
-  /** Whoever waits here learns that nothing more will happen. */
+  /** Fails all pending proposals and reads, and wakes the readers. */
   close(reason: "Stopping" | "NoLeader"): void {
     this.#isClosed = true
     this.#proposals.close()
-    this.#barriers.close(reason)
-    this.#leaderChange.close()
-    this.published.wake()
+    this.#readIndex.close(reason)
+    this.#monitor.change.close()
+    this.committed.wake()
   }
 
   #turn(): void {
-    const { nowMs, outboxes } = this.#options
+    const { nowMs, senders } = this.#options
     const hadTick = this.#isTickDue
-    const events = this.#inbox.splice(0, turnMax)
-    if (this.#inbox.length > 0) this.#turns.ask()
-    this.#takeDurable()
-    for (const event of events) this.#take(event)
+    const events = this.#inbox.splice(0, eventsPerTurnMax)
+    if (this.#inbox.length > 0) this.#turns.schedule()
+    this.#output.takeDurable()
+    for (const event of events) this.#handle(event)
     while (!this.#proposals.isEmpty) this.#proposeQueued()
-    const round = this.#barriers.round(nowMs())
+    const round = this.#readIndex.round(nowMs())
     if (round !== undefined) this.#step({ _tag: "ReadRequested", token: round })
     if (this.#isTickDue) this.#onTick(nowMs())
-    while (hasOutput(this.#raft)) this.#carryOut(take(this.#raft))
-    const { leader } = this.view
-    if (this.#leaderChange.tell(leader) && leader !== undefined) this.#leaderLoss.reset()
-    outboxes.flush()
-    // Last, since fibers that are woken run at once. Readers come first: writes and reads that are answered
-    // then look at the copy that the readers have updated.
-    if (this.#isReadable(hadTick)) this.published.wakeIfNew()
-    this.#answer()
+    while (hasOutput(this.#raft)) this.#output.handle(take(this.#raft))
+    this.#monitor.checkLeader()
+    senders.flush()
+    // This comes last, because woken fibers run synchronously. Wake the readers before replying, so that
+    // callers see a database that has applied the new entries.
+    if (this.#output.shouldWakeReaders(hadTick)) this.committed.wakeIfChanged()
+    this.#output.answer()
   }
 
-  #answer(): void {
-    const committed = this.#committed
-    const reads = this.#reads
-    this.#committed = []
-    this.#reads = []
-    for (const entry of committed) this.#proposals.committed(entry)
-    for (const { index, token } of reads) this.#barriers.answered(token, index)
-  }
-
-  #step(event: Event): void {
+  readonly #step = (event: Event): void => {
     const led = this.leads
     step(this.#raft, event, this.#options)
     if (led && !this.leads) this.#steppedDownMs = this.#options.nowMs()
   }
 
-  #take(event: Event): void {
-    if (event._tag === "Received") checkMemory(event.message, this.id, this.view)
+  #handle(event: Event): void {
+    if (event._tag === "Received") checkHeartbeat(event.message, this.id, this.view)
     if (event._tag === "SnapshotTaken") {
-      // One that came from the leader meanwhile is newer.
+      // A newer snapshot has arrived from the leader in the meantime.
       if (event.snapshot.index < this.view.log.snapshot.index) return
-      this.published.drop(event.keepFrom)
-      this.configurations.forget(event.keepFrom - 1)
+      this.committed.compact(event.keepFrom)
+      this.configurations.compact(event.keepFrom - 1)
     }
     this.#step(event)
   }
@@ -380,124 +355,36 @@ export class Core {
     this.#isTickDue = false
     const { tickMs, raft } = this.#options
     this.#step({ _tag: "Ticked" })
-    this.#pokeSilentLeader(nowMs)
-    if (this.#leaderLoss.isDue(this.view.role) && !this.follows)
+    this.#monitor.pingIfSilent(nowMs)
+    if (this.#monitor.loss.isDue(this.view.role) && !this.hasLeader)
       this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
-    this.#barriers.expire(nowMs, this.follows ? "NoQuorum" : "NoLeader")
-    // Whoever leads now would have committed or replaced them by then.
+    this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
+    // After an election timeout, a new leader would have committed or overwritten the pending proposals.
     const graceMs = tickMs * (raft.electionTicks ?? defaults.electionTicks)
-    if (!this.leads && nowMs - this.#steppedDownMs > graceMs) this.#proposals.giveUp()
+    if (!this.leads && nowMs - this.#steppedDownMs > graceMs) this.#proposals.abandon()
     for (const { index, peer } of this.transfers.expire(nowMs, this.view.progress))
       this.#step({ _tag: "SnapshotFailed", peer, index })
   }
 
-  /** To a leader that sends nothing, nothing has to be sent either: nobody would notice its end. */
-  #pokeSilentLeader(nowMs: number): void {
-    const { leader } = this.view
-    if (leader === undefined || this.leads) return
-    const { outboxes, raft, tickMs } = this.#options
-    const heartbeatMs = tickMs * (raft.heartbeatTicks ?? defaults.heartbeatTicks)
-    const silentMs = nowMs - (this.heardMs.get(leader) ?? -Infinity)
-    if (silentMs > 1.5 * heartbeatMs || outboxes.isCut(leader)) outboxes.poke(leader)
-  }
-
-  /** The order is the one that Raft demands: what is promised leaves only when it is durable. */
-  #carryOut(output: Output): void {
-    const { outboxes } = this.#options
-    outboxes.post(output.messages.filter((message) => this.#isReady(message)))
-    for (const { first, term, token } of output.proposed) {
-      if (token > 0) this.#proposals.accepted(token, first, term)
-    }
-    for (const { reason, token } of output.refused) this.#refused(token, reason)
-    if (output.persist !== undefined) {
-      const { afterPersist: messages, batch, mustSync, snapshot } = output.persist
-      // In memory there is nothing to wait for, but the bytes of a snapshot are the storage's.
-      // A commit index alone is written with the next entries.
-      const needsDisk = this.#isMemory ? snapshot !== undefined : mustSync
-      if (!needsDisk && this.disk.isIdle) this.#persisted({ batch, messages, snapshot })
-      else this.disk.add(output.persist)
-      // A batch that needed no sync is done already, and comes before the next one.
-      this.#takeDurable()
-    }
-    this.#apply(output.commits)
-    this.#reads.push(...output.reads)
-    if (output.status !== undefined) this.published.isNew = true
-  }
-
-  #isReady(message: Message): boolean {
-    if (message._tag !== "Snap" || this.#snapshots.offers(message)) return true
-    this.input({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
-    return false
-  }
-
-  #refused(token: number, reason: Output["refused"][number]["reason"]): void {
-    // A change of membership that is refused is looked at anew, and a round of reads asked for again.
-    if (token < 0) return
-    this.#proposals.refused(
-      token,
-      reason === "Overloaded"
-        ? new Overloaded({ retryAfterMs: 50, reason: "log" })
-        : new Unavailable({ reason: "NoLeader" })
-    )
-  }
-
-  #takeDurable(): void {
-    const durable = this.#durable
-    if (durable.length === 0) return
-    this.#durable = []
-    for (const each of durable) this.#persisted(each)
-  }
-
-  #persisted({ batch, messages, snapshot }: Durable): void {
-    this.#options.outboxes.post(messages)
-    this.#step({ _tag: "Persisted", batch })
-    if (snapshot !== undefined) this.#install(snapshot)
-  }
-
-  /** A received snapshot took the place of the log; readers have to begin with it. */
-  #install(snapshot: SnapshotMeta): void {
-    this.#proposals.skipped(snapshot.index)
-    this.configurations.reset(snapshot.index, snapshot.configuration)
-    this.published.reset(snapshot.index)
-  }
-
-  #apply(commits: ReadonlyArray<Entry>): void {
-    const last = commits.at(-1)
-    if (last === undefined) return
-    // One by one, so that each index has the members that were in force after it.
-    for (const { index, kind } of commits) {
-      if (kind !== "confChange") continue
-      this.#step({ _tag: "Applied", index })
-      this.configurations.add(index, this.view.configuration)
-      // The leader has just given its vote to this node, and leads no more. After a start this may be long ago.
-      const { configuration, leader } = this.view
-      if (leader !== undefined && !this.leads && isOnlyVoter(configuration, this.id))
-        this.input({ _tag: "CampaignRequested" })
-      this.heardMs.forgetGone((id) => this.#isMember(id), this.#options.nowMs())
-    }
-    this.#step({ _tag: "Applied", index: last.index })
-    this.published.add(commits)
-    this.#isHurried = false
-    // A node that starts commits all that its disk has: more than one call takes as arguments.
-    this.#committed = this.#committed.concat(commits)
-  }
-
-  #isMember(id: IncarnationId): boolean {
+  isMember(id: IncarnationId): boolean {
     const { configuration } = this.view
     return isVoter(configuration, id) || isLearner(configuration, id)
   }
 
-  /** What is none is answered without its bytes. */
-  #isNews({ snapshot, term }: Snap): boolean {
+  /** Raft can answer a stale snapshot offer without the data, so only newer ones are downloaded. */
+  #isAheadOfLog({ snapshot, term }: Snap): boolean {
     return term >= this.view.term && snapshot.index > this.view.log.commit
   }
 
-  /** This node's copy or its disk stands still, and what it has not taken would fill the memory. */
-  #isTooMuch(message: Message): boolean {
+  /**
+   * Whether the disk or the database lags so far behind that accepting `message` risks running out of
+   * memory.
+   */
+  #isBacklogged(message: Message): boolean {
     if (message._tag !== "App" && message._tag !== "Snap") return false
     if (this.disk.pending >= writesMax) return true
     const hasEntries = message._tag === "App" && message.entries.length > 0
-    return hasEntries && this.published.retainedBytes >= 2 * this.#options.retainedMaxBytes
+    return hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
   }
 }

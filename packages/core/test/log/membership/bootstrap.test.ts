@@ -5,13 +5,13 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import type { Core } from "../../../src/log/raft/RaftNode.ts"
+import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
 import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
 import { ClusterId, LogId } from "../../../src/log/ReplicatedLog.ts"
 import type { JoinAnswer, JoinQuestion } from "../../../src/log/LogServices.ts"
 
-it.effect("[LM20] a log that was given up is never joined again", () =>
+it.effect("[LM20] an abandoned log is never rejoined", () =>
   Effect.gen(function* () {
     const { hears, logs } = yield* joining()
     yield* hears("old", true)
@@ -23,7 +23,7 @@ it.effect("[LM20] a log that was given up is never joined again", () =>
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[LM20] what comes at the last moment keeps a log", () =>
+it.effect("[LM20] data that arrives at the last moment prevents abandoning the log", () =>
   Effect.gen(function* () {
     const { comes, hears, logs } = yield* joining()
     yield* hears("old", true)
@@ -34,7 +34,7 @@ it.effect("[LM20] what comes at the last moment keeps a log", () =>
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[LM2] a log that nobody has anything of is not joined, and none is founded", () =>
+it.effect("[LM2] a log without data on any node is not joined, and no new log is founded", () =>
   Effect.gen(function* () {
     const { hears, logs } = yield* joining()
     yield* hears("old", false)
@@ -42,41 +42,39 @@ it.effect("[LM2] a log that nobody has anything of is not joined, and none is fo
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[LM20] who has nothing of its log does not hear who has another", () =>
+it.effect("[LM20] a node with an empty log ignores replies about a different log", () =>
   Effect.gen(function* () {
-    const { hears, hearsay } = yield* joining()
+    const { hears, peerView } = yield* joining()
     yield* hears("old", true)
-    assert.deepStrictEqual(hearsay().members, ["b/1"])
+    assert.deepStrictEqual(peerView().members, ["b/1"])
     yield* hears("new", true, "2 seconds")
-    assert.deepStrictEqual(hearsay().members, [])
+    assert.deepStrictEqual(peerView().members, [])
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect(
-  "[LM23] who has something of its log hears nothing of another, and says so to whoever it asks",
-  () =>
-    Effect.gen(function* () {
-      const { asked, hears, hearsay, holds } = yield* joining()
-      yield* hears("own", true)
-      assert.isUndefined(asked().log)
-      holds(["a/1", "c/1", "d/1"])
-      yield* hears("other", true)
-      assert.deepStrictEqual(hearsay().members, [])
-      assert.strictEqual(asked().log, "own")
-    }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
+it.effect("[LM23] a node with log data ignores other logs, and names its log in its polls", () =>
+  Effect.gen(function* () {
+    const { asked, hears, peerView, holds } = yield* joining()
+    yield* hears("own", true)
+    assert.isUndefined(asked().log)
+    holds(["a/1", "c/1", "d/1"])
+    yield* hears("other", true)
+    assert.deepStrictEqual(peerView().members, [])
+    assert.strictEqual(asked().log, "own")
+  }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[LM23] who finds those it voted with elsewhere hears of their log", () =>
+it.effect("[LM23] a node whose fellow voters have moved to a new log learns about that log", () =>
   Effect.gen(function* () {
-    const { hears, hearsay, holds } = yield* joining()
+    const { hears, peerView, holds } = yield* joining()
     yield* hears("own", true)
     holds(["a/1", "b/0"])
     yield* hears("other", true)
-    assert.deepStrictEqual(hearsay().members, ["b/1"])
+    assert.deepStrictEqual(peerView().members, ["b/1"])
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[LM24] a node that is back says so: it may have left a moment ago", () =>
+it.effect("[LM24] a restarted node withdraws any earlier leave", () =>
   Effect.gen(function* () {
     const { asked, hears } = yield* joining()
     yield* hears("own", true, "1 second")
@@ -86,7 +84,7 @@ it.effect("[LM24] a node that is back says so: it may have left a moment ago", (
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-/** The node with the first address, which knows one other, for as long as the test goes on. */
+/** Runs the bootstrap of the node that sorts first and knows one peer, until the test ends. */
 const joining = Effect.fnUntraced(function* () {
   const clock = yield* Clock.Clock
   const logs: Array<string> = []
@@ -102,7 +100,7 @@ const joining = Effect.fnUntraced(function* () {
         ? Effect.fail(new LinkFailed({ started: false }))
         : Effect.succeed(answer as never)
     })
-  const { hearsay, run } = yield* Bootstrap.make({
+  const { peerView, run } = yield* Bootstrap.make({
     id: "a/1",
     cluster: ClusterId.make("cloud"),
     durability: "memory",
@@ -113,13 +111,14 @@ const joining = Effect.fnUntraced(function* () {
       post: () => Effect.void,
       heard: () => {}
     }),
-    core: () => (log === undefined ? undefined : ({ ...empty, ...held, log } as unknown as Core)),
+    raftNode: () =>
+      log === undefined ? undefined : ({ ...empty, ...held, log } as unknown as RaftNode),
     begin: (begun) =>
       Effect.sync(() => {
         log = begun
         logs.push(begun)
       }),
-    giveUp: Effect.sync(() => {
+    abandon: Effect.sync(() => {
       if (isKept) return false
       log = undefined
       logs.push("given up")
@@ -131,21 +130,21 @@ const joining = Effect.fnUntraced(function* () {
   yield* Effect.forkScoped(run)
   return {
     asked: () => question!,
-    hearsay,
-    /** From here on it has something of its log, in which these vote. */
+    peerView,
+    /** Gives the node log data, with these voters. */
     holds: (voters: ReadonlyArray<string>) => {
       const view = { configuration: withVoters(voters), leader: undefined }
       held = { isEmpty: false, view }
     },
     logs,
-    /** The other node says so for a while. */
+    /** Makes the peer give this reply for a while. */
     hears: (theirs: string, holds: boolean, during: Duration.Input = "10 seconds") =>
       Effect.suspend(() => {
         const log = LogId.make(theirs)
         answer = { id: "b/1", durability: "memory", members: ["b/1"], log, holds }
         return TestClock.adjust(during)
       }),
-    /** From here on something of the log is here. */
+    /** Simulates the arrival of log data. */
     comes: () => {
       isKept = true
     }
@@ -154,6 +153,6 @@ const joining = Effect.fnUntraced(function* () {
 
 const empty = {
   isEmpty: true,
-  follows: false,
+  hasLeader: false,
   view: { configuration: { voters: [], learners: [] }, leader: undefined }
 }

@@ -1,13 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import * as Effect from "effect/Effect"
-import type { Core } from "../../../src/log/raft/RaftNode.ts"
+import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import * as LogMember from "../../../src/log/membership/logMember.ts"
-import type { Steward } from "../../../src/log/membership/autopilot.ts"
+import type { Autopilot } from "../../../src/log/membership/autopilot.ts"
 import type { RaftTransport } from "../../../src/log/RaftTransport.ts"
 import { ClusterId, LogId, type ReplicatedLog } from "../../../src/log/ReplicatedLog.ts"
 
-it.effect("[LM23] a node that follows another log is no candidate", () =>
+it.effect("[LM23] a node that follows another log is not a candidate", () =>
   Effect.gen(function* () {
     const { asked, member } = make()
     const question = { cluster: ClusterId.make("cloud"), durability: "memory" } as const
@@ -19,7 +19,7 @@ it.effect("[LM23] a node that follows another log is no candidate", () =>
 )
 
 it.effect(
-  "[LM22] who was taken out names the leader that it hears of, not the one it remembers",
+  "[LM22] a removed member reports the leader that its peers name, not its last own leader",
   () =>
     Effect.gen(function* () {
       const { member } = make()
@@ -33,19 +33,19 @@ it.effect(
     })
 )
 
-/** A node that was a member once, and was led by `o`; the others say that `n` leads. */
+/** A former member whose leader was `o`. Its peers report `n` as the leader. */
 const make = () => {
   const asked: Array<string> = []
-  const core = {
+  const raftNode = {
     log: "own",
     isEmpty: false,
-    follows: false,
-    heardMs: new Map(),
-    published: { last: 0, retainedBytes: 0 },
+    hasLeader: false,
+    lastContactMs: new Map(),
+    committed: { last: 0, retainedBytes: 0 },
     view: { configuration: withVoters(["n/1", "o/1"]), leader: "o/1", log: { commit: 0 } }
   }
-  const steward = {
-    asked: (id: string) => void asked.push(id),
+  const autopilot = {
+    addCandidate: (id: string) => void asked.push(id),
     leaving: () => {},
     wants: () => undefined
   }
@@ -53,14 +53,14 @@ const make = () => {
     cluster: ClusterId.make("cloud"),
     id: "a/1",
     durability: "memory",
-    core: () => core as unknown as Core,
-    hearsay: () => ({ leader: "n", members: ["n/1"], wanted: undefined, silent: [] }),
+    raftNode: () => raftNode as unknown as RaftNode,
+    peerView: () => ({ leader: "n", members: ["n/1"], wanted: undefined, silent: [] }),
     local: {} as ReplicatedLog["Service"],
     nowMs: () => 0,
     peers: { heard: () => {} } as unknown as RaftTransport["Service"],
-    steward: steward as unknown as Steward,
+    autopilot: autopilot as unknown as Autopilot,
     isAlone: () => false,
-    leaves: () => {}
+    setLeaving: () => {}
   })
   return { asked, member }
 }

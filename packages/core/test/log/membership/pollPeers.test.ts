@@ -13,7 +13,7 @@ const noLog = () => Effect.succeed({ members: [] })
 const refused = Effect.fail(new LinkFailed({ started: false, refused: true }))
 const lost = Effect.fail(new LinkFailed({ started: true }))
 
-it.effect("[LI20] a replica asks only the leader, and the members once that is gone", () =>
+it.effect("[LI20] a replica polls only the leader, and the members once the leader is gone", () =>
   Effect.gen(function* () {
     const round = yield* surveyOf("z/1", led)
     assert.strictEqual(yield* round(() => Effect.succeed({ ...led, wanted: false })), "k")
@@ -25,7 +25,7 @@ it.effect("[LI20] a replica asks only the leader, and the members once that is g
   })
 )
 
-it.effect("[LI20] while no leader answers, every address gets its turn", () =>
+it.effect("[LI20] while no leader replies, all addresses are polled in rotation", () =>
   Effect.gen(function* () {
     const round = yield* surveyOf("z/1", led)
     const later = Effect.andThen(
@@ -38,7 +38,7 @@ it.effect("[LI20] while no leader answers, every address gets its turn", () =>
   })
 )
 
-it.effect("[LI20] of the nodes without a log only the founder asks all", () =>
+it.effect("[LI20] among nodes without a log, only the founder polls all addresses", () =>
   Effect.gen(function* () {
     assert.strictEqual(yield* (yield* surveyOf("z/1"))(noLog), "bcd")
     assert.strictEqual(yield* (yield* surveyOf("a/1"))(noLog), others)
@@ -47,12 +47,12 @@ it.effect("[LI20] of the nodes without a log only the founder asks all", () =>
 
 type Answer = (node: string) => Effect.Effect<object, LinkFailed>
 
-/** Returns what runs one round, and gives the names that were asked in it. */
+/** Returns a function that runs one round and returns the polled names. */
 const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
   const clock = yield* Clock.Clock
   const asked = new Set<string>()
   let answer: Answer
-  const { survey } = yield* PollPeers.make(
+  const { poll } = yield* PollPeers.make(
     RaftTransport.of({
       known: Effect.succeed(others.split("")),
       call: (node) => () => {
@@ -68,7 +68,7 @@ const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
   return Effect.fnUntraced(function* (next: Answer) {
     answer = next
     asked.clear()
-    yield* passing(survey({ id, log: known?.log, leader: known?.leader, members: [] }))
+    yield* passing(poll({ id, log: known?.log, leader: known?.leader, members: [] }))
     return Array.from(asked).toSorted().join("")
   })
 })

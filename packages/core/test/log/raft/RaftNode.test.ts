@@ -5,7 +5,7 @@ import { founding } from "@distri/raft/Restored"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scheduler from "effect/Scheduler"
-import { Core } from "../../../src/log/raft/RaftNode.ts"
+import { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import type { Answer } from "../../../src/log/raft/internal/proposals.ts"
 import { LogClock } from "../../../src/log/raft/pure/LogClock.ts"
 import { Ambiguous } from "../../../src/log/ReplicatedLog.ts"
@@ -15,19 +15,19 @@ it.effect(
   "[RL9] a leader that steps down leaves its successor time to commit what it proposed",
   () =>
     Effect.gen(function* () {
-      const { core, passes, receives } = yield* make("memory")
+      const { raftNode, passes, receives } = yield* make("memory")
       yield* receives()
-      core.input({ _tag: "CampaignRequested" })
+      raftNode.input({ _tag: "CampaignRequested" })
       yield* receives(granted("PreVoteResp"))
       yield* receives(granted("VoteResp"))
-      assert.isTrue(core.leads)
+      assert.isTrue(raftNode.leads)
       const told: Array<Answer> = []
       const answer = (what: Answer) => void told.push(what)
-      core.propose({ id: "w", data: new Uint8Array(1), deadlineMs: 60_000, answer })
+      raftNode.propose({ id: "w", data: new Uint8Array(1), deadlineMs: 60_000, answer })
       yield* receives()
-      // Nobody answers, so it gives up the lead in a tick.
-      for (let tick = 0; tick < 40 && core.leads; tick += 1) yield* passes(100)
-      assert.isFalse(core.leads)
+      // No peer replies, so the leader steps down on a tick.
+      for (let tick = 0; tick < 40 && raftNode.leads; tick += 1) yield* passes(100)
+      assert.isFalse(raftNode.leads)
       assert.deepStrictEqual(told, [])
       yield* passes(900)
       assert.deepStrictEqual(told, [])
@@ -36,26 +36,26 @@ it.effect(
     })
 )
 
-it.effect("[RA18] who was asleep makes up for no tick that it missed, and deposes nobody", () =>
+it.effect("[RA18] a paused node does not replay missed ticks, and starts no election", () =>
   Effect.gen(function* () {
-    const { core, passes, receives, sleeps } = yield* make("memory")
+    const { raftNode, passes, receives, sleeps } = yield* make("memory")
     yield* receives(append)
     yield* sleeps(50)
-    assert.strictEqual(core.view.role, "follower")
-    // Awake, it would have noticed.
+    assert.strictEqual(raftNode.view.role, "follower")
+    // Without the pause, the same number of ticks starts an election.
     for (let tick = 0; tick < 50; tick += 1) yield* passes(100)
-    assert.notStrictEqual(core.view.role, "follower")
+    assert.notStrictEqual(raftNode.view.role, "follower")
   })
 )
 
-it.effect("[RA7] a node whose folder is an older copy says so, and what to do", () =>
+it.effect("[RA7] a node with an outdated folder stops and reports the missing entries", () =>
   Effect.gen(function* () {
-    const { core, ended, receives } = yield* make("disk", { hangs: false })
+    const { raftNode, ended, receives } = yield* make("disk", { hangs: false })
     yield* receives(append)
     const heartbeat = { ...ofB, _tag: "Heartbeat", term: 1, read: 0 } as const
     yield* receives({ ...heartbeat, commit: 2 })
-    assert.strictEqual(core.view.log.commit, 2)
-    // To the memory that it had before.
+    assert.strictEqual(raftNode.view.log.commit, 2)
+    // Addressed to the previous incarnation.
     yield* receives({ ...heartbeat, to: "a/0", commit: 5 })
     assert.isUndefined(ended())
     yield* receives({ ...heartbeat, commit: 5 })
@@ -65,26 +65,26 @@ it.effect("[RA7] a node whose folder is an older copy says so, and what to do", 
   })
 )
 
-it.effect("[RA15] what a leader sends to a node whose disk stands still is not heaped up", () =>
+it.effect("[RA15] a follower with a hung disk buffers a bounded number of batches", () =>
   Effect.gen(function* () {
-    const { core, receives } = yield* make("disk")
+    const { raftNode, receives } = yield* make("disk")
     for (let sent = 0; sent < 3000; sent += 1) yield* receives(append)
-    assert.isBelow(core.disk.pending, 1100)
-    assert.isAbove(core.disk.pending, 1000)
+    assert.isBelow(raftNode.disk.pending, 1100)
+    assert.isAbove(raftNode.disk.pending, 1000)
   })
 )
 
-it.effect("[RL17] while its disk hangs, a follower shows what is committed at the next tick", () =>
+it.effect("[RL17] a follower with a hung disk publishes committed entries at the next tick", () =>
   Effect.gen(function* () {
     const disk = { hangs: false }
-    const { core, passes, receives } = yield* make("disk", disk)
+    const { raftNode, passes, receives } = yield* make("disk", disk)
     yield* receives(append)
     disk.hangs = true
-    const shown = yield* Effect.forkChild(core.published.changed, { startImmediately: true })
+    const shown = yield* Effect.forkChild(raftNode.committed.changed, { startImmediately: true })
     const [entry] = append.entries
     const next = { ...entry!, index: 3 }
     yield* receives({ ...append, prevIndex: 2, entries: [next], commit: 2 })
-    assert.strictEqual(core.published.last, 2)
+    assert.strictEqual(raftNode.committed.last, 2)
     assert.isUndefined(shown.pollUnsafe())
     yield* passes(100)
     assert.isDefined(shown.pollUnsafe())
@@ -93,13 +93,13 @@ it.effect("[RL17] while its disk hangs, a follower shows what is committed at th
 
 it.effect("any number of entries may be committed at once, as when a node starts", () =>
   Effect.gen(function* () {
-    const { core, ended, receives } = yield* make("memory")
+    const { raftNode, ended, receives } = yield* make("memory")
     const [first] = append.entries
     const entries = Array.from({ length: 200_000 }, (_, at) => ({ ...first!, index: 2 + at }))
     const commit = entries.at(-1)!.index
     yield* receives({ ...append, entries, commit })
     assert.isUndefined(ended())
-    assert.strictEqual(core.published.last, commit)
+    assert.strictEqual(raftNode.committed.last, commit)
   })
 )
 
@@ -124,14 +124,14 @@ const append: App = {
   commit: 1
 }
 
-/** One of two voters. What it writes to a disk that hangs is never done. */
+/** Builds one of two voters. While its disk hangs, writes never complete. */
 const make = Effect.fnUntraced(function* (
   durability: "memory" | "disk",
   disk: { readonly hangs: boolean } = { hangs: true }
 ) {
   let now = 0
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
-  const core = new Core({
+  const raftNode = new RaftNode({
     id: "a/1",
     log: "log",
     restored: founding(withVoters(["a/1", "b/1"])),
@@ -140,7 +140,12 @@ const make = Effect.fnUntraced(function* (
       isFull: () => false,
       write: () => (disk.hangs ? Effect.never : Effect.void)
     } as unknown as LogStorage["Service"],
-    outboxes: { post: () => {}, poke: () => {}, isCut: () => false, flush: () => {} } as never,
+    senders: {
+      post: () => {},
+      ping: () => {},
+      isDisconnected: () => false,
+      flush: () => {}
+    } as never,
     random: () => 0.5,
     nowMs: () => now,
     clock: new LogClock({
@@ -148,38 +153,38 @@ const make = Effect.fnUntraced(function* (
       nowMs: () => now,
       wallMs: () => now,
       asleepMs: () => 0,
-      onLeap: () => {}
+      onJump: () => {}
     }),
     retainedMaxBytes: 1024 * 1024,
     tickMs: 100,
     raft: {},
     mutations: {},
-    onWanted: () => {},
+    onSnapshotNeeded: () => {},
     soon: (task) => dispatcher.scheduleTask(task, 0),
     hasSnapshot: () => true
   })
-  const running = yield* Effect.forkScoped(core.run)
-  yield* Effect.forkScoped(core.disk.run)
+  const running = yield* Effect.forkScoped(raftNode.run)
+  yield* Effect.forkScoped(raftNode.disk.run)
   const settle = Effect.repeat(Effect.yieldNow, { times: 6 })
   return {
-    core,
+    raftNode,
     ended: () => running.pollUnsafe(),
     receives: (...messages: ReadonlyArray<Message>) =>
       Effect.suspend(() => {
-        core.receive(messages)
+        raftNode.receive(messages)
         return settle
       }),
-    /** So many ticks come at once. */
+    /** Delivers this many ticks at once. */
     sleeps: (ticks: number) =>
       Effect.suspend(() => {
         now += ticks * 100
-        for (let tick = 0; tick < ticks; tick += 1) core.tick()
+        for (let tick = 0; tick < ticks; tick += 1) raftNode.tick()
         return settle
       }),
     passes: (ms: number) =>
       Effect.suspend(() => {
         now += ms
-        core.tick()
+        raftNode.tick()
         return settle
       })
   }

@@ -1,61 +1,62 @@
 /**
- * Decides which nodes a node asks about the log: the leader, else a few, else all. The first circle whose
- * answers are enough ends a round, so the questions of a cloud grow with its nodes, not with their square.
+ * Chooses which nodes to poll about the log. There are three stages: the leader, a subset, all nodes. A
+ * round stops at the first stage with sufficient replies, so traffic grows linearly with the number of
+ * nodes.
  *
- * The answers of a small circle are enough only if they rule out founding a cloud and giving a log up. Those
- * two decisions still need an answer from every address (LM1, LM19).
+ * The replies of an early stage suffice only if they rule out founding a cloud and abandoning a log. Those
+ * two decisions need a reply from every address (LM1, LM19).
  */
 import type { JoinAnswer } from "../../LogServices.ts"
 import { nodeOf } from "./VoterPolicy.ts"
 
-/** Up to so many nodes, each keeps a connection to every other. */
+/** In a cloud of up to this many nodes, each node keeps a connection to every other. */
 export const meshMax = 7
-/** Nodes that start with the same list meet at its first addresses. */
-const meetingPlaces = 3
+/** Every node polls this many of the lowest addresses, so nodes with the same list find each other. */
+const rendezvousCount = 3
 /**
- * The few may be cut off, or no longer members, so without a leader the other addresses take turns. Not all at
- * once: where nodes are silent because they are overloaded, that would keep them so.
+ * The subset may be unreachable or outdated, so while there is no leader the other addresses are added in
+ * rotation. Polling all of them at once would add load to nodes that may be silent from overload.
  */
-const turnMs = 3000
-const perTurn = 2
-/** While the few answer, they are most likely about to elect a leader, or to found the cloud. */
-const patientTurnMs = 20_000
+const rotationMs = 3000
+const perRotation = 2
+/** Used while the subset replies: its nodes are probably about to elect a leader or found the cloud. */
+const slowRotationMs = 20_000
 
 export interface Situation {
   readonly id: string
   /** The log that this node has joined. */
   readonly log: string | undefined
-  /** By address: the name of the node there, or the address again if that is not known. */
+  /** Maps each address to its node's name, or to the address itself if the name is unknown. */
   readonly known: ReadonlyMap<string, string>
-  /** Undefined: none is known, or the other members have to hear the question too. */
+  /** Undefined if the leader is unknown, or if the poll must reach the other members too. */
   readonly leader: string | undefined
-  /** Ids of the members, by this node's own log. */
+  /** The ids of the members according to this node's own log. */
   readonly members: ReadonlyArray<string>
-  /** Of the last round that had any. */
+  /** The replies of the last round that had any. */
   readonly answers: ReadonlyArray<JoinAnswer>
-  /** Since this node last heard a leader, joined its log, or started. */
+  /** The time since this node last had contact with a leader, joined its log, or started. */
   readonly waitedMs: number
-  /** The part of that time in which the answers were not enough. */
+  /** The part of `waitedMs` during which the replies were insufficient. */
   readonly silentMs: number
 }
 
-/** Whether the node that answers has something of `log`. One that does not say may have. */
+/** Whether the responder holds data of `log`. If the reply omits `holds`, assumes that it does. */
 export const holds = (answer: JoinAnswer, log: string): boolean =>
   answer.log === log && answer.holds !== false
 
 /**
- * Whether the node that answers leads `log`: only a leader says `wanted`. That it names itself is not enough,
- * since a node that has started again repeats what the others remember of its last life.
+ * Whether the responder is the leader of `log`. Only a leader sets `wanted`. The `leader` field is not
+ * proof: a restarted node repeats what its peers report, and they may still name it as the leader.
  */
 export const leads = (answer: JoinAnswer, log: string | undefined): boolean =>
   log !== undefined && holds(answer, log) && answer.wanted !== undefined
 
-/** The addresses of the leader. None: this circle is left out. */
+/** The addresses of the leader. If empty, this stage is skipped. */
 export const ofLeader = ({ known, leader, log }: Situation): ReadonlyArray<string> =>
   log === undefined || leader === undefined ? [] : addressesOf(known, [leader])
 
-/** The addresses of the members and of the likely founder, and some others. None: ask all. */
-export const few = (situation: Situation): ReadonlyArray<string> => {
+/** The addresses of the members, the likely founder and a few others. Empty in a small cloud: poll all. */
+export const subset = (situation: Situation): ReadonlyArray<string> => {
   const { answers, known, members } = situation
   if (known.size < meshMax) return []
   const ids = [...members, ...answers.flatMap((answer) => answer.members)]
@@ -65,19 +66,21 @@ export const few = (situation: Situation): ReadonlyArray<string> => {
     .slice(0, 1)
   const sorted = Array.from(known.keys()).toSorted()
   const likely = addressesOf(known, [...ids.map(nodeOf), ...founder])
-  return [...new Set([...likely, ...sorted.slice(0, meetingPlaces), ...inTurn(situation, sorted)])]
+  return [
+    ...new Set([...likely, ...sorted.slice(0, rendezvousCount), ...rotating(situation, sorted)])
+  ]
 }
 
-/** Each node begins at its own place in the list, so that they do not all dial one address. */
-const inTurn = ({ id, known, silentMs, waitedMs }: Situation, sorted: ReadonlyArray<string>) => {
-  const turn = Math.floor(silentMs / turnMs + (waitedMs - silentMs) / patientTurnMs) - 1
-  if (turn < 0) return []
-  const place = Array.from(known.values()).filter((node) => node < nodeOf(id)).length
-  const from = (place + turn * perTurn) % sorted.length
-  return [...sorted, ...sorted].slice(from, from + perTurn)
+/** Each node starts at a different offset in the list, so that they do not all dial the same address. */
+const rotating = ({ id, known, silentMs, waitedMs }: Situation, sorted: ReadonlyArray<string>) => {
+  const rotation = Math.floor(silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs) - 1
+  if (rotation < 0) return []
+  const offset = Array.from(known.values()).filter((node) => node < nodeOf(id)).length
+  const from = (offset + rotation * perRotation) % sorted.length
+  return [...sorted, ...sorted].slice(from, from + perRotation)
 }
 
-/** Whether one of the few has the log, or would found the cloud before this node does. */
+/** Whether a responder has the log, or takes precedence over this node as the founder. */
 export const areEnough = ({ id, log }: Situation, answers: ReadonlyArray<JoinAnswer>): boolean =>
   answers.some((answer) => {
     if (log !== undefined) return holds(answer, log)

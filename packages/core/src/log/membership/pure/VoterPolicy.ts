@@ -1,41 +1,40 @@
 /**
- * Decides who should vote: one change of membership after the other, as long as something is to be
- * mended.
+ * Decides which nodes vote. `next` returns one membership change at a time until none is needed.
  *
  * ```
- *   candidate --> learner --> voter        a node that joins, until there are as many as wanted
- *   voter --> (removed) --> candidate      one that came back with an empty memory, or left
+ *   candidate --> learner --> voter        a joining node, while more voters are needed
+ *   voter --> (removed) --> candidate      a node that restarted with empty storage, or left
  * ```
  *
- * A memory that is gone is removed first, since it will never answer again; what took its place then
- * joins as any other. Load plays no part in this.
+ * A node that restarts with empty storage is a new incarnation. Its old incarnation will never respond
+ * again, so it is removed first; the new one then joins like any other node. Load is not considered.
  *
- * Pure: the leader's shell supplies what is known, and proposes what comes out.
+ * Pure: `../autopilot.ts` supplies the input and proposes the result.
  */
+import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
 import type { Configuration } from "@distri/raft/membership/Configuration"
-import type { IncarnationId } from "@distri/raft/IncarnationId"
 
 /** What the leader knows about one of its members. */
 export interface Member {
-  /** How far its log is known to equal the leader's. */
+  /** The highest index known to be replicated on the member. */
   readonly match: number
-  /** How long it has said nothing. */
+  /** The time since the member's last message. */
   readonly silentMs: number
   /**
-   * For how long it has been missed: as long as it is silent, and this leader has led with it. Who has
-   * just begun to lead, or was just given a learner, has heard nothing from many yet.
+   * `silentMs`, capped at the time for which this leader has had the member. Silence from before the
+   * election, or from before a learner was added, is not held against the member.
    */
   readonly missedMs: number
 }
 
-/** A node that asks to be part of the cloud, under the name of its present memory. */
+/** A node that polls the leader and could become a member. Not a candidate in a Raft election. */
 export interface Candidate {
   readonly id: IncarnationId
   readonly silentMs: number
 }
 
-/** What a leader decides by. */
+/** The input of the policy. */
 export interface Situation {
   /** The leader. */
   readonly self: IncarnationId
@@ -43,9 +42,9 @@ export interface Situation {
   readonly lastIndex: number
   readonly members: ReadonlyMap<IncarnationId, Member>
   readonly candidates: ReadonlyArray<Candidate>
-  /** Those that asked to be removed. */
+  /** The incarnations whose removal was requested. */
   readonly leaving: ReadonlySet<IncarnationId>
-  /** For how long this leader has led. Absent: long enough to know all candidates. */
+  /** The time since this leader was elected. If absent, it is assumed to know all candidates. */
   readonly ledMs?: number
   readonly limits: Limits
 }
@@ -54,16 +53,16 @@ export interface Situation {
  * @category configuration
  */
 export interface Limits {
-  /** Voters at most: 1, 3 or 5. Default 5: more cost time with each write, and survive more losses. */
+  /** The maximum number of voters: 1, 3 or 5. Default 5. More survive more failures, but slow down writes. */
   readonly votersMax: number
   /**
-   * A voter that is silent for so long loses its place to another node, if there is one. Default 10
-   * minutes; `Infinity` for never. Less moves data for every long reboot.
+   * A voter that is silent for this long is replaced, if another node is available. Default 10 minutes;
+   * `Infinity` disables it. With a shorter time, every slow reboot causes a transfer of the data.
    */
   readonly silentVoterMs: number
-  /** A node that said nothing for so long is not asked to join or vote. Default 3 s. */
+  /** A node that is silent for this long is neither added nor promoted. Default 3 s. */
   readonly presentMs: number
-  /** A learner that is no further behind than so many entries may vote. Default 1,000. */
+  /** A learner can be promoted when it lags by at most this many entries. Default 1,000. */
   readonly promotableEntries: number
 }
 
@@ -75,31 +74,31 @@ export const defaultLimits: Limits = {
   promotableEntries: 1000
 }
 
-/** A learner has no vote that could be missed. */
+/** A silent learner is removed much sooner than a voter, because the quorum does not depend on it. */
 const silentLearnerMs = 30_000
 
 /**
- * A cloud that has become smaller keeps so many voters, also where fewer would be enough: two that have
- * everything lose less than one.
+ * A shrinking cloud keeps up to this many voters even if `votersWanted` is lower: two full copies are safer
+ * than one.
  */
 const shrunkMin = 3
 
-/** Replicas ask only the leader, so a new leader does not know the size of its cloud before this. */
+/** Replicas poll only the leader, so a new leader needs this long to learn the size of the cloud. */
 const countedAfterMs = 15_000
 
-/** The node that an incarnation is one of. */
+/** Extracts the node name from `node/incarnation`. */
 export const nodeOf = (id: IncarnationId): string => id.slice(0, id.lastIndexOf("/"))
 
-/** How many of `nodes` nodes should vote: odd numbers, since an even one survives no more. */
+/** The number of voters for a cloud of `nodes`. Odd, because one more would tolerate no further failure. */
 export const votersWanted = (nodes: number, votersMax: number): number => {
   const wanted = nodes < 3 ? 1 : nodes < 7 ? 3 : 5
   return Math.min(wanted, votersMax)
 }
 
-/** The next change, or nothing: all is as it should be, or has to wait. */
+/** The next change, or undefined if none is needed or possible now. */
 export const next = (situation: Situation): ConfChangeStep | undefined => {
   const { votersOutgoing } = situation.configuration
-  // A change of several voters is under way, which the core ends by itself.
+  // Joint consensus is in progress. Raft leaves it automatically.
   if (votersOutgoing.length > 0) return undefined
   return remove(situation) ?? promote(situation) ?? admit(situation)
 }
@@ -110,7 +109,7 @@ export const isWanted = (situation: Situation, id: IncarnationId): boolean => {
   const all = [...voters, ...learners]
   if (all.includes(id)) return true
   if (situation.leaving.has(id)) return false
-  // What an earlier memory of the same node holds is about to be free.
+  // An older incarnation of the same node is about to be removed, so it does not count.
   const others = all.filter((member) => nodeOf(member) !== nodeOf(id))
   const candidates = [...situation.candidates, { id, silentMs: 0 }]
   return others.length < wanted({ ...situation, candidates })
@@ -120,7 +119,7 @@ const remove = (situation: Situation): ConfChangeStep | undefined => {
   const { configuration, leaving, ledMs = Infinity, limits, members, self } = situation
   const { learners, voters } = configuration
   const present = presentCandidates(situation)
-  const isGone = (id: IncarnationId) =>
+  const isReplaced = (id: IncarnationId) =>
     present.some((candidate) => candidate.id !== id && nodeOf(candidate.id) === nodeOf(id))
   const silentMs = (id: IncarnationId) => members.get(id)?.silentMs ?? Infinity
   const missedMs = (id: IncarnationId) => members.get(id)?.missedMs ?? 0
@@ -130,25 +129,25 @@ const remove = (situation: Situation): ConfChangeStep | undefined => {
 
   const kept = Math.min(ledMs < countedAfterMs ? Infinity : shrunkMin, limits.votersMax)
   const surplus = voters.length > Math.max(wanted(situation), kept)
-  // The one that has been silent for longest goes first; of equals the last by name.
+  // Remove the longest-silent voter first. On a tie, remove the last by name.
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
   )
   const learner =
-    learners.find((id) => leaving.has(id) || isGone(id)) ??
-    // Its place is for one that answers; it may ask again.
+    learners.find((id) => leaving.has(id) || isReplaced(id)) ??
+    // Free the slot for a responsive node. The learner can rejoin later.
     learners.find((id) => missedMs(id) >= silentLearnerMs) ??
-    // Its vote was for one that wanted to leave, and has stayed.
+    // The learner is no longer needed, for example because the voter it was to replace has stayed.
     (staying(situation).length >= wanted(situation) ? learners.at(-1) : undefined)
   if (learner !== undefined) return { kind: "Remove", node: learner }
   const removable = (id: IncarnationId) => id !== self && canLose(situation, id)
   const voter =
-    bySilence.find((id) => removable(id) && (leaving.has(id) || isGone(id))) ??
+    bySilence.find((id) => removable(id) && (leaving.has(id) || isReplaced(id))) ??
     bySilence.find((id) => removable(id) && (surplus || isLost(id)))
   return voter === undefined ? undefined : { kind: "Remove", node: voter }
 }
 
-/** Whether enough of the present voters, and of those that stay, answer to go on without `id`. */
+/** Whether a majority of the voters is responsive, both with and without `id`. */
 const canLose = ({ configuration, limits, members, self }: Situation, id: IncarnationId) => {
   const { voters } = configuration
   const answers = (voter: IncarnationId) =>
@@ -158,7 +157,7 @@ const canLose = ({ configuration, limits, members, self }: Situation, id: Incarn
   return remaining.length > 0 && isMajority(remaining) && isMajority(voters)
 }
 
-/** A voter that is about to leave has a successor first: it may be the only one. */
+/** Leaving voters do not count, so that a successor is added first. A sole voter depends on this. */
 const staying = ({ configuration, leaving }: Situation) =>
   configuration.voters.filter((id) => !leaving.has(id))
 
@@ -169,7 +168,7 @@ const promote = (situation: Situation): ConfChangeStep | undefined => {
     const member = members.get(id)
     return (
       member !== undefined &&
-      // It has answered as a learner; what was heard of it before may have been its last word.
+      // Require an acknowledgement as a learner: the node may have died right after its last poll.
       member.match > 0 &&
       member.silentMs < limits.presentMs &&
       member.match + limits.promotableEntries >= lastIndex
@@ -179,8 +178,8 @@ const promote = (situation: Situation): ConfChangeStep | undefined => {
 }
 
 /**
- * What is done together with `step`. The only voter goes in the same change that gives its vote to
- * another: if both had one for a moment, the log would end with either of them.
+ * The steps to propose atomically with `step`. A leaving sole voter is removed in the change that promotes
+ * its successor: with two voters in between, the failure of either would stop the log.
  */
 export const inOneChange = (
   { configuration: { voters }, leaving }: Situation,
@@ -198,13 +197,13 @@ const admit = (situation: Situation): ConfChangeStep | undefined => {
   return candidate === undefined ? undefined : { kind: "AddLearner", node: candidate.id }
 }
 
-/** In a fixed order, so that every leader would choose alike. */
+/** Sorted, so that every leader would choose the same candidate. */
 const presentCandidates = ({ candidates, leaving, limits }: Situation) =>
   candidates
     .filter(({ id, silentMs }) => silentMs < limits.presentMs && !leaving.has(id))
     .toSorted((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0))
 
-/** Who left counts for a while: most come back, and voters that come and go help nobody. */
+/** The target number of voters. Nodes that left recently still count: most return, and this avoids churn. */
 const wanted = ({ candidates, configuration, leaving, limits }: Situation): number => {
   const { learners, voters } = configuration
   const ids = [...voters, ...learners, ...leaving, ...candidates.map(({ id }) => id)]

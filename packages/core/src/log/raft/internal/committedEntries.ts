@@ -1,29 +1,28 @@
+/** The committed part of the Raft log: the entries that readers may see, and the membership at each index. */
 import type { Entry } from "@distri/raft/Entry"
-import type { LogView } from "@distri/raft/RaftView"
 import type { LogIndex } from "@distri/raft/LogIndex"
+import type { Configuration } from "@distri/raft/membership/Configuration"
+import type { LogView } from "@distri/raft/RaftView"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import { entryBytes, type LogEntry } from "../../ReplicatedLog.ts"
 
-/** What a reader gets at once: enough to batch, little enough to let others run. */
+/** Limits of one read: large enough for batching, small enough not to block the event loop. */
 const batchMax = 256
 const batchMaxBytes = 512 * 1024
 
-/**
- * What of the log may be read: committed entries that are retained, a signal for those who wait for
- * more, and how many bytes it all takes.
- */
-export class Published {
+/** Serves the committed entries that are still in memory, tracks their size, and wakes waiting readers. */
+export class CommittedEntries {
   readonly #log: LogView
-  /** The last one that may be read. */
+  /** The index of the last readable entry. */
   last: LogIndex
-  /** There is something to tell those who wait. */
-  isNew = false
-  /** Entries that nobody was woken for yet. */
+  /** Whether entries, snapshots or the Raft status have changed since the last `wake`. */
+  hasChanges = false
+  /** The number of entries added since the last `wake`. */
   unread = 0
   #bytes = 0
-  #grown = Deferred.makeUnsafe<void>()
-  /** Called at each `wake`, before the fibers that wait for it go on. */
+  #signal = Deferred.makeUnsafe<void>()
+  /** Called on each `wake`, before the fibers that wait on `changed` resume. */
   readonly listeners = new Set<() => void>()
 
   constructor(log: LogView) {
@@ -32,7 +31,7 @@ export class Published {
     for (let at = log.firstIndex; at <= this.last; at += 1) this.#bytes += bytesAt(log, at)
   }
 
-  /** A cloud begins with an empty snapshot at index 1, which reads as an entry that says nothing. */
+  /** The first readable index. A cloud's initial empty snapshot, at index 1, reads as an internal entry. */
   get first(): LogIndex {
     const { firstIndex, snapshot } = this.#log
     return firstIndex === 2 && snapshot.index === 1 ? 1 : firstIndex
@@ -46,39 +45,39 @@ export class Published {
     for (const { data } of entries) this.#bytes += entryBytes(data)
     this.last = entries.at(-1)?.index ?? this.last
     this.unread += entries.length
-    this.isNew = true
+    this.hasChanges = true
   }
 
-  /** Entries before `keepFrom` are about to go. */
-  drop(keepFrom: LogIndex): void {
+  /** Subtracts the size of the entries before `keepFrom`. Call it before Raft removes them. */
+  compact(keepFrom: LogIndex): void {
     for (let at = this.#log.firstIndex; at < keepFrom; at += 1)
       this.#bytes -= bytesAt(this.#log, at)
   }
 
-  /** A snapshot took the place of everything up to `index`. */
+  /** Called when a snapshot has replaced all entries up to `index`. */
   reset(index: LogIndex): void {
     this.#bytes = 0
     this.last = index
-    this.isNew = true
+    this.hasChanges = true
   }
 
-  wakeIfNew(): void {
-    if (this.isNew) this.wake()
+  wakeIfChanged(): void {
+    if (this.hasChanges) this.wake()
   }
 
   wake(): void {
-    this.isNew = false
+    this.hasChanges = false
     this.unread = 0
     for (const listen of this.listeners) listen()
-    const signal = this.#grown
-    this.#grown = Deferred.makeUnsafe()
+    const signal = this.#signal
+    this.#signal = Deferred.makeUnsafe()
     Deferred.doneUnsafe(signal, Effect.void)
   }
 
   /** Waits until the next `wake`. */
-  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#grown))
+  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#signal))
 
-  /** From `from` on, which is retained, as far as it may be read. */
+  /** Returns one batch of entries starting at `from`, which must not be below `first`. */
   from(from: LogIndex): ReadonlyArray<LogEntry> {
     const entries: Array<LogEntry> = []
     let bytes = 0
@@ -106,3 +105,37 @@ const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry =>
     kind: entry?.kind === "command" ? "command" : "internal",
     data: entry?.kind === "command" ? entry.data : nothing
   }) as LogEntry
+
+/**
+ * The membership at each index. The database may lag behind the log, and its snapshot must record the
+ * members at the snapshot's index rather than the current ones.
+ */
+export class ConfigurationHistory {
+  /** Sorted by index. The first element took effect before all retained entries. */
+  #history: ReadonlyArray<readonly [LogIndex, Configuration]>
+
+  constructor(index: LogIndex, configuration: Configuration) {
+    this.#history = [[index, configuration]]
+  }
+
+  /** Records a configuration that takes effect at `index`. */
+  add(index: LogIndex, configuration: Configuration): void {
+    if (this.#history.at(-1)?.[1] !== configuration)
+      this.#history = [...this.#history, [index, configuration]]
+  }
+
+  at(index: LogIndex): Configuration | undefined {
+    return this.#history.findLast(([since]) => since <= index)?.[1]
+  }
+
+  /** Discards the configurations that apply only to indexes below `before`. */
+  compact(before: LogIndex): void {
+    const first = this.#history.findLastIndex(([since]) => since <= before)
+    if (first > 0) this.#history = this.#history.slice(first)
+  }
+
+  /** Called when a snapshot has replaced the whole log. */
+  reset(index: LogIndex, configuration: Configuration): void {
+    this.#history = [[index, configuration]]
+  }
+}

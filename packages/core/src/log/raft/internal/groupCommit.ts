@@ -1,3 +1,10 @@
+/**
+ * Persists Raft's batches with group commit. One write and sync runs at a time, and batches that arrive
+ * meanwhile share the next write. Writes therefore grow with the load, and a single batch never waits.
+ *
+ * Jobs run in arrival order. A local snapshot is never recorded before the entries that it covers, and
+ * never replaces a newer snapshot from the leader.
+ */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"
@@ -14,28 +21,21 @@ interface Compaction {
   readonly done: Deferred.Deferred<boolean, StorageFailed>
 }
 
-/** So many slow writes in so long a time are no accident. */
+/** The disk counts as slow after this many slow writes within `slowWithinMs`. */
 const slowMax = 3
 const slowWithinMs = 60_000
-/** One write that takes so many times as long as a slow one may never end. */
-const hungTimes = 3
+/** A write counts as hung after this multiple of `slowAfterMs`. */
+const hungFactor = 3
 
-/** What became durable, and what may be said now. */
+/** A completed write, with the messages that had to wait for it. */
 export interface Durable {
-  /** The last batch that is durable, with all before it. */
+  /** The number of the last durable batch. All earlier batches are durable too. */
   readonly batch: number
   readonly messages: ReadonlyArray<Message>
   readonly snapshot: SnapshotMeta | undefined
 }
 
-/**
- * Writes what the core hands out, one write and one sync at a time. What comes meanwhile goes into
- * the next write together, so batches grow with the load and a lone one does not wait.
- *
- * All is done in the order in which it came: a snapshot of this node goes neither before entries that
- * are in it, nor behind a newer one that the leader sent.
- */
-export class DiskQueue {
+export class GroupCommit {
   readonly #storage: LogStorage["Service"]
   readonly #onDurable: (durable: Durable) => void
   readonly #mutations: Mutations
@@ -46,9 +46,9 @@ export class DiskQueue {
   /** Batches that are not durable yet. */
   #pending = 0
   #slowMs: ReadonlyArray<number> = []
-  /** When the write began that is under way. */
+  /** The start time of the write in progress. */
   #writingSinceMs: number | undefined = undefined
-  /** The newest snapshot that was handed to the storage. */
+  /** The index of the newest snapshot passed to the storage. */
   #newest: LogIndex = 0
 
   constructor(
@@ -74,24 +74,24 @@ export class DiskQueue {
     this.#wake.openUnsafe()
   }
 
-  /** Nothing waits and nothing is being written. */
+  /** Whether no batch is queued or being written. */
   get isIdle(): boolean {
     return this.#pending === 0
   }
 
-  /** Batches that wait, and those that are being written. */
+  /** The number of batches that are queued or being written. */
   get pending(): number {
     return this.#pending
   }
 
-  /** Writes have been slow again and again, or one does not end: a node with another disk would lead better. */
+  /** Whether writes were repeatedly slow, or one is hung. A leader should then transfer leadership. */
   get isSlow(): boolean {
     const now = this.#nowMs()
-    const isHung = now - (this.#writingSinceMs ?? now) > hungTimes * this.#slowAfterMs
+    const isHung = now - (this.#writingSinceMs ?? now) > hungFactor * this.#slowAfterMs
     return isHung || this.#slowMs.filter((at) => at > now - slowWithinMs).length >= slowMax
   }
 
-  /** Ends when it is durable. `false`: it is not, since there is a newer one. */
+  /** Durably records `snapshot` and compacts the log. Returns false instead if a newer snapshot exists. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): Effect.Effect<boolean, StorageFailed> {
     return Effect.suspend(() => {
       const done = Deferred.makeUnsafe<boolean, StorageFailed>()
@@ -101,12 +101,12 @@ export class DiskQueue {
     })
   }
 
-  /** Never ends by itself. Fails when the storage does: then the node must stop. */
+  /** Processes jobs until interrupted. If the storage fails, this fails too and the node must stop. */
   readonly run: Effect.Effect<never, StorageFailed> = Effect.suspend(() => this.#next()).pipe(
     Effect.forever({ disableYield: true })
   )
 
-  /** Does the next job, or waits for one. Batches that follow each other go together. */
+  /** Runs the next job, or waits for one. Consecutive batches share one write. */
   #next(): Effect.Effect<unknown, StorageFailed> {
     const jobs = this.#jobs
     if (jobs.length === 0) {
@@ -126,21 +126,21 @@ export class DiskQueue {
       messages: batches.flatMap(({ afterPersist }) => afterPersist),
       snapshot
     }
-    // A commit index alone may lag; it is written with the next entries.
+    // A change of only the commit index needs no write; it is stored with the next entries.
     const written = batches.some(({ mustSync }) => mustSync)
       ? this.#storage.write(batches)
       : Effect.void
     const startedMs = this.#nowMs()
     this.#writingSinceMs = startedMs
-    const tell = Effect.sync(() => {
+    const acknowledge = Effect.sync(() => {
       this.#pending -= batches.length
       this.#writingSinceMs = undefined
       this.#measure(startedMs)
       this.#onDurable(durable)
     })
     return this.#mutations.acknowledgeBeforeSync === true
-      ? Effect.andThen(tell, written)
-      : Effect.andThen(written, tell)
+      ? Effect.andThen(acknowledge, written)
+      : Effect.andThen(written, acknowledge)
   }
 
   #measure(startedMs: number): void {

@@ -1,45 +1,171 @@
+/**
+ * Watches the leader for `RaftNode`: records when each peer last sent a message, detects a crashed leader
+ * before the election timeout, and signals leader changes.
+ */
+import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Role } from "@distri/raft/Output"
+import type { RaftView } from "@distri/raft/RaftView"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import type { PeerSenders } from "./peerSenders.ts"
 
-/** So long nothing may reach a leader before it is taken for gone. */
+interface Options {
+  readonly id: IncarnationId
+  readonly view: RaftView
+  readonly senders: PeerSenders
+  readonly heartbeatMs: number
+  readonly nowMs: () => number
+}
+
+export class LeaderMonitor {
+  readonly lastContactMs = new LastContact()
+  readonly loss = new LeaderLossDetector()
+  readonly change = new LeaderChange()
+  readonly #options: Options
+  #isCommitRequested = false
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  received(from: IncarnationId, nowMs: number): void {
+    this.lastContactMs.set(from, nowMs)
+    if (from === this.#options.view.leader) this.loss.reset()
+  }
+
+  /** Signals `change` if the leader differs from the one at the previous call. */
+  checkLeader(): void {
+    const { leader } = this.#options.view
+    if (this.change.update(leader) && leader !== undefined) this.loss.reset()
+  }
+
+  /** Returns true if `peer` is the leader and is now considered dead. */
+  sendFailed(peer: IncarnationId): boolean {
+    const { id, nowMs, view } = this.#options
+    if (peer !== this.#remoteLeader) return false
+    const others = view.configuration.voters.filter((voter) => voter !== peer)
+    return this.loss.failed(nowMs(), others.indexOf(id))
+  }
+
+  /** A follower normally only replies. Without this ping, no send to a dead leader would ever fail. */
+  pingIfSilent(nowMs: number): void {
+    const leader = this.#remoteLeader
+    if (leader === undefined) return
+    const { heartbeatMs, senders } = this.#options
+    const silentMs = nowMs - (this.lastContactMs.get(leader) ?? -Infinity)
+    if (silentMs > 1.5 * heartbeatMs || senders.isDisconnected(leader)) senders.ping(leader)
+  }
+
+  /** Pings the leader for its commit index, once until `commitAdvanced`. Returns whether it queued a ping. */
+  requestCommitIndex(): boolean {
+    const leader = this.#remoteLeader
+    if (this.#isCommitRequested || leader === undefined) return false
+    this.#isCommitRequested = true
+    this.#options.senders.ping(leader)
+    return true
+  }
+
+  commitAdvanced(): void {
+    this.#isCommitRequested = false
+  }
+
+  get #remoteLeader(): IncarnationId | undefined {
+    const { leader, role } = this.#options.view
+    return role === "leader" ? undefined : leader
+  }
+}
+
+/** The leader is considered dead after sends to it have failed for this long. */
 const goneAfterMs = 100
-/** By so many ticks each voter lets the one before it go first, so that the votes are not split. */
-const turnTicks = 2
-/** After so many ticks of its turn votes that were split all the same are asked for once more. */
-const splitTicks = 4
-/** Then this node may be the only one that misses the leader, and asks as seldom as others do. */
-const hintTicks = 10
+/** Voters start campaigning this many ticks apart, to avoid split votes. */
+const staggerTicks = 2
+/** If the vote is split anyway, a candidate campaigns once more after this many ticks. */
+const splitVoteTicks = 4
+/** After this many ticks the normal election timeout applies: perhaps only this node has lost the leader. */
+const campaignTicks = 10
 
 /**
- * Notices that the process of the leader is gone, sooner than by its silence: nobody listens where it
- * was. Then it is forgotten, and the voters ask for votes in their order, each at every tick until there is a
- * leader: one that was asked too early did not listen, since it still believed in the last one.
+ * Detects a crashed leader from failed sends, and schedules an early election. The voters start campaigning
+ * one after another. Each retries on every tick, because peers reject it until they notice the loss too.
  *
- * A hint and no more: a voter that still hears the leader refuses.
+ * A false alarm is harmless: voters that are still in contact with the leader reject the campaign.
  */
-export class LeaderLoss {
+export class LeaderLossDetector {
   #failedSinceMs: number | undefined = undefined
-  /** Since it is this node's turn; negative: before. */
+  /** Ticks since this node was due to start campaigning. Negative before that. */
   #ticks: number | undefined = undefined
 
-  /** The leader was heard, or there is another one. */
+  /** Called when a message from the leader arrives, or a new leader is elected. */
   reset(): void {
     this.#failedSinceMs = undefined
     this.#ticks = undefined
   }
 
-  /** A message could not be sent to the leader; `place` voters ask before this one. `true`: it is gone. */
-  failed(nowMs: number, place: number): boolean {
+  /**
+   * Records a failed send. Returns true once, when the leader is declared dead. `rank` is the number of
+   * voters that campaign before this one.
+   */
+  failed(nowMs: number, rank: number): boolean {
     this.#failedSinceMs ??= nowMs
     if (this.#ticks !== undefined || nowMs - this.#failedSinceMs < goneAfterMs) return false
-    this.#ticks = -place * turnTicks
+    this.#ticks = -rank * staggerTicks
     return true
   }
 
-  /** A tick has passed for this node, in its `role`. `true`: it is time to ask for votes. */
+  /** Advances one tick, and returns whether this node should campaign now. */
   isDue(role: Role): boolean {
     if (this.#ticks === undefined) return false
     const ticks = this.#ticks++
-    // Only once: the answers to a candidate wait for disks, and asking anew voids them.
-    return role === "candidate" ? ticks === splitTicks : ticks >= 0 && ticks < hintTicks
+    // A candidate retries only once: votes wait for disk syncs, and a new campaign invalidates them.
+    return role === "candidate" ? ticks === splitVoteTicks : ticks >= 0 && ticks < campaignTicks
+  }
+}
+
+/** A non-member that has been silent for this long is not expected to return with the same id. */
+const forgetAfterMs = 600_000
+
+/** When each incarnation last sent a message, in monotonic ms. */
+export class LastContact {
+  readonly #atMs = new Map<IncarnationId, number>()
+
+  get(id: IncarnationId): number | undefined {
+    return this.#atMs.get(id)
+  }
+
+  set(id: IncarnationId, nowMs: number): void {
+    this.#atMs.set(id, nowMs)
+  }
+
+  /** Bounds the map: an in-memory node has a new incarnation id after each restart. */
+  prune(isMember: (id: IncarnationId) => boolean, nowMs: number): void {
+    for (const [id, atMs] of this.#atMs)
+      if (nowMs - atMs > forgetAfterMs && !isMember(id)) this.#atMs.delete(id)
+  }
+}
+
+/** Wakes waiting fibers when the leader changes or is lost. */
+export class LeaderChange {
+  #leader: IncarnationId | undefined = undefined
+  #next = Deferred.makeUnsafe<void>()
+  #isClosed = false
+
+  /** Completes at the next change, or immediately after `close`. */
+  readonly next: Effect.Effect<void> = Effect.suspend(() =>
+    this.#isClosed ? Effect.void : Deferred.await(this.#next)
+  )
+
+  /** Records the current leader, and returns whether it has changed. */
+  update(leader: IncarnationId | undefined): boolean {
+    if (leader === this.#leader) return false
+    this.#leader = leader
+    const change = this.#next
+    this.#next = Deferred.makeUnsafe()
+    Deferred.doneUnsafe(change, Effect.void)
+    return true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    Deferred.doneUnsafe(this.#next, Effect.void)
   }
 }

@@ -1,3 +1,7 @@
+/**
+ * The client of `LogServices`: forwards appends and barriers to other nodes, and downloads entries and
+ * snapshots from them. It adds timeouts and maps connection failures to the errors of `ReplicatedLog`.
+ */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -5,11 +9,13 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { AppendEntry, LogBarrier, ReadEntries, ReadSnapshot } from "../../LogServices.ts"
+import { callAt, type Caller, LinkFailed, type RaftTransport } from "../../RaftTransport.ts"
 import {
   Ambiguous,
+  type AppendError,
   type ClusterId,
-  type Compacted,
   Corrupt,
+  type EntriesError,
   type LogEntry,
   type LogId,
   type LogIndex,
@@ -18,99 +24,106 @@ import {
   Unavailable,
   type WrongCluster
 } from "../../ReplicatedLog.ts"
-import { callAt, type Caller, LinkFailed, type RaftTransport } from "../../RaftTransport.ts"
 
-/** Where a request goes, and which log it is about. */
-export interface Place {
+/** The node to call, and the log that it is expected to have. */
+export interface Target {
   readonly node: string
   readonly log: LogId
 }
 
-/** How long a node may take for an answer that does not wait for entries. */
-const answerMs = 5000
-/** How long one read waits for new entries; shorter than what a link takes for a dead connection. */
+/** How long to wait for a reply, in addition to any long poll. */
+const replyTimeoutMs = 5000
+/** The duration of a long poll for entries. Shorter than the connection's keepalive timeout. */
 const waitMs = 3000
-const pieceAttempts = 20
+const chunkRetries = 20
 
-/** Asks other nodes for what this one cannot know or do by itself. */
-export const make = (peers: RaftTransport["Service"], cluster: ClusterId) => {
-  const origin = ({ log }: Place) => ({ cluster, log })
-
-  const append = (
-    place: Place,
+export interface LogClient {
+  /** Sends the entry once. Fails with `Ambiguous` if the request may have arrived but no reply did. */
+  readonly append: (
+    target: Target,
     data: Uint8Array,
-    { deadline, id }: { readonly id: string; readonly deadline: Duration.Input }
-  ) => {
+    options: { readonly id: string; readonly deadline: Duration.Input }
+  ) => Effect.Effect<LogIndex, AppendError>
+  readonly barrier: (target: Target) => Effect.Effect<LogIndex, Unavailable>
+  /** Like `barrier`, for a node that is known only by its address. */
+  readonly barrierAt: (address: string, log: LogId) => Effect.Effect<LogIndex, Unavailable>
+  /** Long-polls for entries. Returns an empty array if there are no new ones. */
+  readonly entries: (
+    target: Target,
+    from: LogIndex
+  ) => Effect.Effect<ReadonlyArray<LogEntry>, EntriesError | LinkFailed>
+  readonly latest: (target: Target) => Effect.Effect<Option.Option<SnapshotRef>, Unavailable>
+  /** Downloads a snapshot. A member passes its id as `member`, so that the leader sees the progress. */
+  readonly snapshot: (
+    target: Target,
+    ref: SnapshotRef,
+    offset: number,
+    member: string | undefined
+  ) => Stream.Stream<Uint8Array, Unavailable | Corrupt>
+}
+
+export const make = (peers: RaftTransport["Service"], cluster: ClusterId): LogClient => {
+  const origin = ({ log }: Target) => ({ cluster, log })
+
+  const append: LogClient["append"] = (target, data, { deadline, id }) => {
     const deadlineMs = Duration.toMillis(deadline)
     return peers
-      .call(place.node)(AppendEntry, { ...origin(place), id, data, deadlineMs })
+      .call(target.node)(AppendEntry, { ...origin(target), id, data, deadlineMs })
       .pipe(
         Effect.map(({ index }) => index),
-        (call) => answered(call, deadlineMs),
+        (call) => withTimeout(call, deadlineMs),
         Effect.catchTag("LinkFailed", ({ started }) =>
           Effect.fail(started ? new Ambiguous({ id }) : new Unavailable({ reason: "NoLeader" }))
         ),
-        Effect.catchTag(["LogRegressed", "WrongCluster"], refuse)
+        Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
       )
   }
 
   const barrierBy = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
-    answered(call(LogBarrier, { cluster, log }), answerMs).pipe(
+    withTimeout(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], refuse)
+      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
-  const barrier = ({ log, node }: Place) => barrierBy(peers.call(node), log)
-  /** As `barrier`, of whichever node is at `address`. */
+  const barrier = ({ log, node }: Target) => barrierBy(peers.call(node), log)
   const barrierAt = (address: string, log: LogId) => barrierBy(callAt(peers, address), log)
 
-  const entries = (
-    place: Place,
-    from: LogIndex
-  ): Effect.Effect<
-    ReadonlyArray<LogEntry>,
-    Compacted | LogRegressed | WrongCluster | Unavailable | LinkFailed
-  > =>
-    answered(
-      peers.call(place.node)(ReadEntries, { ...origin(place), from, waitMs }),
-      waitMs + answerMs
+  const entries: LogClient["entries"] = (target, from) =>
+    withTimeout(
+      peers.call(target.node)(ReadEntries, { ...origin(target), from, waitMs }),
+      waitMs + replyTimeoutMs
     ).pipe(Effect.flatMap((answer) => contiguous(from, answer.log, answer.entries)))
 
-  const latest = (place: Place) =>
-    answered(peers.call(place.node)(ReadSnapshot, { ...origin(place), offset: 0 }), answerMs).pipe(
+  const latest = (target: Target) =>
+    withTimeout(
+      peers.call(target.node)(ReadSnapshot, { ...origin(target), offset: 0 }),
+      replyTimeoutMs
+    ).pipe(
       Effect.map((answer) => Option.fromUndefinedOr(answer.latest)),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
-      // Only a damaged answer would name a snapshot that was not asked for.
+      // This request reads no snapshot data, so `Corrupt` can only come from a faulty reply.
       Effect.catchTag("Corrupt", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], refuse)
+      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
-  /** `member`: who cannot go on without it. */
-  const snapshot = (
-    place: Place,
-    ref: SnapshotRef,
-    offset: number,
-    member: string | undefined
-  ): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
-    inPieces(ref, offset, (at) => {
-      const asked = { ...origin(place), snapshot: ref, offset: at }
-      return peers.call(place.node)(
+  const snapshot: LogClient["snapshot"] = (target, ref, offset, member) =>
+    fetchChunks(ref, offset, (at) => {
+      const request = { ...origin(target), snapshot: ref, offset: at }
+      return peers.call(target.node)(
         ReadSnapshot,
-        member === undefined ? asked : { ...asked, member }
+        member === undefined ? request : { ...request, member }
       )
     })
 
   return { append, barrier, barrierAt, entries, latest, snapshot }
 }
 
-export type Remote = ReturnType<typeof make>
-
-/** Piece by piece, each asked for again when its answer is lost. */
-const inPieces = (
+/** Downloads a snapshot chunk by chunk, and retries a chunk if its reply is lost. */
+const fetchChunks = (
   ref: SnapshotRef,
   offset: number,
-  ask: (
+  fetch: (
     at: number
   ) => Effect.Effect<
     { readonly data: Uint8Array },
@@ -119,10 +132,10 @@ const inPieces = (
 ): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
   Stream.paginate(offset, (at) => {
     if (at >= ref.bytes) return Effect.succeed([[], Option.none()])
-    return answered(ask(at), answerMs).pipe(
+    return withTimeout(fetch(at), replyTimeoutMs).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "LinkFailed",
-        schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(pieceAttempts)])
+        schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(chunkRetries)])
       }),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.filterOrFail(
@@ -130,23 +143,23 @@ const inPieces = (
         () => new Corrupt({ what: "snapshot", where: `${ref.id} at byte ${at}` })
       ),
       Effect.map(({ data }) => [[data], Option.some(at + data.length)] as const),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], refuse)
+      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
   })
 
-/** A link that goes away may interrupt what it carries. */
-const answered = <A, E>(self: Effect.Effect<A, E | LinkFailed>, ms: number) =>
+/** Maps a timeout to `LinkFailed`, and also the interruption that a closing connection can cause. */
+const withTimeout = <A, E>(self: Effect.Effect<A, E | LinkFailed>, ms: number) =>
   self.pipe(
-    Effect.catchCauseIf(Cause.hasInterruptsOnly, () => noAnswer),
-    Effect.timeoutOrElse({ duration: ms, orElse: () => noAnswer })
+    Effect.catchCauseIf(Cause.hasInterruptsOnly, () => noReply),
+    Effect.timeoutOrElse({ duration: ms, orElse: () => noReply })
   )
 
-const noAnswer = Effect.fail(new LinkFailed({ started: true }))
+const noReply = Effect.fail(new LinkFailed({ started: true }))
 
-const refuse = ({ _tag }: LogRegressed | WrongCluster) =>
+const toUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
   Effect.fail(new Unavailable({ reason: _tag }))
 
-/** The other node is another process: what it sends is checked before it is believed. */
+/** Validates that the entries from another node start at `from` and have no gaps. */
 const contiguous = (
   from: LogIndex,
   log: LogId,

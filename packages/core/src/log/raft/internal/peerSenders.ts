@@ -1,40 +1,47 @@
-import type { Message } from "@distri/raft/Message"
+/**
+ * Sends Raft messages to other nodes, with one bounded outbox for each node.
+ *
+ * Frames go out synchronously if the connection has room. Otherwise a fiber sends them, so that a slow node
+ * does not delay the others. Consecutive messages are merged, and under load a new commit index is delayed
+ * briefly to travel with the next entries.
+ */
 import { entryBytes } from "@distri/raft/Entry"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
+import type { Message } from "@distri/raft/Message"
 import * as Effect from "effect/Effect"
+import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 import type { RaftTransport } from "../../RaftTransport.ts"
 import * as Frame from "../pure/Frame.ts"
-import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 
-/** What may wait for one node. Messages beyond that are dropped: Raft sends them again. */
+/** The limits of one outbox. Further messages are dropped, which is safe because Raft resends. */
 const waitingMax = 1024
 const waitingMaxBytes = 1024 * 1024
 const frameMaxBytes = 1024 * 1024
 /** Messages are joined up to this size. */
 const joinedMaxBytes = 128 * 1024
 /** The pause before an unreachable node is tried again. */
-const pause = "50 millis"
+const retryDelay = "50 millis"
 
 /** After a message with this many entries, more are expected soon. */
-const denseMin = 8
+const burstEntriesMin = 8
 /** How long a new commit index waits for entries to travel with. */
-const lazyMs = 5
+const commitDelayMs = 5
 
 interface Outbox {
   readonly node: string
   messages: Array<Message>
   bytes: number
-  /** Gets an empty frame. */
-  poked: IncarnationId | undefined
-  /** Something of it leaves at the next `flush`. */
+  /** The peer to which the next flush sends an empty frame. */
+  pinged: IncarnationId | undefined
+  /** Whether the next `flush` sends this outbox. */
   isDue: boolean
-  /** A fiber sends what the connection did not take at once, or waits until the node is tried again. */
-  isHeld: boolean
+  /** Whether a background fiber is still sending earlier frames, or waiting after a failure. */
+  isBlocked: boolean
   /** When the last entries were posted, and whether more are likely to come soon. */
   entriesMs: number
-  isDense: boolean
-  /** When the commit index that is held back leaves at the latest. */
-  lateMs: number
+  expectsMore: boolean
+  /** The deadline for sending a delayed commit index. `Infinity` if there is none. */
+  flushAtMs: number
 }
 
 interface Options {
@@ -45,37 +52,33 @@ interface Options {
   readonly fork: (effect: Effect.Effect<void>) => void
 }
 
-/**
- * Sends messages of `log` to the other nodes: at once where a connection takes them, else by a fiber for
- * that node, so that a slow one holds up none.
- */
-export class Outboxes {
+export class PeerSenders {
   readonly #options: Options
   readonly #boxes = new Map<string, Outbox>()
-  /** A timer sends soon what is held back. */
-  #isLate = false
+  /** Whether the timer for delayed commit indexes is running. */
+  #isTimerSet = false
 
   constructor(options: Options) {
     this.#options = options
   }
 
-  /** Whether nothing reaches `peer`, as far as is known. */
-  isCut(peer: IncarnationId): boolean {
+  /** Whether the transport reports that it has no connection to `peer`. */
+  isDisconnected(peer: IncarnationId): boolean {
     return this.#options.peers.isConnected?.(nodeOf(peer)) === false
   }
 
-  /** Sends an empty frame: if `peer` is unreachable, that is noticed, else it sends what it holds back. */
-  poke(peer: IncarnationId): void {
+  /** Queues an empty frame. It detects an unreachable `peer`, and makes a live one send its commit index. */
+  ping(peer: IncarnationId): void {
     const box = this.#boxOf(peer)
-    box.poked = peer
+    box.pinged = peer
     box.isDue = true
   }
 
-  /** What is held back for `node` leaves at the next `flush`, and the next commit index at once. */
+  /** Makes the next `flush` send the delayed messages for `node`, and does not delay the next commit index. */
   release(node: string): void {
     const box = this.#boxes.get(node)
     if (box === undefined) return
-    box.isDense = false
+    box.expectsMore = false
     if (box.messages.length > 0) box.isDue = true
   }
 
@@ -85,34 +88,34 @@ export class Outboxes {
       const box = this.#boxOf(message.to)
       if (box.messages.length >= waitingMax || box.bytes >= waitingMaxBytes) continue
       add(box, message, this.#options.nowMs)
-      // Without entries it only says how far the log is committed, which the next entries say too.
-      const isLazy = box.isDense && message._tag === "App" && message.entries.length === 0
-      if (isLazy) this.#holdBack(box)
+      // An append without entries carries only the commit index, which the next append carries too.
+      const canDelay = box.expectsMore && message._tag === "App" && message.entries.length === 0
+      if (canDelay) this.#delay(box)
       else box.isDue = true
     }
   }
 
-  /** Sends what is queued. Never waits. */
+  /** Sends the outboxes that are due. Never blocks. */
   flush(): void {
-    for (const box of this.#boxes.values()) if (box.isDue && !box.isHeld) this.#send(box)
+    for (const box of this.#boxes.values()) if (box.isDue && !box.isBlocked) this.#send(box)
   }
 
-  #holdBack(box: Outbox): void {
-    if (box.lateMs === Infinity) box.lateMs = this.#options.nowMs() + lazyMs
-    if (this.#isLate) return
-    this.#isLate = true
-    this.#options.fork(this.#flushAt(box.lateMs))
+  #delay(box: Outbox): void {
+    if (box.flushAtMs === Infinity) box.flushAtMs = this.#options.nowMs() + commitDelayMs
+    if (this.#isTimerSet) return
+    this.#isTimerSet = true
+    this.#options.fork(this.#flushAt(box.flushAtMs))
   }
 
-  /** Sends what is held back until `atMs`, to a millisecond, and goes on until nothing is held back. */
+  /** At `atMs`, sends the delayed messages that are due within 1 ms. Repeats until none is left. */
   #flushAt(atMs: number): Effect.Effect<void> {
     return Effect.flatMap(Effect.sleep(Math.ceil(atMs - this.#options.nowMs())), () => {
       let nextMs = Infinity
-      for (const { lateMs, node } of this.#boxes.values()) {
-        if (lateMs < atMs + 1) this.release(node)
-        else nextMs = Math.min(nextMs, lateMs)
+      for (const { flushAtMs, node } of this.#boxes.values()) {
+        if (flushAtMs < atMs + 1) this.release(node)
+        else nextMs = Math.min(nextMs, flushAtMs)
       }
-      this.#isLate = nextMs !== Infinity
+      this.#isTimerSet = nextMs !== Infinity
       this.flush()
       return nextMs === Infinity ? Effect.void : this.#flushAt(nextMs)
     })
@@ -129,18 +132,18 @@ export class Outboxes {
 
   #send(box: Outbox): void {
     const { fork, log, peers } = this.#options
-    const { messages, poked } = takeAll(box)
+    const { messages, pinged } = takeAll(box)
     const encoded = Frame.encode(log, messages, frameMaxBytes)
-    const frames = poked === undefined ? encoded : [...encoded, Frame.empty(log)]
-    const left = frames.findIndex((frame) => peers.offer?.(box.node, frame) !== true)
-    if (left === -1) return
-    box.isHeld = true
+    const frames = pinged === undefined ? encoded : [...encoded, Frame.empty(log)]
+    const firstUnsent = frames.findIndex((frame) => peers.offer?.(box.node, frame) !== true)
+    if (firstUnsent === -1) return
+    box.isBlocked = true
     const to = new Set(messages.map((message) => message.to))
-    if (poked !== undefined) to.add(poked)
-    fork(this.#sendSlowly(box, frames.slice(left), to))
+    if (pinged !== undefined) to.add(pinged)
+    fork(this.#sendInBackground(box, frames.slice(firstUnsent), to))
   }
 
-  #sendSlowly(
+  #sendInBackground(
     box: Outbox,
     frames: ReadonlyArray<Uint8Array>,
     to: ReadonlySet<IncarnationId>
@@ -149,11 +152,11 @@ export class Outboxes {
     return Effect.forEach(frames, (frame) => peers.post(box.node, frame), { discard: true }).pipe(
       Effect.catchTag("LinkFailed", () => {
         for (const peer of to) onUnreachable(peer)
-        return Effect.sleep(pause)
+        return Effect.sleep(retryDelay)
       }),
       Effect.andThen(
         Effect.sync(() => {
-          box.isHeld = false
+          box.isBlocked = false
           this.flush()
         })
       )
@@ -165,15 +168,15 @@ const makeOutbox = (node: string): Outbox => ({
   node,
   messages: [],
   bytes: 0,
-  poked: undefined,
+  pinged: undefined,
   isDue: false,
-  isHeld: false,
+  isBlocked: false,
   entriesMs: -Infinity,
-  isDense: false,
-  lateMs: Infinity
+  expectsMore: false,
+  flushAtMs: Infinity
 })
 
-/** Puts `message` behind those that wait, or joins it with the last of them. */
+/** Appends `message` to the outbox, merging it with the last message if possible. */
 const add = (outbox: Outbox, message: Message, nowMs: () => number) => {
   const { messages } = outbox
   const joined = join(messages.at(-1), message)
@@ -182,24 +185,25 @@ const add = (outbox: Outbox, message: Message, nowMs: () => number) => {
   outbox.bytes += sizeOf(message)
   if (message._tag !== "App" || message.entries.length === 0) return
   const now = nowMs()
-  outbox.isDense = message.entries.length >= denseMin || now - outbox.entriesMs < lazyMs
+  outbox.expectsMore =
+    message.entries.length >= burstEntriesMin || now - outbox.entriesMs < commitDelayMs
   outbox.entriesMs = now
 }
 
-/** Takes out what is to be sent. */
+/** Empties the outbox and returns its contents. */
 const takeAll = (outbox: Outbox) => {
-  const { messages, poked } = outbox
+  const { messages, pinged } = outbox
   outbox.messages = []
-  outbox.poked = undefined
+  outbox.pinged = undefined
   outbox.bytes = 0
   outbox.isDue = false
-  outbox.lateMs = Infinity
-  return { messages, poked }
+  outbox.flushAtMs = Infinity
+  return { messages, pinged }
 }
 
 /**
- * Joins two waiting messages into one that says the same: entries that follow each other, a commit
- * index after entries, or two acknowledgements, of which the later one includes the earlier.
+ * Merges two messages into an equivalent one, if they are consecutive appends, an append and a commit
+ * index, or two acknowledgements of which the later implies the earlier. Otherwise returns undefined.
  */
 const join = (before: Message | undefined, message: Message): Message | undefined => {
   if (before === undefined || before.to !== message.to || before.from !== message.from) return
@@ -212,8 +216,8 @@ const join = (before: Message | undefined, message: Message): Message | undefine
     return { ...before, entries: [...entries, ...message.entries], commit: message.commit }
   }
   if (before._tag === "AppResp" && message._tag === "AppResp") {
-    const areTaken = before.hint === undefined && message.hint === undefined
-    return areTaken && message.index >= before.index && before.index > 0 ? message : undefined
+    const areAccepted = before.hint === undefined && message.hint === undefined
+    return areAccepted && message.index >= before.index && before.index > 0 ? message : undefined
   }
   return undefined
 }

@@ -1,22 +1,28 @@
-import type { Entry } from "@distri/raft/Entry"
-import { entryBytes } from "@distri/raft/Entry"
+/**
+ * Tracks the leader's pending appends, and replies to each when its entry is committed, is certainly lost,
+ * or has an unknown outcome.
+ *
+ * A proposal is first queued, then proposed to Raft in a batch, then accepted at an index. A cancelled
+ * proposal that Raft has accepted still counts towards the limits, because its entry still uses memory.
+ */
+import { type Entry, entryBytes } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import { Overloaded } from "../../../rpc/RpcError.ts"
 import { Ambiguous, Unavailable } from "../../ReplicatedLog.ts"
 
 export type Answer = number | Overloaded | Unavailable | Ambiguous
 
-/** One append that waits for its answer. */
+/** A pending append. */
 export interface Proposal {
   readonly id: string
   readonly data: Uint8Array
   readonly deadlineMs: number
-  /** Undefined once nobody waits any more. */
+  /** The reply callback. Undefined after the reply, or if the caller has cancelled. */
   answer: ((answer: Answer) => void) | undefined
 }
 
 interface Batch {
-  /** What the core answers with. */
+  /** Identifies the batch in Raft's output. */
   readonly token: number
   readonly data: ReadonlyArray<Uint8Array>
 }
@@ -31,20 +37,14 @@ export interface Limits {
   readonly proposalsMaxBytes: number
 }
 
-/** To wait about the time of a group commit or two. Made once: many may ask again and again. */
+/** The retry delay is about one or two group commits. Shared, to avoid an allocation for each rejection. */
 const overloaded = new Overloaded({ retryAfterMs: 50, reason: "log" })
 
-/**
- * The appends of this node as a leader, from the moment they come until their entry is committed,
- * gone for good, or nobody knows.
- *
- * What somebody stopped waiting for still counts until its entry is committed: it is memory.
- */
 export class Proposals {
   readonly #limits: Limits
   #queued: Array<Proposal> = []
-  readonly #handed = new Map<number, ReadonlyArray<Proposal>>()
-  /** By index. Several terms may have proposed for one index; the last one counts. */
+  readonly #proposed = new Map<number, ReadonlyArray<Proposal>>()
+  /** If several terms have proposed at the same index, holds the latest proposal. */
   readonly #accepted = new Map<LogIndex, Accepted>()
   #count = 0
   #bytes = 0
@@ -58,12 +58,12 @@ export class Proposals {
     return this.#queued.length === 0
   }
 
-  /** How many are held, and how many bytes. */
+  /** The number and total size of the pending proposals. */
   get held(): { readonly count: number; readonly bytes: number } {
     return { count: this.#count, bytes: this.#bytes }
   }
 
-  /** Takes it in, or refuses it at once. */
+  /** Queues the proposal, or returns `Overloaded` if it would exceed a limit. */
   add(proposal: Proposal): Overloaded | undefined {
     const bytes = sizeOf(proposal)
     const { proposalsMax, proposalsMaxBytes } = this.#limits
@@ -75,8 +75,8 @@ export class Proposals {
   }
 
   /**
-   * The next ones to propose together, in order, at most `maxBytes` of them, and a token for them.
-   * Undefined: nobody waits for any of those that were queued.
+   * Dequeues the next batch in arrival order: up to `maxBytes`, but at least one proposal. Returns
+   * undefined if all queued proposals were cancelled or have expired.
    */
   take(maxBytes: number): Batch | undefined {
     let bytes = 0
@@ -92,28 +92,28 @@ export class Proposals {
     this.#queued = over === -1 ? [] : wanted.slice(over)
     if (batch.length === 0) return undefined
     this.#token += 1
-    this.#handed.set(this.#token, batch)
+    this.#proposed.set(this.#token, batch)
     return { token: this.#token, data: batch.map(({ data }) => data) }
   }
 
-  /** The core has put the batch into its log from `first` on. */
+  /** Records that Raft has appended the batch, starting at the index `first`. */
   accepted(token: number, first: LogIndex, term: Term): void {
-    const batch = this.#handed.get(token) ?? []
-    this.#handed.delete(token)
+    const batch = this.#proposed.get(token) ?? []
+    this.#proposed.delete(token)
     for (const [at, proposal] of batch.entries()) {
-      // One of an earlier term at this place: whether it is elsewhere, nobody here knows.
-      this.#doubt(first + at)
+      // A proposal of an earlier term at this index was overwritten here, but may survive on another node.
+      this.#settleAsAmbiguous(first + at)
       this.#accepted.set(first + at, { proposal, term })
     }
   }
 
-  /** The core has stored nothing of the batch. */
-  refused(token: number, why: Overloaded | Unavailable): void {
-    for (const proposal of this.#handed.get(token) ?? []) this.#settle(proposal, why)
-    this.#handed.delete(token)
+  /** Fails a batch that Raft has rejected without storing any of it. */
+  refused(token: number, error: Overloaded | Unavailable): void {
+    for (const proposal of this.#proposed.get(token) ?? []) this.#settle(proposal, error)
+    this.#proposed.delete(token)
   }
 
-  /** What is committed at an index is ours, or ours is gone for good. */
+  /** Replies to the proposal at the entry's index. If the terms differ, the proposal is certainly lost. */
   committed(entry: Entry): void {
     const accepted = this.#accepted.get(entry.index)
     if (accepted === undefined) return
@@ -124,41 +124,41 @@ export class Proposals {
     )
   }
 
-  /** A snapshot took the place of everything up to `index`: nobody will see those entries here. */
+  /** Called when a snapshot replaces the entries up to `index`. Their proposals fail with `Ambiguous`. */
   skipped(index: LogIndex): void {
-    for (const at of this.#accepted.keys()) if (at <= index) this.#doubt(at)
+    for (const at of this.#accepted.keys()) if (at <= index) this.#settleAsAmbiguous(at)
   }
 
-  /** Answers those whose time is over at `nowMs`. Their entries may still be committed. */
+  /** Fails the proposals whose deadline has passed. Entries that Raft has accepted may still be committed. */
   expire(nowMs: number): void {
     for (const { proposal } of this.#accepted.values())
-      if (proposal.deadlineMs <= nowMs) this.#answer(proposal, doubtful(proposal))
+      if (proposal.deadlineMs <= nowMs) this.#answer(proposal, ambiguous(proposal))
     for (const proposal of this.#queued)
       if (proposal.deadlineMs <= nowMs)
         this.#answer(proposal, new Unavailable({ reason: "NoQuorum" }))
   }
 
-  /** This node does not lead any more, and has waited for its successor long enough. */
-  giveUp(): void {
-    for (const at of this.#accepted.keys()) this.#doubt(at)
+  /** Fails all accepted proposals with `Ambiguous`. Called after a grace period when leadership is lost. */
+  abandon(): void {
+    for (const at of this.#accepted.keys()) this.#settleAsAmbiguous(at)
   }
 
-  /** Nothing is proposed from here on; what has not been is refused, the rest is unknown. */
+  /** Fails the queued proposals with `Unavailable`, and all others with `Ambiguous`. */
   close(): void {
-    const why = new Unavailable({ reason: "Stopping" })
-    for (const proposal of this.#queued) this.#settle(proposal, why)
+    const error = new Unavailable({ reason: "Stopping" })
+    for (const proposal of this.#queued) this.#settle(proposal, error)
     this.#queued = []
-    for (const batch of this.#handed.values())
-      for (const proposal of batch) this.#settle(proposal, doubtful(proposal))
-    this.#handed.clear()
-    this.giveUp()
+    for (const batch of this.#proposed.values())
+      for (const proposal of batch) this.#settle(proposal, ambiguous(proposal))
+    this.#proposed.clear()
+    this.abandon()
   }
 
-  #doubt(index: LogIndex): void {
+  #settleAsAmbiguous(index: LogIndex): void {
     const accepted = this.#accepted.get(index)
     if (accepted === undefined) return
     this.#accepted.delete(index)
-    this.#settle(accepted.proposal, doubtful(accepted.proposal))
+    this.#settle(accepted.proposal, ambiguous(accepted.proposal))
   }
 
   #settle(proposal: Proposal, answer: Answer | undefined): void {
@@ -168,13 +168,13 @@ export class Proposals {
   }
 
   #answer(proposal: Proposal, answer: Answer): void {
-    const tell = proposal.answer
+    const callback = proposal.answer
     proposal.answer = undefined
-    tell?.(answer)
+    callback?.(answer)
   }
 }
 
-const doubtful = ({ id }: Proposal) => new Ambiguous({ id })
+const ambiguous = ({ id }: Proposal) => new Ambiguous({ id })
 
 const sizeOf = ({ data }: Proposal): number => emptyBytes + data.length
 const emptyBytes = entryBytes({

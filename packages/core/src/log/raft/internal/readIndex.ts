@@ -1,43 +1,46 @@
+/**
+ * Batches linearizable reads into rounds of Raft's ReadIndex protocol, in which the leader confirms its
+ * commit index with a quorum. Each round has a token, which increases.
+ *
+ * A read that arrives during a round waits for the next one: the running round may have started before a
+ * write that the read must see (RL5).
+ */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { Unavailable } from "../../ReplicatedLog.ts"
 import type { Mutations } from "../Mutations.ts"
 
 export type Answer = LogIndex | Unavailable
 
-interface Waiting {
+interface PendingRead {
   readonly sinceMs: number
-  /** The first round that began after it came, and all later ones, serve it. */
+  /** The first round that starts after the read arrived. That round or any later one can serve the read. */
   readonly token: number
   readonly answer: (answer: Answer) => void
 }
 
-/** A round that is not answered by then is asked for again. */
+/** If a round gets no reply within this time, another one starts. */
 const roundMaxMs = 300
-/** After so long a caller is told that nobody can say. */
+/** After this time, a read fails with `Unavailable`. */
 const waitMaxMs = 5000
 
-/**
- * Collects reads into rounds. Who comes while one is under way takes the next: the running one may
- * have begun before a write that the new one has to see (RL5).
- */
-export class Barriers {
-  // Thousands may give up one after the other.
-  readonly #running = new Set<Waiting>()
-  readonly #next = new Set<Waiting>()
+export class ReadIndex {
+  // Sets make cancellation cheap: thousands of reads may be cancelled in a row.
+  readonly #running = new Set<PendingRead>()
+  readonly #next = new Set<PendingRead>()
   #startedMs = 0
   #token: number
   readonly #mutations: Mutations
 
-  /** `firstToken`: above those of every earlier life of this memory, or far away from them. */
+  /** `firstToken` must be above, or far from, the tokens that this node used before a restart. */
   constructor(firstToken: number, mutations: Mutations) {
     this.#token = firstToken
     this.#mutations = mutations
   }
 
-  /** Waits for the next round. Returns what gives the place up. */
+  /** Adds a read to the next round. Returns a cancel function. */
   add(nowMs: number, answer: (answer: Answer) => void): () => void {
     const joins = this.#mutations.joinRunningRound === true && this.#running.size > 0
-    const waiting: Waiting = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), answer }
+    const waiting: PendingRead = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), answer }
     ;(joins ? this.#running : this.#next).add(waiting)
     return () => {
       this.#running.delete(waiting)
@@ -45,12 +48,12 @@ export class Barriers {
     }
   }
 
-  /** The token of a round to ask for now, if one is due. */
+  /** Starts a round if one is due, and returns its token. */
   round(nowMs: number): number | undefined {
-    const isOver = this.#running.size === 0
-    if (!isOver && nowMs - this.#startedMs < roundMaxMs) return undefined
-    if (isOver && this.#next.size === 0) return undefined
-    // A later round serves those as well whose round got lost, or is slow.
+    const isIdle = this.#running.size === 0
+    if (!isIdle && nowMs - this.#startedMs < roundMaxMs) return undefined
+    if (isIdle && this.#next.size === 0) return undefined
+    // The new round also serves the reads whose round is lost or slow.
     for (const waiting of this.#next) this.#running.add(waiting)
     this.#next.clear()
     this.#startedMs = nowMs
@@ -58,29 +61,29 @@ export class Barriers {
     return this.#token
   }
 
-  /** However late it comes: where every round is slow, the next one would be no quicker. */
+  /** Completes a round. Late replies count too, or reads would starve when every round is slow. */
   answered(token: number, index: LogIndex): void {
-    // Of another life of this memory.
+    // The token is from before a restart.
     if (token > this.#token) return
-    this.#tell(({ token: first }) => first <= token, index)
+    this.#resolve(({ token: first }) => first <= token, index)
   }
 
-  /** Tells those that have waited too long. */
+  /** Fails the reads that have timed out. */
   expire(nowMs: number, reason: Unavailable["reason"]): void {
     if (this.#running.size + this.#next.size === 0) return
-    this.#tell(({ sinceMs }) => nowMs - sinceMs >= waitMaxMs, new Unavailable({ reason }))
+    this.#resolve(({ sinceMs }) => nowMs - sinceMs >= waitMaxMs, new Unavailable({ reason }))
   }
 
   close(reason: Unavailable["reason"]): void {
-    this.#tell(() => true, new Unavailable({ reason }))
+    this.#resolve(() => true, new Unavailable({ reason }))
   }
 
-  #tell(whom: (waiting: Waiting) => boolean, what: Answer): void {
-    const told = [...this.#running, ...this.#next].filter(whom)
-    for (const waiting of told) {
+  #resolve(matches: (waiting: PendingRead) => boolean, result: Answer): void {
+    const resolved = [...this.#running, ...this.#next].filter(matches)
+    for (const waiting of resolved) {
       this.#running.delete(waiting)
       this.#next.delete(waiting)
     }
-    for (const { answer } of told) answer(what)
+    for (const { answer } of resolved) answer(result)
   }
 }

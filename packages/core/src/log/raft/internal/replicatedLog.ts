@@ -1,48 +1,53 @@
+/**
+ * Implements the `ReplicatedLog` contract on `RaftNode`.
+ *
+ * `makeLocal` serves requests from this node alone; `LogServices` exposes it to other nodes. `make` wraps
+ * the local log for this node's database, and forwards the requests that cannot be served locally.
+ */
+import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
+import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
-import type * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
+import type { Halt } from "../../../Halt.ts"
+import type { Overloaded } from "../../../rpc/RpcError.ts"
+import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 import {
   Ambiguous,
-  type EntriesError,
+  type AppendError,
   entryMaxBytes,
-  type LogEntry,
   type LogId,
   type LogIndex,
   type ReplicatedLog,
   type SnapshotRef,
-  type Take,
+  TooLarge,
   Unavailable
 } from "../../ReplicatedLog.ts"
-import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
-import type { Core } from "../RaftNode.ts"
-import type { Hearsay } from "../../membership/bootstrap.ts"
-import { compacted } from "./localLog.ts"
-import type { Place, Remote } from "./logClient.ts"
+import type { LogStorage } from "../../storage/LogStorage.ts"
+import type { RaftNode } from "../RaftNode.ts"
+import {
+  consume,
+  randomMember,
+  readBatch,
+  type ReaderOptions,
+  readLocalBatch,
+  toRef
+} from "./entryReader.ts"
+import type { Target } from "./logClient.ts"
+import type { Answer, Proposal } from "./proposals.ts"
 
 type Log = ReplicatedLog["Service"]
 
-/** A member that hears no leader looks elsewhere after so long. */
-const localMax = "1 second"
-const againAfter = "200 millis"
+/** How long an append waits for a quorum. */
 const deadlineDefault = "10 seconds"
 
-interface Options {
-  readonly id: string
+interface Options extends ReaderOptions {
   readonly local: Log
-  readonly remote: Remote
-  readonly core: () => Core | undefined
-  readonly hearsay: () => Hearsay
-  readonly isClosed: () => boolean
-  /** Waits until there is a core, or it is closed. */
-  readonly begun: Effect.Effect<void>
-  readonly random: typeof Random.Random.Service
 }
 
-/**
- * The log as the database of this node sees it: what this node has or may decide by itself, and what
- * others have to be asked for.
- */
+/** The log that the database uses: local where possible, otherwise forwarded to the leader or a member. */
 export const make = (options: Options): Log => {
   const { local, remote } = options
   return {
@@ -51,7 +56,7 @@ export const make = (options: Options): Log => {
     barrier: barrier(options),
     entries: (from) =>
       Stream.paginate(from, (index) =>
-        Effect.map(batch(options, index), (entries) => [
+        Effect.map(readBatch(options, index), (entries) => [
           entries,
           Option.some((index + entries.length) as LogIndex)
         ])
@@ -63,9 +68,9 @@ export const make = (options: Options): Log => {
       read: (ref, offset = 0) =>
         local.snapshots.read(ref, offset).pipe(
           Stream.catchTag("Unavailable", (error) => {
-            const place = source(options)
-            return error.reason === "SnapshotGone" && place !== undefined
-              ? remote.snapshot(place, ref, offset, undefined)
+            const target = randomMember(options)
+            return error.reason === "SnapshotGone" && target !== undefined
+              ? remote.snapshot(target, ref, offset, undefined)
               : Stream.fail(error)
           })
         )
@@ -73,152 +78,57 @@ export const make = (options: Options): Log => {
   }
 }
 
-/** The node that leads, by this node's own log or by what others say. */
-const leader = ({ core, hearsay, id }: Options): Place | undefined => {
-  const found = core()
-  if (found === undefined) return undefined
-  const own = found.follows ? found.view.leader : undefined
-  const node = own === undefined ? hearsay().leader : nodeOf(own)
-  return node === undefined || node === nodeOf(id) ? undefined : { node, log: found.log as LogId }
-}
-
-/** Any other node that has the log. */
-const source = ({ core, hearsay, id, random }: Options): Place | undefined => {
-  const found = core()
-  const nodes = hearsay()
-    .members.map(nodeOf)
-    .filter((node) => node !== nodeOf(id))
-  if (found === undefined || nodes.length === 0) return undefined
-  const node = nodes[Math.floor(random.nextDoubleUnsafe() * nodes.length)]!
-  return { node, log: found.log as LogId }
+/** The leader according to Raft or, failing that, to the peers. Undefined if it is unknown or this node. */
+const leader = ({ raftNode, peerView, id }: Options): Target | undefined => {
+  const current = raftNode()
+  if (current === undefined) return undefined
+  const own = current.hasLeader ? current.view.leader : undefined
+  const node = own === undefined ? peerView().leader : nodeOf(own)
+  return node === undefined || node === nodeOf(id) ? undefined : { node, log: current.log as LogId }
 }
 
 const append =
   (options: Options): Log["append"] =>
   (data, { deadline = deadlineDefault, id }) =>
     Effect.suspend(() => {
-      const { core, isClosed, local } = options
-      const found = core()
-      // What no log takes is refused here, whoever leads or does not.
-      const isHere = found?.leads === true || isClosed() || data.length > entryMaxBytes
-      if (isHere) return local.append(data, { id, deadline })
-      const place = leader(options)
-      if (found === undefined || place === undefined)
+      const { raftNode, isClosed, local } = options
+      const current = raftNode()
+      // The local log rejects an oversized entry, whether or not there is a leader.
+      const isLocal = current?.leads === true || isClosed() || data.length > entryMaxBytes
+      if (isLocal) return local.append(data, { id, deadline })
+      const target = leader(options)
+      if (current === undefined || target === undefined)
         return Effect.fail(
-          new Unavailable({ reason: found === undefined ? "Joining" : "NoLeader" })
+          new Unavailable({ reason: current === undefined ? "Joining" : "NoLeader" })
         )
-      // A leader that stands still would not answer; with its successor nobody need wait for it.
+      // A hung leader never replies, so stop waiting when the leader changes.
       return Effect.raceFirst(
-        options.remote.append(place, data, { id, deadline }),
-        Effect.andThen(found.leaderChanged, Effect.fail(new Ambiguous({ id })))
+        options.remote.append(target, data, { id, deadline }),
+        Effect.andThen(current.leaderChanged, Effect.fail(new Ambiguous({ id })))
       )
     })
 
 const barrier = (options: Options): Log["barrier"] =>
   Effect.suspend(() => {
-    const { core, isClosed, local, remote } = options
-    const found = core()
-    if (found === undefined || found.follows || isClosed()) return local.barrier
-    const place = leader(options) ?? source(options)
+    const { raftNode, isClosed, local, remote } = options
+    const current = raftNode()
+    if (current === undefined || current.hasLeader || isClosed()) return local.barrier
+    const target = leader(options) ?? randomMember(options)
     const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
-    return place === undefined
+    return target === undefined
       ? noLeader
-      : Effect.raceFirst(remote.barrier(place), Effect.andThen(found.leaderChanged, noLeader))
+      : Effect.raceFirst(remote.barrier(target), Effect.andThen(current.leaderChanged, noLeader))
   })
-
-/** Some entries from `from` on, of this node or, where it is no member, of another one. */
-const batch = (
-  options: Options,
-  from: LogIndex
-): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> =>
-  Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> => {
-    const { begun, core, isClosed, remote } = options
-    if (isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
-    const found = core()
-    const again = batch(options, from)
-    if (found === undefined) return Effect.andThen(begun, again)
-    const { follows, published } = found
-    if (from <= published.last)
-      return from >= published.first ? Effect.succeed(published.from(from)) : compacted(found)
-    const place = follows ? undefined : source(options)
-    if (place === undefined) {
-      const here = Effect.timeoutOption(published.changed, follows ? localMax : againAfter)
-      return Effect.andThen(here, again)
-    }
-    return remote.entries(place, from).pipe(
-      Effect.catchTag(["LinkFailed", "Unavailable"], () => Effect.as(Effect.sleep(againAfter), [])),
-      // It may have become a member meanwhile.
-      Effect.raceFirst(Effect.as(published.changed, [])),
-      Effect.flatMap((entries) => {
-        // What came of a log that was given up meanwhile is nothing to this node.
-        if (entries.length === 0 || core() !== found) return again
-        found.copied()
-        return Effect.succeed(entries)
-      })
-    )
-  })
-
-/**
- * Entries of this node are handed out by plain calls, as soon as they may be read. For all else, and where
- * so many are there that others must get their turn, a fiber fetches the next batch.
- */
-const consume = (options: Options): NonNullable<Log["consume"]> => {
-  const { core, isClosed } = options
-  return <E>(from: LogIndex, take: Take<E>) => {
-    let next = from
-    const takeSome = (entries: ReadonlyArray<LogEntry>) => {
-      next = (next + entries.length) as LogIndex
-      return take(entries)
-    }
-    /** What `take` left to do. It runs outside of the race: its entries are not handed out again. */
-    let left: ReturnType<Take<E>>
-    const finish = Effect.suspend(() => {
-      const rest = left ?? Effect.void
-      left = undefined
-      return rest
-    })
-    /** Ends when a fiber has to go on. */
-    const listen = Effect.callback<void>((resume) => {
-      const found = core()
-      if (found?.follows !== true) return resume(Effect.void)
-      const { published } = found
-      const onNew = () => {
-        if (next > published.last && !isClosed()) return
-        const isHere = next >= published.first && !isClosed()
-        left = isHere ? takeSome(published.from(next)) : Effect.void
-        // A node that was just taken out of the members is sent nothing more.
-        if (left === undefined && next > published.last && found.follows) return
-        published.listeners.delete(onNew)
-        resume(left === undefined ? Effect.yieldNow : Effect.void)
-      }
-      published.listeners.add(onNew)
-      onNew()
-      return Effect.sync(() => published.listeners.delete(onNew))
-    })
-    /** Ends when this node hears no leader: others may have more. */
-    const alone = Effect.sync(() => core()?.follows !== true).pipe(
-      Effect.delay(localMax),
-      Effect.repeat({ until: (isAlone) => isAlone }),
-      Effect.asVoid
-    )
-    return Effect.suspend(() => batch(options, next)).pipe(
-      Effect.flatMap((entries) => takeSome(entries) ?? Effect.void),
-      Effect.andThen(Effect.raceFirst(listen, alone)),
-      Effect.andThen(finish),
-      Effect.forever
-    )
-  }
-}
 
 const latest = (options: Options): Log["snapshots"]["latest"] =>
   Effect.flatMap(options.local.snapshots.latest, (own) => {
-    const { core, remote } = options
-    const found = core()
-    const place = source(options)
-    if (found?.follows !== false || place === undefined) return Effect.succeed(own)
-    return Effect.flatMap(remote.latest(place), (theirs) => {
-      if (core() !== found) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-      if (Option.isSome(theirs)) found.copied()
+    const { raftNode, remote } = options
+    const current = raftNode()
+    const target = randomMember(options)
+    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(own)
+    return Effect.flatMap(remote.latest(target), (theirs) => {
+      if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
+      if (Option.isSome(theirs)) current.markCopied()
       return Effect.succeed(newer(own, theirs))
     })
   })
@@ -230,3 +140,197 @@ const newer = (
   if (Option.isNone(own)) return theirs
   return Option.isSome(theirs) && theirs.value.index > own.value.index ? theirs : own
 }
+
+interface LocalOptions {
+  readonly info: Log["info"]
+  readonly raftNode: () => RaftNode | undefined
+  readonly nowMs: () => number
+  readonly storage: LogStorage["Service"]
+  readonly isClosed: () => boolean
+  /** Waits until the `RaftNode` exists or the log is closed. */
+  readonly begun: Effect.Effect<void>
+  readonly guard: Halt["Service"]["guard"]
+  /** Signalled when another node needs a snapshot that is not written yet. */
+  readonly wanted: Latch.Latch
+}
+
+/**
+ * The log without forwarding. It serves appends while this node is the leader, barriers while this node has
+ * a leader, and the entries that it retains.
+ */
+export const makeLocal = (options: LocalOptions): Log => {
+  const { guard, info, isClosed, nowMs, storage, wanted } = options
+  const full = Latch.makeUnsafe()
+
+  const withNode = <A, E>(use: (raftNode: RaftNode) => Effect.Effect<A, E>) =>
+    Effect.suspend((): Effect.Effect<A, E | Unavailable> => {
+      if (isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
+      const raftNode = options.raftNode()
+      return raftNode === undefined
+        ? Effect.fail(new Unavailable({ reason: "Joining" }))
+        : use(raftNode)
+    })
+
+  return {
+    info,
+    identity: withNode(({ log }) => Effect.succeed(log as LogId)),
+    identityNow: () => (isClosed() ? undefined : (options.raftNode()?.log as LogId | undefined)),
+    append: (data, { deadline = deadlineDefault, id }) =>
+      data.length > entryMaxBytes
+        ? Effect.fail(new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
+        : withNode((raftNode) =>
+            propose(raftNode, data, id, nowMs() + Duration.toMillis(deadline))
+          ).pipe(
+            Effect.tapErrorTag("Overloaded", () =>
+              // `full` triggers compaction. After a mere burst of appends, that would only add load.
+              options.raftNode()?.isFull === true ? full.release : Effect.void
+            )
+          ),
+    appendAll: (entries, deadline) => {
+      const raftNode = isClosed() ? undefined : options.raftNode()
+      if (raftNode?.leads !== true) return undefined
+      const appended = proposeAll(raftNode, entries, nowMs() + Duration.toMillis(deadline))
+      return Effect.tap(appended, (answers) =>
+        raftNode.isFull && answers.some(isOverloaded) ? full.release : Effect.void
+      )
+    },
+    barrier: withNode(localBarrier),
+    entries: (from) =>
+      Stream.paginate(from, (index) =>
+        Effect.map(readLocalBatch(options, index), (entries) => [
+          entries,
+          Option.some((index + entries.length) as LogIndex)
+        ])
+      ),
+    hurry: () => options.raftNode()?.hurry(),
+    snapshots: {
+      latest: withNode((raftNode) =>
+        Effect.map(raftNode.awaitSnapshot, () =>
+          Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toRef)
+        )
+      ),
+      read: ({ id }, offset) =>
+        Stream.unwrap(withNode(() => Effect.succeed(storage.snapshots.read(id, offset)))),
+      write: (at, data) => withNode((raftNode) => guard(writeSnapshot(raftNode, storage, at, data)))
+    },
+    trim: (through) => withNode((raftNode) => trim(raftNode, through)),
+    forget: (through) => options.raftNode()?.forget(through),
+    wanted: wanted.await,
+    full: full.await,
+    members: Stream.unfold(undefined, () =>
+      withNode((raftNode) =>
+        Effect.map(raftNode.committed.changed, () => [membership(raftNode), undefined] as const)
+      )
+    ),
+    leads: Effect.sync(() => options.raftNode()?.leads ?? false)
+  }
+}
+
+const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: number) =>
+  Effect.callback<LogIndex, Overloaded | Unavailable | Ambiguous>((resume) => {
+    const proposal: { -readonly [K in keyof Proposal]: Proposal[K] } = {
+      id,
+      data,
+      deadlineMs,
+      answer: (answer) =>
+        resume(
+          typeof answer === "number" ? Effect.succeed(answer as LogIndex) : Effect.fail(answer)
+        )
+    }
+    const refused = raftNode.propose(proposal)
+    if (refused !== undefined) return resume(Effect.fail(refused))
+    // Copy the data before Raft reads it, because the caller may reuse its buffer.
+    proposal.data = data.slice()
+    return Effect.sync(() => {
+      proposal.answer = undefined
+    })
+  })
+
+const isOverloaded = (answer: Answer | TooLarge) =>
+  typeof answer !== "number" && answer._tag === "Overloaded"
+
+const proposeAll = (
+  raftNode: RaftNode,
+  entries: ReadonlyArray<{ readonly id: string; readonly data: Uint8Array }>,
+  deadlineMs: number
+) =>
+  Effect.callback<ReadonlyArray<LogIndex | AppendError>>((resume) => {
+    const answers: Array<LogIndex | AppendError> = Array.from({ length: entries.length })
+    let waiting = entries.length
+    const answered = (at: number, answer: Answer | TooLarge) => {
+      answers[at] = answer as LogIndex | AppendError
+      waiting -= 1
+      if (waiting === 0) resume(Effect.succeed(answers))
+    }
+    const proposals: Array<Proposal> = []
+    for (const [at, { data, id }] of entries.entries())
+      if (data.length > entryMaxBytes)
+        answered(at, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
+      else proposals.push({ id, data, deadlineMs, answer: (answer) => answered(at, answer) })
+    for (const [at, refused] of raftNode.proposeAll(proposals).entries())
+      if (refused !== undefined) proposals[at]!.answer?.(refused)
+    return Effect.sync(() => {
+      for (const proposal of proposals) proposal.answer = undefined
+    })
+  })
+
+const localBarrier = (raftNode: RaftNode) =>
+  Effect.callback<LogIndex, Unavailable>((resume) => {
+    const cancel = raftNode.barrier((answer) =>
+      resume(typeof answer === "number" ? Effect.succeed(answer as LogIndex) : Effect.fail(answer))
+    )
+    return Effect.sync(cancel)
+  })
+
+const trim = (raftNode: RaftNode, through: LogIndex): Effect.Effect<void> => {
+  const { latestSnapshot } = raftNode
+  if (latestSnapshot === undefined) return Effect.void
+  return compact(raftNode, latestSnapshot, Math.min(through, latestSnapshot.index) + 1)
+}
+
+const membership = ({ view: { configuration, leader } }: RaftNode) => ({
+  voters: configuration.voters.map(nodeOf),
+  learners: configuration.learners.map(nodeOf),
+  leader: leader === undefined ? undefined : nodeOf(leader)
+})
+
+const writeSnapshot = Effect.fnUntraced(function* (
+  raftNode: RaftNode,
+  storage: LogStorage["Service"],
+  at: LogIndex,
+  data: Stream.Stream<Uint8Array>
+) {
+  const newest = raftNode.latestSnapshot
+  if (newest !== undefined && newest.index >= at) return toRef(newest)
+  const { configurations, committed, view } = raftNode
+  // On a replica, the database pulls entries from other nodes and is ahead of the local log.
+  if (at > committed.last) return yield* new Unavailable({ reason: "NotWriter" })
+  const reference = `${at}-${storage.incarnation}`
+  const stored = yield* storage.snapshots
+    .write(reference, data)
+    .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
+  const term = view.log.term(at)
+  const configuration = configurations.at(at)
+  const later = raftNode.latestSnapshot
+  if (later !== undefined && (later.index >= at || term === undefined)) return toRef(later)
+  if (term === undefined || configuration === undefined)
+    return yield* new Unavailable({ reason: "Joining" })
+  const time = view.log.entry(at)?.time ?? view.log.snapshot.time
+  const meta: SnapshotMeta = { index: at, term, time, configuration, ...stored }
+  yield* compact(raftNode, meta, raftNode.view.log.firstIndex)
+  return toRef(meta)
+})
+
+/** Makes `snapshot` the latest and compacts the entries before `keepFrom`: in storage, then in memory. */
+const compact = (
+  raftNode: RaftNode,
+  snapshot: SnapshotMeta,
+  keepFrom: RaftIndex
+): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const isNew = snapshot !== raftNode.latestSnapshot
+    if (!isNew && keepFrom <= raftNode.view.log.firstIndex) return Effect.void
+    return Effect.map(Effect.orDie(raftNode.disk.compact(snapshot, keepFrom)), (isNewest) => {
+      if (isNewest) raftNode.taken(snapshot, keepFrom)
+    })
+  })

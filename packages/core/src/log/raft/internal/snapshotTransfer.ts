@@ -1,4 +1,12 @@
+/**
+ * Both ends of a snapshot transfer to a lagging member. The leader sends only an offer (Raft's `Snap`
+ * message), and the member downloads the data. `makeReceiver` is the member's side, and `OutgoingTransfers`
+ * is the leader's.
+ */
+import type { IncarnationId } from "@distri/raft/IncarnationId"
+import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Snap } from "@distri/raft/Message"
+import type { ProgressView } from "@distri/raft/RaftView"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -9,36 +17,35 @@ import type { Halt } from "../../../Halt.ts"
 import type { Corrupt, Unavailable } from "../../ReplicatedLog.ts"
 import type { LogStorage } from "../../storage/LogStorage.ts"
 
-/** A source that sent nothing for so long may stand still. */
-const stillMs = 1000
+/** A download counts as stalled after this long without a chunk. */
+const stalledAfterMs = 1000
 
 /**
- * Fetches the bytes of a snapshot that a leader offers. The core hears of the offer only when they
- * are complete and durable here, so that it never stands on what may get lost.
+ * Downloads offered snapshots. Raft receives an offer only after its data is complete and durable, so that
+ * Raft never depends on data that could be lost.
  *
- * Where nothing comes any more, a leader of a later term takes the place of one before: that one may
- * stand still, and the new one may need this node to commit anything.
+ * An offer from a later term replaces a stalled download: the old leader may be hung, and the new one may
+ * need this node for a quorum.
  */
-export const make = Effect.fnUntraced(function* (options: {
+export const makeReceiver = Effect.fnUntraced(function* (options: {
   readonly storage: LogStorage["Service"]
-  /** The snapshot that the log begins with here. */
+  /** The snapshot that this node started with. */
   readonly restored: SnapshotMeta
   readonly halt: Halt["Service"]
   readonly fetch: (offer: Snap) => Stream.Stream<Uint8Array, Unavailable | Corrupt>
-  /** The bytes are here: the core may have the offer now. */
+  /** Called when the data is stored and the offer can be passed to Raft. */
   readonly onComplete: (offer: Snap) => void
 }) {
   const { halt, onComplete, restored, storage } = options
   const fork = yield* FiberHandle.makeRuntime<never>()
-  /** What was interrupted has to let go of its file before the next one begins. */
+  /** An interrupted download must close its file before the next one starts. */
   const oneAtATime = yield* Semaphore.make(1)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  /** The last one whose bytes came; those before it the storage may have let go. */
+  /** The last snapshot that was stored completely. The storage may have deleted earlier ones. */
   let complete = restored.reference
   let fetching: Snap | undefined
-  /** When something came of it last. */
-  let movedMs = 0
+  let lastChunkMs = 0
 
   const fetch = (offer: Snap) =>
     Effect.gen(function* () {
@@ -46,13 +53,15 @@ export const make = Effect.fnUntraced(function* (options: {
       yield* Effect.logInfo(
         `this node is far behind; it fetches a snapshot of ${bytes} bytes at ${index} from ${offer.from}`
       )
-      const pieces = Stream.tap(options.fetch(offer), () => Effect.sync(() => (movedMs = nowMs())))
-      yield* storage.snapshots.write(reference, pieces, { bytes, digest })
+      const chunks = Stream.tap(options.fetch(offer), () =>
+        Effect.sync(() => (lastChunkMs = nowMs()))
+      )
+      yield* storage.snapshots.write(reference, chunks, { bytes, digest })
       complete = reference
       onComplete(offer)
     }).pipe(
       Effect.catchTag("StorageFailed", Effect.die),
-      // The leader offers it again when nobody has fetched from it for a while.
+      // No retry is needed: the leader repeats the offer after the transfer has been idle for a while.
       Effect.catch(({ message }) =>
         Effect.logWarning(`the snapshot ${offer.snapshot.reference} did not arrive: ${message}`)
       ),
@@ -65,16 +74,62 @@ export const make = Effect.fnUntraced(function* (options: {
       halt.guard
     )
 
-  /** Whether the bytes are here. If not they are fetched, one snapshot at a time. */
+  /** Returns whether the snapshot is stored. If not, starts a download unless one is in progress. */
   return (offer: Snap): boolean => {
     const { reference } = offer.snapshot
     if (reference === "" || reference === complete) return true
-    const standsStill = fetching !== undefined && nowMs() - movedMs >= stillMs
-    if (fetching === undefined || (standsStill && fetching.term < offer.term)) {
+    const isStalled = fetching !== undefined && nowMs() - lastChunkMs >= stalledAfterMs
+    if (fetching === undefined || (isStalled && fetching.term < offer.term)) {
       fetching = offer
-      movedMs = nowMs()
+      lastChunkMs = nowMs()
       fork(fetch(offer))
     }
     return false
   }
 })
+
+interface Transfer {
+  readonly index: LogIndex
+  lastMs: number
+}
+
+/** A transfer fails if no chunk is fetched for this long. Raft then offers the snapshot again. */
+const idleMaxMs = 10_000
+
+/** Tracks the snapshots that this leader has offered, and when each peer last fetched a chunk. */
+export class OutgoingTransfers {
+  readonly #byPeer = new Map<IncarnationId, Transfer>()
+
+  begin(peer: IncarnationId, index: LogIndex, nowMs: number): void {
+    this.#byPeer.set(peer, { index, lastMs: nowMs })
+  }
+
+  /** The lowest snapshot index in transfer, or `Infinity`. The receiver will need the entries after it. */
+  get oldest(): LogIndex {
+    return Math.min(...Array.from(this.#byPeer.values(), ({ index }) => index))
+  }
+
+  fetched(peer: IncarnationId, nowMs: number): void {
+    const transfer = this.#byPeer.get(peer)
+    if (transfer !== undefined) transfer.lastMs = nowMs
+  }
+
+  /** Removes and returns the idle transfers. Also discards those that Raft no longer waits for. */
+  expire(
+    nowMs: number,
+    progress: ReadonlyArray<ProgressView>
+  ): ReadonlyArray<{ readonly peer: IncarnationId; readonly index: LogIndex }> {
+    if (this.#byPeer.size === 0) return []
+    for (const peer of this.#byPeer.keys()) {
+      const waits = progress.some(({ id, state }) => id === peer && state === "snapshot")
+      if (!waits) this.#byPeer.delete(peer)
+    }
+    const late = Array.from(this.#byPeer, ([peer, { index, lastMs }]) => ({
+      peer,
+      index,
+      lastMs
+    })).filter(({ lastMs }) => nowMs - lastMs >= idleMaxMs)
+    for (const { peer } of late) this.#byPeer.delete(peer)
+    return late
+  }
+}

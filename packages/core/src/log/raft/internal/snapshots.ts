@@ -1,26 +1,28 @@
-import type { Snap } from "@distri/raft/Message"
+/**
+ * Tracks this node's latest snapshot, and lets Raft compact entries before a snapshot of them is written.
+ *
+ * Writing a snapshot takes time proportional to the whole database, and few are ever read. So Raft gets a
+ * placeholder, and the real snapshot is written when another node needs it.
+ */
 import type { LogIndex } from "@distri/raft/LogIndex"
+import type { Snap } from "@distri/raft/Message"
 import type { LogView } from "@distri/raft/RaftView"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { Configurations } from "./configurations.ts"
-import type { Transfers } from "./transfers.ts"
+import type { ConfigurationHistory } from "./committedEntries.ts"
+import type { OutgoingTransfers } from "./snapshotTransfer.ts"
 
-/** In the place of a reference: entries are forgotten up to there, and no snapshot has them yet. */
+/** The reference of a placeholder snapshot, which has no data. */
 const unwritten = "unwritten"
 
 interface Options {
   readonly log: LogView
-  readonly configurations: Configurations
-  readonly transfers: Transfers
+  readonly configurations: ConfigurationHistory
+  readonly transfers: OutgoingTransfers
   readonly nowMs: () => number
-  /** Another node needs a snapshot of what was forgotten here. */
-  readonly onWanted: () => void
+  /** Called when Raft tries to send a placeholder to another node. */
+  readonly onSnapshotNeeded: () => void
 }
 
-/**
- * Knows the latest snapshot of this node, and lets entries go before there is one of them: a snapshot
- * takes as long as all that is in the database, and few are ever read.
- */
 export class Snapshots {
   readonly #options: Options
   #taken: SnapshotMeta | undefined = undefined
@@ -29,7 +31,7 @@ export class Snapshots {
     this.#options = options
   }
 
-  /** The newest complete one; the first of a cloud, which is empty, is none. */
+  /** The newest complete snapshot, not counting the empty one that a cloud starts with. */
   get latest(): SnapshotMeta | undefined {
     const { snapshot } = this.#options.log
     const isWritten = snapshot.reference !== "" && snapshot.reference !== unwritten
@@ -37,27 +39,27 @@ export class Snapshots {
     return isNewer ? snapshot : this.#taken
   }
 
-  /** The disk has `snapshot`. */
+  /** Records that the storage holds `snapshot`. */
   taken(snapshot: SnapshotMeta): void {
     this.#taken = snapshot
   }
 
   /**
-   * What the core stands on once the entries up to `through` are gone, and the first one that is left.
-   * Undefined: none of them is there.
+   * Plans the compaction of the entries up to `through`: returns Raft's new base snapshot and the first
+   * index to keep. Returns undefined if there is nothing to compact.
    */
-  without(
+  compactionThrough(
     through: LogIndex
   ): { readonly snapshot: SnapshotMeta; readonly keepFrom: LogIndex } | undefined {
     const { configurations, log, transfers } = this.#options
-    // A node that fetches a snapshot goes on behind it.
+    // A node that is downloading a snapshot will need the entries after it.
     const index = Math.min(through, transfers.oldest)
     const entry = log.entry(index)
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined
     this.#taken = this.latest
     const keepFrom = index + 1
-    // One that has them all can still be offered.
+    // Prefer a real snapshot if it covers the compacted entries.
     if (this.#taken !== undefined && this.#taken.index >= index)
       return { snapshot: this.#taken, keepFrom }
     const { term, time } = entry
@@ -65,10 +67,10 @@ export class Snapshots {
     return { snapshot: { index, term, time, configuration, ...bytes }, keepFrom }
   }
 
-  /** Whether there are bytes to offer. If not they are wanted, and the core has to ask again. */
-  offers({ snapshot: { index, reference }, to }: Snap): boolean {
-    const { nowMs, onWanted, transfers } = this.#options
-    if (reference === unwritten) onWanted()
+  /** Registers the transfer and returns true. For a placeholder, requests a real snapshot and returns false. */
+  tryOffer({ snapshot: { index, reference }, to }: Snap): boolean {
+    const { nowMs, onSnapshotNeeded, transfers } = this.#options
+    if (reference === unwritten) onSnapshotNeeded()
     else transfers.begin(to, index, nowMs())
     return reference !== unwritten
   }

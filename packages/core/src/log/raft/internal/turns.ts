@@ -1,18 +1,18 @@
+/**
+ * Schedules the turns of `RaftNode`, and coalesces simultaneous requests into one turn.
+ *
+ * A turn processes the queued input in one synchronous call. Each asynchronous step inside it would add an
+ * event loop tick to the latency of every write.
+ */
 import * as Effect from "effect/Effect"
 
-/**
- * Runs `turn` once for all that asked for it at the same moment.
- *
- * A turn is one plain call. Each step of it that waited for a moment of its own would be one more pass of
- * the event loop on the way of every write.
- */
-export class Turns {
+export class TurnScheduler {
   readonly #turn: () => void
-  /** Runs a task after all that happens at this moment. */
+  /** Schedules a task to run after the work that is already queued. */
   readonly #soon: (task: () => void) => void
   #isDue = false
   #isInTurn = false
-  /** Ends `run`. Undefined while `run` does not run. */
+  /** Makes `run` die. Undefined while `run` is not active. */
   #fail: ((defect: unknown) => void) | undefined
 
   constructor(turn: () => void, soon: (task: () => void) => void) {
@@ -20,25 +20,25 @@ export class Turns {
     this.#soon = soon
   }
 
-  /** Takes turns until it is interrupted. Dies if a turn throws. */
+  /** Enables turns until interrupted. Dies if a turn throws. */
   readonly run: Effect.Effect<never> = Effect.callback((resume) => {
     this.#fail = (defect) => resume(Effect.die(defect))
     this.#isDue = false
-    this.ask()
+    this.schedule()
     return Effect.sync(() => {
       this.#fail = undefined
     })
   })
 
-  ask(): void {
+  schedule(): void {
     if (this.#isDue || this.#fail === undefined) return
     this.#isDue = true
     this.#soon(this.#take)
   }
 
-  /** Takes a turn at once, unless one is running or has been asked for. */
+  /** Runs a turn immediately. If one is running or already scheduled, behaves like `schedule`. */
   now(): void {
-    if (this.#isDue || this.#isInTurn) this.ask()
+    if (this.#isDue || this.#isInTurn) this.schedule()
     else this.#take()
   }
 

@@ -1,5 +1,5 @@
 /**
- * What nodes put into one frame for each other: the log that they speak of, and messages of Raft.
+ * Encodes and decodes the frames that carry Raft messages between nodes. Each frame starts with the log id.
  *
  * ```
  *   length u8 | log id | (length u32be | message) ...
@@ -15,9 +15,7 @@ export interface Frame {
   readonly messages: ReadonlyArray<Message>
 }
 
-/**
- * Frames of at most `maxBytes`, or of one message that is longer. The order of the messages stays.
- */
+/** Packs `messages` in order into frames of at most `maxBytes`. A larger message gets its own frame. */
 export const encode = (
   log: string,
   messages: ReadonlyArray<Message>,
@@ -42,7 +40,7 @@ export const encode = (
   return frames
 }
 
-/** A frame that says nothing. */
+/** A frame without messages, used as a ping. */
 export const empty = (log: string): Uint8Array => {
   const name = nameOf(log)
   return join(name, [], 1 + name.length)
@@ -50,7 +48,7 @@ export const empty = (log: string): Uint8Array => {
 
 const slab = new Slab()
 
-/** The log of the last frame that was encoded. A node names the same one in all its frames. */
+/** Caches the last encoded log id, because all frames of a node carry the same one. */
 let last = { log: "", name: new Uint8Array() }
 
 const nameOf = (log: string): Uint8Array => {
@@ -78,11 +76,12 @@ const join = (name: Uint8Array, parts: ReadonlyArray<Uint8Array>, bytes: number)
   return frame
 }
 
-/** What is no frame of this protocol is answered with what is wrong. Never throws. */
+/** Returns an `issue` for a malformed frame. Never throws. */
 export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const nameLength = bytes[0]
-  if (nameLength === undefined || bytes.length < 1 + nameLength) return { issue: "it is cut short" }
+  if (nameLength === undefined || bytes.length < 1 + nameLength)
+    return { issue: "the log id is cut short" }
   const log = logOf(bytes.subarray(1, 1 + nameLength))
   const messages: Array<Message> = []
   for (let at = 1 + nameLength; at < bytes.length;) {

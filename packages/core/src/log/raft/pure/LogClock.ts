@@ -1,39 +1,39 @@
+/**
+ * Chooses the timestamp that a leader gives its entries: the wall clock, protected against forward jumps.
+ *
+ * Log time never goes back, so a clock that was a day ahead for one second would permanently expire
+ * everything that is due by tomorrow. To prevent that, log time advances by at most the elapsed time plus a
+ * small allowance. For the first entry after a start, the elapsed time is unknown and the wall clock is
+ * trusted.
+ */
 import type { Message } from "@distri/raft/Message"
 
-/** The log's time may catch up with the clock by this much at once, and after that at double speed. */
+/** Log time may catch up with the wall clock by this much at once, and after that at double speed. */
 const catchUpMaxMs = 5000
-/** A clock that is further ahead has leapt, and the operator should know. */
-const leapMinMs = 60_000
+/** If the wall clock is this far ahead of log time, `onJump` is called to warn the operator. */
+const jumpMinMs = 60_000
 
 export interface Clocks {
-  /** Of the newest entry that this node had when it started. */
+  /** The timestamp of the newest entry that this node had when it started. */
   readonly restoredMs: number
   /** Monotonic. */
   readonly nowMs: () => number
   readonly wallMs: () => number
   /**
-   * How long the machine was suspended in all. The monotonic clock of Linux leaves that out. Read only if
-   * the wall clock seems to be ahead.
+   * The total time for which the machine was suspended, which Linux's monotonic clock excludes. Read again
+   * only if the wall clock seems to be ahead.
    */
   readonly asleepMs: () => number
-  readonly onLeap: (aheadMs: number) => void
+  readonly onJump: (aheadMs: number) => void
 }
 
-/**
- * The time that a leader gives its entries: that of its wall clock, unless that has leapt ahead.
- *
- * The log's time never goes back. So a clock that was a day ahead for a second would end for good what
- * expires tomorrow. To prevent that, the time advances between two entries by the time that passed, and a
- * little more. Before the first entry after a start the time that passed is unknown, and the wall clock
- * counts as it is.
- */
 export class LogClock {
   readonly #clocks: Clocks
   #timeMs: number
   #atMs: number | undefined = undefined
   #catchUpMs = catchUpMaxMs
   #countedMs: number
-  #hasLeapt = false
+  #hasJumped = false
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks
@@ -41,7 +41,7 @@ export class LogClock {
     this.#countedMs = clocks.asleepMs()
   }
 
-  /** A leader has sent entries or a snapshot, which may bring the log to a later time. */
+  /** Advances log time to the timestamp of the entries or the snapshot that a leader has sent. */
   received(message: Message): void {
     const timeMs = timeOf(message)
     if (timeMs === undefined || timeMs < this.#timeMs) return
@@ -66,7 +66,7 @@ export class LogClock {
     const timeMs = Math.max(this.#timeMs, Math.min(wallMs, due + catchUp))
     this.#catchUpMs = catchUp - Math.max(0, timeMs - due)
     this.#timeMs = timeMs
-    this.#tell(wallMs - timeMs)
+    this.#reportJump(wallMs - timeMs)
   }
 
   #newlyAsleepMs(): number {
@@ -76,15 +76,18 @@ export class LogClock {
     return newly
   }
 
-  #tell(aheadMs: number): void {
-    if (aheadMs <= 0) this.#hasLeapt = false
-    if (aheadMs < leapMinMs || this.#hasLeapt) return
-    this.#hasLeapt = true
-    this.#clocks.onLeap(aheadMs)
+  #reportJump(aheadMs: number): void {
+    if (aheadMs <= 0) this.#hasJumped = false
+    if (aheadMs < jumpMinMs || this.#hasJumped) return
+    this.#hasJumped = true
+    this.#clocks.onJump(aheadMs)
   }
 }
 
-/** A new cloud has no time until its first entry is proposed. */
+/**
+ * The latest timestamp in a message. Zero counts as none: a new cloud has no time before its first
+ * proposal.
+ */
 const timeOf = (message: Message): number | undefined => {
   if (message._tag === "App") return message.entries.at(-1)?.time || undefined
   return message._tag === "Snap" ? message.snapshot.time || undefined : undefined

@@ -16,7 +16,7 @@ import {
 
 const minute = 60_000
 
-it("an incarnation names its node, whatever the name of that looks like", () => {
+it("nodeOf extracts any node name from an incarnation id", () => {
   assert.strictEqual(nodeOf("127.0.0.1:7400/0123456789abcdef"), "127.0.0.1:7400")
   assert.strictEqual(nodeOf("unix:/run/a/b/1"), "unix:/run/a/b")
 })
@@ -29,7 +29,7 @@ it.each([
   [6, 3],
   [7, 5],
   [100, 5]
-])("[LM3] of %d nodes %d vote", (nodes, wanted) => {
+])("[LM3] a cloud of %d nodes has %d voters", (nodes, wanted) => {
   assert.strictEqual(votersWanted(nodes, 5), wanted)
 })
 
@@ -37,12 +37,12 @@ it.each([
   [1, 1],
   [3, 3],
   [7, 5]
-])("[LM3] with votersMax %d no more than that vote", (votersMax, wanted) => {
+])("[LM3] votersMax %d caps the number of voters", (votersMax, wanted) => {
   assert.strictEqual(votersWanted(50, votersMax), wanted)
 })
 
 describe("nodes that join", () => {
-  it("[LM3] a second node copies, and gets no place", () => {
+  it("[LM3] a second node remains a replica", () => {
     const here = situation({ voters: ["a/1"], candidates: { "b/1": 0 } })
     assert.isUndefined(next(here))
     assert.isFalse(isWanted(here, "b/1"))
@@ -57,7 +57,7 @@ describe("nodes that join", () => {
     assert.deepStrictEqual(next(situation(two)), learn("c/1"))
   })
 
-  it("[LM4] who is behind, or silent, waits as a learner", () => {
+  it("[LM4] a lagging or silent learner is not promoted", () => {
     const here = { voters: ["a/1"], learners: ["b/1"], candidates: { "c/1": 0 } }
     const behind = { ...here, lastIndex: 1002, match: { "b/1": 1 } }
     assert.deepStrictEqual(next(situation(behind)), learn("c/1"))
@@ -65,12 +65,12 @@ describe("nodes that join", () => {
     assert.deepStrictEqual(next(situation({ ...here, silent: { "b/1": 3000 } })), learn("c/1"))
   })
 
-  it("[LM4] whoever was not heard of for a while is not asked to join", () => {
+  it("[LM4] a silent candidate is not added", () => {
     const candidates = { "b/1": 3000, "c/1": 2999 }
     assert.deepStrictEqual(next(situation({ voters: ["a/1"], candidates })), learn("c/1"))
   })
 
-  it("[LM4] no more join than may vote, and a place is kept for one that is silent", () => {
+  it("[LM4] no more learners are added than voters are needed, and a silent one keeps its slot", () => {
     const here = { voters: ["a/1"], learners: ["b/1", "c/1"], candidates: { "d/1": 0 } }
     assert.isUndefined(next(situation({ ...here, silent: { "b/1": 5000, "c/1": 5000 } })))
   })
@@ -83,7 +83,7 @@ describe("nodes that join", () => {
       assert.deepStrictEqual(next(situation({ voters: ["a/1"], candidates })), learn("b/1"))
   })
 
-  it("a cloud that is as it should be changes nothing", () => {
+  it("a cloud with the target membership needs no change", () => {
     assert.isUndefined(next(situation({ voters: ["a/1", "b/1", "c/1"], candidates: { "d/1": 0 } })))
   })
 
@@ -94,10 +94,10 @@ describe("nodes that join", () => {
   })
 })
 
-describe("nodes that come back with an empty memory", () => {
+describe("nodes that restart with empty storage", () => {
   const returned = { voters: ["a/1", "b/1", "c/1"], candidates: { "c/2": 0 } }
 
-  it("[LM6] lose their old place first, and then join as any other", () => {
+  it("[LM6] have their old incarnation removed, and then join like any other node", () => {
     const silent = { "c/1": 100 }
     assert.deepStrictEqual(next(situation({ ...returned, silent })), remove("c/1"))
     assert.isTrue(isWanted(situation({ ...returned, silent }), "c/2"))
@@ -107,21 +107,21 @@ describe("nodes that come back with an empty memory", () => {
     assert.deepStrictEqual(next(situation(learner)), remove("c/1"))
   })
 
-  it("[LM5] wait while their place is needed for a majority", () => {
+  it("[LM5] wait while removing the old incarnation would lose the majority", () => {
     const silent = { "b/1": 5000, "c/1": 100 }
     assert.isUndefined(next(situation({ ...returned, silent })))
     const two = { voters: ["a/1", "b/1"], candidates: { "b/2": 0, "c/1": 5000 } }
     assert.isUndefined(next(situation({ ...two, silent: { "b/1": 5000 } })))
   })
 
-  it("[LM6] a node that is back and gone again loses nothing for it", () => {
+  it("[LM6] a node that restarts and goes silent again is not removed", () => {
     const gone = { ...returned, candidates: { "c/2": 3000 }, silent: { "c/1": 5000 } }
     assert.isUndefined(next(situation(gone)))
   })
 })
 
 describe("nodes that leave", () => {
-  it("[LM8] are removed, and not asked to come back", () => {
+  it("[LM8] are removed and not re-added", () => {
     const here = { voters: ["a/1", "b/1", "c/1"], leaving: ["c/1"] }
     assert.deepStrictEqual(next(situation(here)), remove("c/1"))
     const candidates = { "b/1": 0, "c/1": 0 }
@@ -131,12 +131,12 @@ describe("nodes that leave", () => {
     assert.deepStrictEqual(next(situation(learner)), remove("b/1"))
   })
 
-  it("[LM5] stay as long as the others could not go on", () => {
+  it("[LM5] stay while the other voters would have no quorum", () => {
     const here = { voters: ["a/1", "b/1", "c/1"], leaving: ["c/1"], silent: { "b/1": 5000 } }
     assert.isUndefined(next(situation(here)))
   })
 
-  it("[LM24] have a successor first where they are the only voter", () => {
+  it("[LM24] get a successor first if they are the sole voter", () => {
     const here = { voters: ["a/1"], leaving: ["a/1"], candidates: { "b/1": 0 } }
     assert.deepStrictEqual(next(situation(here)), learn("b/1"))
     assert.deepStrictEqual(next(situation({ ...here, learners: ["b/1"] })), vote("b/1"))
@@ -144,7 +144,7 @@ describe("nodes that leave", () => {
     assert.isUndefined(next(situation({ ...here, candidates: {} })))
   })
 
-  it("[LM24] go in the same change that gives the only vote to another", () => {
+  it("[LM24] as the sole voter, are removed in the change that promotes the successor", () => {
     const only = situation({ voters: ["a/1"], learners: ["b/1"], leaving: ["a/1"] })
     assert.deepStrictEqual(inOneChange(only, vote("b/1")), [vote("b/1"), remove("a/1")])
     assert.deepStrictEqual(inOneChange(only, learn("c/1")), [learn("c/1")])
@@ -152,7 +152,7 @@ describe("nodes that leave", () => {
     assert.deepStrictEqual(inOneChange(here, vote("b/1")), [vote("b/1")])
   })
 
-  it("[LM3] and stay after all leave no learner behind that waits for a vote", () => {
+  it("[LM3] have their intended successor removed if they stay after all", () => {
     const here = { voters: ["a/1"], learners: ["b/1"] }
     assert.deepStrictEqual(next(situation(here)), remove("b/1"))
     assert.deepStrictEqual(next(situation({ ...here, leaving: ["a/1"] })), vote("b/1"))
@@ -165,7 +165,7 @@ describe("nodes that leave", () => {
   })
 })
 
-it("[LM4] a learner that has never answered is no voter, however short the log is", () => {
+it("[LM4] a learner that has never replied is not promoted, however short the log is", () => {
   const here = { voters: ["a/1", "b/1"], learners: ["c/1"], candidates: { "c/1": 0 }, lastIndex: 5 }
   assert.isUndefined(next(situation({ ...here, match: { "c/1": 0 } })))
   assert.deepStrictEqual(next(situation({ ...here, match: { "c/1": 1 } })), vote("c/1"))
@@ -174,14 +174,14 @@ it("[LM4] a learner that has never answered is no voter, however short the log i
 describe("voters that are silent", () => {
   const four = { voters: ["a/1", "b/1", "c/1"], candidates: { "d/1": 0 } }
 
-  it("[LM7] lose their place after ten minutes to a node that is there", () => {
+  it("[LM7] are replaced by a live node after ten minutes", () => {
     const silent = (ms: number) => situation({ ...four, silent: { "c/1": ms } })
     assert.isUndefined(next(silent(10 * minute - 1)))
     assert.deepStrictEqual(next(silent(10 * minute)), remove("c/1"))
     assert.isTrue(isWanted(situation({ ...four, voters: ["a/1", "b/1"] }), "d/1"))
   })
 
-  it("[LM7] keep it where nobody could take it, and for ever if that is wished", () => {
+  it("[LM7] are kept if there is no replacement, or if replacement is disabled", () => {
     const silent = { "c/1": 60 * minute }
     assert.isUndefined(next(situation({ ...four, candidates: {}, silent })))
     assert.isUndefined(next(situation({ ...four, candidates: { "d/1": 3000 }, silent })))
@@ -189,14 +189,14 @@ describe("voters that are silent", () => {
     assert.isUndefined(next({ ...situation({ ...four, silent }), limits }))
   })
 
-  it("[LM7] as learners they make room for others", () => {
+  it("[LM7] a silent learner is removed to free its slot", () => {
     const here = { voters: ["a/1", "b/1"], learners: ["c/1"], silent: { "c/1": 10 * minute } }
     assert.deepStrictEqual(next(situation(here)), remove("c/1"))
   })
 })
 
-describe("voters that are too many", () => {
-  it("[LM3] the one that is silent for longest goes first, of equals the last by name", () => {
+describe("surplus voters", () => {
+  it("[LM3] the longest-silent voter is removed first, and on a tie the last by name", () => {
     const voters = ["a/1", "b/1", "c/1", "d/1"]
     assert.deepStrictEqual(next(situation({ voters })), remove("d/1"))
     assert.deepStrictEqual(next(situation({ voters, silent: { "b/1": 100 } })), remove("b/1"))
@@ -209,19 +209,19 @@ describe("voters that are too many", () => {
     assert.deepStrictEqual(next({ ...five, ledMs: 15_000 }), remove("e/1"))
   })
 
-  it("[LM3] a cloud of two keeps the two voters it has, since each has everything", () => {
+  it("[LM3] a cloud that shrank to two nodes keeps both voters", () => {
     assert.isUndefined(next(situation({ voters: ["a/1", "b/1"] })))
   })
 
-  it("[LM3] nobody gives up its vote because another has just left", () => {
+  it("[LM3] no voter is removed just because another has left", () => {
     const voters = ["a/1", "b/1", "c/1", "d/1"]
     const candidates = { "e/1": 0, "f/1": 0 }
     assert.deepStrictEqual(next(situation({ voters, candidates, leaving: ["g/1"] })), learn("e/1"))
   })
 })
 
-describe("whatever a leader finds", () => {
-  it("[LM5] [LM8] [LM9] its changes keep a majority, bring back nobody who left, and end", () => {
+describe("from any initial state", () => {
+  it("[LM5] [LM8] [LM9] the changes keep a majority, re-add no node that left, and terminate", () => {
     fc.assert(
       fc.property(anyCloud, (cloud) => {
         const changes = settle(cloud)
@@ -231,7 +231,7 @@ describe("whatever a leader finds", () => {
     )
   })
 
-  it("[LM3] [LM9] as many vote in the end as should, if they are there", () => {
+  it("[LM3] [LM9] the target number of voters is reached if enough nodes are live", () => {
     fc.assert(
       fc.property(anyCloud, (cloud) => {
         settle(cloud)
@@ -239,13 +239,13 @@ describe("whatever a leader finds", () => {
         const candidates = seen(cloud).candidates.map(({ id }) => id)
         const all = [...voters, ...learners, ...candidates, ...cloud.leaving]
         const wanted = votersWanted(new Set(all.map(nodeOf)).size, cloud.votersMax)
-        // The place of a learner that is silent is kept for it for a while.
+        // A silent learner keeps its slot for a while.
         const kept = learners.filter((id) => !present.has(id)).length
         const able = new Set(
           [...voters, ...all.filter((id) => present.has(id) && !cloud.leaving.has(id))].map(nodeOf)
         )
         assert.isAtLeast(voters.length + kept, Math.min(wanted, able.size))
-        // The leader stays, and so does whoever is needed for a majority.
+        // The leader stays, and so do the voters needed for a majority.
         const isSure = answering(voters, present) * 2 > voters.length + 1
         if (isSure) assert.isAtMost(voters.length, Math.max(wanted, Math.min(3, cloud.votersMax)))
       }),
@@ -261,7 +261,7 @@ const remove = (node: string): ConfChangeStep => ({ kind: "Remove", node })
 interface Known {
   readonly voters: ReadonlyArray<string>
   readonly learners?: ReadonlyArray<string>
-  /** Those that ask, and for how long they have been silent since. */
+  /** The candidates, each with the time since its last poll. */
   readonly candidates?: Readonly<Record<string, number>>
   readonly leaving?: ReadonlyArray<string>
   readonly silent?: Readonly<Record<string, number>>
@@ -270,7 +270,7 @@ interface Known {
   readonly self?: string
 }
 
-/** Members that are not said to be otherwise answer and have everything. */
+/** By default, members are responsive and up to date. */
 const situation = (known: Known): Situation => {
   const { lastIndex = 10, learners = [], match = {}, silent = {}, voters } = known
   const member = (id: string): [string, Member] => [
@@ -288,22 +288,22 @@ const situation = (known: Known): Situation => {
   }
 }
 
-/** Nodes as they are, and what a leader makes of them. */
+/** A model of the nodes, to which the leader's changes are applied. */
 interface Cloud {
   readonly self: IncarnationId
   voters: ReadonlyArray<IncarnationId>
   learners: ReadonlyArray<IncarnationId>
-  /** The memories that answer. */
+  /** The responsive incarnations. */
   readonly present: ReadonlySet<IncarnationId>
-  /** All that answer or asked lately, whether members or not. */
+  /** All nodes that respond or have polled recently, members or not. */
   readonly here: ReadonlyArray<IncarnationId>
   readonly leaving: ReadonlySet<IncarnationId>
-  /** For how long those that do not answer have been silent. */
+  /** How long the unresponsive nodes have been silent. */
   readonly silentMs: number
   readonly votersMax: number
 }
 
-/** Up to seven nodes: what each one was in the cloud, and what became of it. */
+/** Generates up to seven nodes, each with its former role and its current condition. */
 const anyCloud = fc
   .record({
     nodes: fc.array(
@@ -334,13 +334,13 @@ const anyCloud = fc
       votersMax
     }
   })
-  // Nobody leads without a majority.
+  // A leader needs a majority.
   .filter(({ present, voters }) => answering(voters, present) * 2 > voters.length)
 
 const answering = (voters: ReadonlyArray<string>, present: ReadonlySet<string>) =>
   voters.filter((id) => present.has(id)).length
 
-/** Carries out change after change, until there is none, and checks each. */
+/** Applies and checks changes until the policy returns none. */
 const settle = (cloud: Cloud): ReadonlyArray<ConfChangeStep> => {
   const changes: Array<ConfChangeStep> = []
   for (let step = next(seen(cloud)); step !== undefined; step = next(seen(cloud))) {
@@ -350,20 +350,20 @@ const settle = (cloud: Cloud): ReadonlyArray<ConfChangeStep> => {
     const without = (ids: ReadonlyArray<string>) => ids.filter((id) => id !== node)
     const isMember = [...cloud.voters, ...cloud.learners].includes(node)
     if (kind === "Remove") {
-      assert.isTrue(isMember, "who is removed is a member")
+      assert.isTrue(isMember, "a removed node was a member")
       assert.notStrictEqual(node, cloud.self)
       cloud.voters = without(cloud.voters)
       cloud.learners = without(cloud.learners)
       assert.isAbove(answering(cloud.voters, cloud.present) * 2, cloud.voters.length)
     } else if (kind === "AddLearner") {
-      assert.isFalse(cloud.leaving.has(node), "who leaves is not asked to join")
-      assert.isFalse(isMember, "who joins is no member yet")
+      assert.isFalse(cloud.leaving.has(node), "a leaving node is not added")
+      assert.isFalse(isMember, "an added node was not a member")
       const nodes = [...cloud.voters, ...cloud.learners].map(nodeOf)
       assert.notInclude(nodes, nodeOf(node), "a node is a member once")
       cloud.learners = [...cloud.learners, node]
     } else {
-      assert.include(cloud.learners, node, "who votes was a learner")
-      assert.isTrue(cloud.present.has(node), "who votes answers")
+      assert.include(cloud.learners, node, "a promoted node was a learner")
+      assert.isTrue(cloud.present.has(node), "a promoted node is responsive")
       cloud.learners = without(cloud.learners)
       cloud.voters = [...cloud.voters, node]
     }
@@ -371,7 +371,7 @@ const settle = (cloud: Cloud): ReadonlyArray<ConfChangeStep> => {
   return changes
 }
 
-/** What a leader sees: members that answer have caught up, and who is no member asks. */
+/** The leader's view: responsive members have caught up, and non-members poll. */
 const seen = (cloud: Cloud): Situation => {
   const members = [...cloud.voters, ...cloud.learners]
   const silentMs = (id: string) => (cloud.present.has(id) ? 0 : cloud.silentMs)

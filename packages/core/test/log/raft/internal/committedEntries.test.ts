@@ -1,16 +1,19 @@
 import { assert, it } from "@effect/vitest"
 import type { Entry } from "@distri/raft/Entry"
-import { emptyConfiguration } from "@distri/raft/membership/Configuration"
+import { emptyConfiguration, withVoters } from "@distri/raft/membership/Configuration"
 import type { LogView } from "@distri/raft/RaftView"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { Published } from "../../../../src/log/raft/internal/committedEntries.ts"
+import {
+  CommittedEntries,
+  ConfigurationHistory
+} from "../../../../src/log/raft/internal/committedEntries.ts"
 
-it("[RL3] readers see commands as they are, and of internal entries only that they were there", () => {
-  const { entries, published } = make(["noop", "command", "confChange"])
-  published.add(entries)
+it("[RL3] readers get commands unchanged, and internal entries without data", () => {
+  const { entries, committed } = make(["noop", "command", "confChange"])
+  committed.add(entries)
   assert.deepStrictEqual(
-    published
+    committed
       .from(1 as never)
       .map(({ data, index, kind, time }) => [index, kind, time, data.length]),
     [
@@ -23,43 +26,43 @@ it("[RL3] readers see commands as they are, and of internal entries only that th
 })
 
 it("[RL6] nothing is read before it is committed", () => {
-  const { entries, published } = make(["noop", "command", "command"])
-  published.add(entries.slice(0, 2))
+  const { entries, committed } = make(["noop", "command", "command"])
+  committed.add(entries.slice(0, 2))
   assert.deepStrictEqual(
-    published.from(2 as never).map(({ index }) => index),
+    committed.from(2 as never).map(({ index }) => index),
     [2, 3]
   )
-  assert.deepStrictEqual(published.from(4 as never), [])
+  assert.deepStrictEqual(committed.from(4 as never), [])
 })
 
-it("[RL13] what is retained is counted, and what goes is not counted any more", () => {
-  const { entries, published } = make(["command", "command", "command"])
-  published.add(entries)
-  assert.strictEqual(published.retainedBytes, 3 * 164)
-  published.drop(4)
-  assert.strictEqual(published.retainedBytes, 164)
-  published.reset(9)
-  assert.deepStrictEqual([published.retainedBytes, published.last], [0, 9])
+it("[RL13] retainedBytes counts added entries and excludes compacted ones", () => {
+  const { entries, committed } = make(["command", "command", "command"])
+  committed.add(entries)
+  assert.strictEqual(committed.retainedBytes, 3 * 164)
+  committed.compact(4)
+  assert.strictEqual(committed.retainedBytes, 164)
+  committed.reset(9)
+  assert.deepStrictEqual([committed.retainedBytes, committed.last], [0, 9])
 })
 
 it("a reader gets at most 512 KiB at once, or one entry that is larger", () => {
-  const { entries, published } = make(["command", "command", "command"], 300 * 1024)
-  published.add(entries)
-  assert.strictEqual(published.from(2 as never).length, 1)
+  const { entries, committed } = make(["command", "command", "command"], 300 * 1024)
+  committed.add(entries)
+  assert.strictEqual(committed.from(2 as never).length, 1)
   const small = make(Array.from({ length: 300 }, () => "command"))
-  small.published.add(small.entries)
-  assert.strictEqual(small.published.from(2 as never).length, 256)
+  small.committed.add(small.entries)
+  assert.strictEqual(small.committed.from(2 as never).length, 256)
 })
 
-it.effect("who waits is woken once there is something new, and not before", () =>
+it.effect("a waiting reader is woken only after a change", () =>
   Effect.gen(function* () {
-    const { entries, published } = make(["command"])
-    const waiting = yield* Effect.forkChild(published.changed, { startImmediately: true })
-    published.wakeIfNew()
+    const { entries, committed } = make(["command"])
+    const waiting = yield* Effect.forkChild(committed.changed, { startImmediately: true })
+    committed.wakeIfChanged()
     yield* Effect.yieldNow
     assert.isUndefined(waiting.pollUnsafe())
-    published.add(entries)
-    published.wakeIfNew()
+    committed.add(entries)
+    committed.wakeIfChanged()
     yield* Fiber.join(waiting)
   })
 )
@@ -83,5 +86,31 @@ const make = (kinds: ReadonlyArray<Entry["kind"]>, size = 100) => {
     entry: (index) => entries[index - 2],
     term: () => 1
   }
-  return { entries, published: new Published(log) }
+  return { entries, committed: new CommittedEntries(log) }
 }
+
+const [a, b, c] = [["a"], ["a", "b"], ["a", "b", "c"]].map(withVoters) as [
+  ReturnType<typeof withVoters>,
+  ReturnType<typeof withVoters>,
+  ReturnType<typeof withVoters>
+]
+
+it("[RA14] a snapshot has the members of its own index", () => {
+  const configurations = new ConfigurationHistory(1, a)
+  configurations.add(5, b)
+  configurations.add(9, c)
+  assert.deepStrictEqual(
+    [0, 1, 4, 5, 8, 9, 100].map((index) => configurations.at(index)),
+    [undefined, a, a, b, b, c, c]
+  )
+  configurations.compact(6)
+  assert.deepStrictEqual(
+    [4, 6, 9].map((index) => configurations.at(index)),
+    [undefined, b, c]
+  )
+  configurations.reset(20, a)
+  assert.deepStrictEqual(
+    [19, 20].map((index) => configurations.at(index)),
+    [undefined, a]
+  )
+})

@@ -6,10 +6,10 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { DiskQueue, type Durable } from "../../../../src/log/raft/internal/groupCommit.ts"
+import { GroupCommit, type Durable } from "../../../../src/log/raft/internal/groupCommit.ts"
 import { LogStorage, StorageFailed } from "../../../../src/log/storage/LogStorage.ts"
 
-it.effect("[RA11] what a batch promises leaves only after it is written", () =>
+it.effect("[RA11] the messages of a batch are released only after it is written", () =>
   Effect.gen(function* () {
     const { durable, finishWrite, queue, written } = yield* makeQueue
     queue.add(batch(1))
@@ -26,7 +26,7 @@ it.effect("[RA11] what a batch promises leaves only after it is written", () =>
   })
 )
 
-it.effect("what comes during a write goes into the next one together, in order", () =>
+it.effect("batches that arrive during a write share the next write, in order", () =>
   Effect.gen(function* () {
     const { durable, finishWrite, queue, written } = yield* makeQueue
     for (const at of [1, 2, 3]) {
@@ -43,7 +43,7 @@ it.effect("what comes during a write goes into the next one together, in order",
   })
 )
 
-it.effect("a commit index alone is not written, and its messages leave in their turn", () =>
+it.effect("a commit index alone is not written, and its messages keep their order", () =>
   Effect.gen(function* () {
     const { durable, finishWrite, queue, written } = yield* makeQueue
     queue.add(batch(1))
@@ -60,7 +60,7 @@ it.effect("a commit index alone is not written, and its messages leave in their 
   })
 )
 
-it.effect("[WA11] a snapshot of this node never comes behind a newer one of the leader", () =>
+it.effect("[WA11] a local snapshot never replaces a newer one from the leader", () =>
   Effect.gen(function* () {
     const { durable, finishWrite, queue, written } = yield* makeQueue
     queue.add(batch(1))
@@ -82,7 +82,7 @@ it.effect("[WA11] a snapshot of this node never comes behind a newer one of the 
   })
 )
 
-it.effect("[WA11] a snapshot comes behind the entries that are in it", () =>
+it.effect("[WA11] a snapshot is recorded after the entries that it covers", () =>
   Effect.gen(function* () {
     const { finishWrite, queue, written } = yield* makeQueue
     queue.add(batch(1))
@@ -98,7 +98,7 @@ it.effect("[WA11] a snapshot comes behind the entries that are in it", () =>
   })
 )
 
-it.effect("[WA7] when a write fails nothing is said to be durable, and the queue ends", () =>
+it.effect("[WA7] a failed write reports nothing as durable and stops the queue", () =>
   Effect.gen(function* () {
     const { durable, failWrite, fiber, queue } = yield* makeQueue
     queue.add(batch(1))
@@ -109,7 +109,7 @@ it.effect("[WA7] when a write fails nothing is said to be durable, and the queue
   })
 )
 
-it.effect("[LM21] a disk is slow when writes were slow again and again, or one does not end", () =>
+it.effect("[LM21] a disk counts as slow after repeated slow writes or one hung write", () =>
   Effect.gen(function* () {
     const { finishWrite, passes, queue } = yield* makeQueue
     queue.add(batch(1))
@@ -119,7 +119,7 @@ it.effect("[LM21] a disk is slow when writes were slow again and again, or one d
     passes(1)
     assert.isTrue(queue.isSlow)
     yield* finishWrite
-    // Once is an accident.
+    // One slow write is not enough.
     assert.isFalse(queue.isSlow)
     for (const at of [2, 3]) {
       queue.add(batch(at))
@@ -135,7 +135,7 @@ it.effect("[LM21] a disk is slow when writes were slow again and again, or one d
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 10 })
 
-/** A queue on a disk where each write ends when the test says so. */
+/** A GroupCommit on a disk whose writes the test completes manually. */
 const makeQueue = Effect.gen(function* () {
   const written: Array<string> = []
   const durable: Array<Durable> = []
@@ -157,7 +157,7 @@ const makeQueue = Effect.gen(function* () {
   })
   let now = 0
   const clock = { nowMs: () => now, slowAfterMs: 1000 }
-  const queue = new DiskQueue(storage, (one) => durable.push(one), {}, clock)
+  const queue = new GroupCommit(storage, (one) => durable.push(one), {}, clock)
   const fiber = yield* Effect.forkScoped(queue.run)
   const end = (how: (writing: Deferred.Deferred<void, StorageFailed>) => Effect.Effect<boolean>) =>
     Effect.andThen(

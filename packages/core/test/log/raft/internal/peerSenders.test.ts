@@ -4,19 +4,19 @@ import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import { Outboxes } from "../../../../src/log/raft/internal/peerSenders.ts"
+import { PeerSenders } from "../../../../src/log/raft/internal/peerSenders.ts"
 import * as Frame from "../../../../src/log/raft/pure/Frame.ts"
 import { LinkFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
 
-it.effect("[LM14] what waits for a node that is slow is bounded, and the newest is dropped", () =>
+it.effect("[LM14] the outbox of a slow node is bounded, and drops the newest messages", () =>
   Effect.gen(function* () {
-    const { hold, outboxes, release, sent } = yield* make
+    const { hold, senders, release, sent } = yield* make
     yield* hold("a")
-    outboxes.post([heartbeat("a/1", 0)])
+    senders.post([heartbeat("a/1", 0)])
     yield* settle
-    for (let read = 1; read <= 3000; read += 1) outboxes.post([heartbeat("a/1", read)])
-    // It holds up nobody else.
-    outboxes.post([heartbeat("b/1", 1)])
+    for (let read = 1; read <= 3000; read += 1) senders.post([heartbeat("a/1", read)])
+    // The slow node does not delay the others.
+    senders.post([heartbeat("b/1", 1)])
     yield* settle
     assert.deepStrictEqual(sent("b"), [1])
     yield* release("a")
@@ -30,25 +30,25 @@ it.effect("[LM14] what waits for a node that is slow is bounded, and the newest 
 
 it.effect("[LM14] entries count by their bytes", () =>
   Effect.gen(function* () {
-    const { hold, outboxes, release, sent } = yield* make
+    const { hold, senders, release, sent } = yield* make
     yield* hold("a")
-    outboxes.post([heartbeat("a/1", 0)])
+    senders.post([heartbeat("a/1", 0)])
     yield* settle
-    for (let read = 1; read <= 10; read += 1) outboxes.post([append("a/1", read)])
+    for (let read = 1; read <= 10; read += 1) senders.post([append("a/1", read)])
     yield* release("a")
     yield* settle
     assert.deepStrictEqual(sent("a"), [0, 1, 2, 3])
   })
 )
 
-it.effect("who cannot be reached is reported, and tried again after a pause", () =>
+it.effect("an unreachable peer is reported, and retried after a delay", () =>
   Effect.gen(function* () {
-    const { fail, outboxes, sent, unreachable } = yield* make
+    const { fail, senders, sent, unreachable } = yield* make
     yield* fail("a")
-    outboxes.post([heartbeat("a/1", 1), heartbeat("a/1", 2), heartbeat("a/2", 3)])
+    senders.post([heartbeat("a/1", 1), heartbeat("a/1", 2), heartbeat("a/2", 3)])
     yield* settle
     assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
-    outboxes.post([heartbeat("a/1", 4)])
+    senders.post([heartbeat("a/1", 4)])
     yield* settle
     assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
     yield* TestClock.adjust("50 millis")
@@ -57,85 +57,83 @@ it.effect("who cannot be reached is reported, and tried again after a pause", ()
   })
 )
 
-it.effect("a poke says nothing, and tells whether somebody is there", () =>
+it.effect("a ping carries no messages, and detects an unreachable peer", () =>
   Effect.gen(function* () {
-    const { fail, outboxes, sent, unreachable } = yield* make
-    outboxes.poke("a/1")
+    const { fail, senders, sent, unreachable } = yield* make
+    senders.ping("a/1")
     yield* settle
     assert.deepStrictEqual([sent("a"), unreachable], [[], []])
     yield* fail("a")
-    outboxes.poke("a/1")
+    senders.ping("a/1")
     yield* settle
     assert.deepStrictEqual(unreachable, ["a/1"])
   })
 )
 
-it.effect("entries that follow each other, and a commit index behind them, are one message", () =>
+it.effect("consecutive entries and a following commit index are merged into one message", () =>
   Effect.gen(function* () {
-    const { messages, outboxes } = yield* make
-    outboxes.post([entries(1, 2, 0), entries(3, 1, 0), entries(4, 0, 2)])
+    const { messages, senders } = yield* make
+    senders.post([entries(1, 2, 0), entries(3, 1, 0), entries(4, 0, 2)])
     yield* settle
     assert.deepStrictEqual(messages("a"), [entries(1, 3, 2)])
-    // What lies between them is not known.
-    outboxes.post([entries(5, 1, 2), entries(7, 1, 2)])
+    // These messages have a gap between them.
+    senders.post([entries(5, 1, 2), entries(7, 1, 2)])
     yield* settle
     assert.deepStrictEqual(messages("a").slice(1), [entries(5, 1, 2), entries(7, 1, 2)])
   })
 )
 
-it.effect("of two acknowledgements the further one says all, and a refusal stays", () =>
+it.effect("two acknowledgements are merged into the later one, and a rejection is kept", () =>
   Effect.gen(function* () {
-    const { messages, outboxes } = yield* make
+    const { messages, senders } = yield* make
     const refusal = { ...taken(3), hint: { index: 1, term: 1 } }
-    outboxes.post([taken(1), taken(2), refusal, taken(4)])
+    senders.post([taken(1), taken(2), refusal, taken(4)])
     yield* settle
     assert.deepStrictEqual(messages("a"), [taken(2), refusal, taken(4)])
   })
 )
 
-it.effect(
-  "a commit index waits for entries where more are likely, and leaves at once elsewhere",
-  () =>
-    Effect.gen(function* () {
-      const { messages, outboxes } = yield* make
-      const post = (...posted: ReadonlyArray<Message>) =>
-        Effect.andThen(
-          Effect.sync(() => outboxes.post(posted)),
-          settle
-        )
-      const last = () => messages("a").at(-1)
-      yield* post(entries(1, 1, 0))
-      yield* post(entries(2, 0, 1))
-      assert.deepStrictEqual(last(), entries(2, 0, 1))
-      // Many at once.
-      yield* TestClock.adjust("1 second")
-      yield* post(entries(2, 8, 1))
-      yield* post(entries(10, 0, 9))
-      assert.deepStrictEqual(last(), entries(2, 8, 1))
-      yield* TestClock.adjust("5 millis")
-      yield* settle
-      assert.deepStrictEqual(last(), entries(10, 0, 9))
-      // One soon after the other, until a reader over there waits for it.
-      yield* TestClock.adjust("1 second")
-      yield* post(entries(10, 1, 9))
-      yield* TestClock.adjust("4 millis")
-      yield* post(entries(11, 1, 10))
-      yield* post(entries(12, 0, 11))
-      assert.deepStrictEqual(last(), entries(11, 1, 10))
-      outboxes.release("a")
-      yield* settle
-      assert.deepStrictEqual(last(), entries(12, 0, 11))
-    })
+it.effect("a commit index is delayed only if more entries are likely", () =>
+  Effect.gen(function* () {
+    const { messages, senders } = yield* make
+    const post = (...posted: ReadonlyArray<Message>) =>
+      Effect.andThen(
+        Effect.sync(() => senders.post(posted)),
+        settle
+      )
+    const last = () => messages("a").at(-1)
+    yield* post(entries(1, 1, 0))
+    yield* post(entries(2, 0, 1))
+    assert.deepStrictEqual(last(), entries(2, 0, 1))
+    // Many entries in one message.
+    yield* TestClock.adjust("1 second")
+    yield* post(entries(2, 8, 1))
+    yield* post(entries(10, 0, 9))
+    assert.deepStrictEqual(last(), entries(2, 8, 1))
+    yield* TestClock.adjust("5 millis")
+    yield* settle
+    assert.deepStrictEqual(last(), entries(10, 0, 9))
+    // Entries in quick succession, until the follower requests the commit index.
+    yield* TestClock.adjust("1 second")
+    yield* post(entries(10, 1, 9))
+    yield* TestClock.adjust("4 millis")
+    yield* post(entries(11, 1, 10))
+    yield* post(entries(12, 0, 11))
+    assert.deepStrictEqual(last(), entries(11, 1, 10))
+    senders.release("a")
+    yield* settle
+    assert.deepStrictEqual(last(), entries(12, 0, 11))
+  })
 )
 
 it.effect("a commit index waits its full time, also when the timer of an earlier one ends", () =>
   Effect.gen(function* () {
-    const { messages, outboxes } = yield* make
-    outboxes.post([entries(1, 8, 0)])
-    outboxes.post([entries(9, 0, 8)])
+    const { messages, senders } = yield* make
+    senders.post([entries(1, 8, 0)])
+    senders.post([entries(9, 0, 8)])
     yield* TestClock.adjust("4 millis")
-    outboxes.post([entries(9, 1, 8)])
-    outboxes.post([entries(10, 0, 9)])
+    senders.post([entries(9, 1, 8)])
+    senders.post([entries(10, 0, 9)])
     yield* TestClock.adjust("4 millis")
     yield* settle
     assert.deepStrictEqual(messages("a").at(-1), entries(9, 1, 8))
@@ -173,7 +171,7 @@ const taken = (index: number): Message => ({
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
 
-/** Outboxes to nodes that can be slow, or gone. */
+/** Builds PeerSenders whose peers can be made slow or unreachable. */
 const make = Effect.gen(function* () {
   const received = new Map<string, Array<Message>>()
   const gates = new Map<string, Deferred.Deferred<void, LinkFailed>>()
@@ -195,7 +193,7 @@ const make = Effect.gen(function* () {
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const scope = yield* Effect.scope
-  const made = new Outboxes({
+  const made = new PeerSenders({
     peers,
     log: "log",
     nowMs,
@@ -209,9 +207,9 @@ const make = Effect.gen(function* () {
       made.flush()
     }
   return {
-    outboxes: {
+    senders: {
       post: then(made.post.bind(made)),
-      poke: then(made.poke.bind(made)),
+      ping: then(made.ping.bind(made)),
       release: then(made.release.bind(made))
     },
     unreachable,
@@ -224,7 +222,7 @@ const make = Effect.gen(function* () {
       gates.set(node, gate)
     }),
     messages: (node: string) => received.get(node) ?? [],
-    /** The numbers of what arrived. */
+    /** The numbers of the delivered messages. */
     sent: (node: string) =>
       (received.get(node) ?? []).map((message) =>
         message._tag === "Heartbeat" ? message.read : message._tag === "App" ? message.commit : -1

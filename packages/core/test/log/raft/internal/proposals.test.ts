@@ -31,12 +31,12 @@ it("[RL9] an append is refused when another entry is committed in its place", ()
   assert.deepStrictEqual(told, [noLeader])
 })
 
-it("[RL9] what the core did not store is refused, and a doubt stays one", () => {
+it("[RL9] a batch that Raft rejects fails, and an unknown outcome stays Ambiguous", () => {
   const { accepted, add, proposals } = make()
   const refused = add()
   proposals.refused(proposals.take(1000)!.token, noLeader)
   assert.deepStrictEqual(refused, [noLeader])
-  // The same place again in a later term: what became of the first one nobody here knows.
+  // A later term reuses the index, so the outcome of the first proposal is unknown.
   const first = accepted(5, 3)
   const second = accepted(5, 6)
   assert.deepStrictEqual(first, [inDoubt])
@@ -46,12 +46,12 @@ it("[RL9] what the core did not store is refused, and a doubt stays one", () => 
   const beyond = accepted(9, 6)
   proposals.skipped(8)
   assert.deepStrictEqual([skipped, beyond], [[inDoubt], []])
-  proposals.giveUp()
+  proposals.abandon()
   assert.deepStrictEqual(beyond, [inDoubt])
   assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
 })
 
-it("[RL9] when its time is over, what was not proposed is refused, and the rest is in doubt", () => {
+it("[RL9] at the deadline, queued proposals are rejected and accepted ones are Ambiguous", () => {
   const { accepted, add, proposals } = make()
   const proposed = accepted(5, 3)
   const queued = add()
@@ -60,11 +60,11 @@ it("[RL9] when its time is over, what was not proposed is refused, and the rest 
   proposals.expire(1000)
   assert.deepStrictEqual(proposed, [inDoubt])
   assert.deepStrictEqual(queued, [new Unavailable({ reason: "NoQuorum" })])
-  // What was refused is not proposed any more.
+  // A rejected proposal is not passed to Raft.
   assert.isUndefined(proposals.take(1000))
 })
 
-it("[RL13] no more is held than is allowed, also of what nobody waits for", () => {
+it("[RL13] the limits also count cancelled proposals", () => {
   const proposals = new Proposals({ proposalsMax: 3, proposalsMaxBytes: 1000 })
   const all = [proposal(), proposal(), proposal()]
   for (const one of all) assert.isUndefined(proposals.add(one))
@@ -77,7 +77,7 @@ it("[RL13] no more is held than is allowed, also of what nobody waits for", () =
   assert.isUndefined(proposals.add(proposal()))
 })
 
-it("[RL14] who stopped waiting before it was proposed leaves nothing", () => {
+it("[RL14] a proposal that is cancelled while queued is discarded", () => {
   const proposals = new Proposals({ proposalsMax: 10, proposalsMaxBytes: 1000 })
   const one = proposal()
   proposals.add(one)
@@ -86,7 +86,7 @@ it("[RL14] who stopped waiting before it was proposed leaves nothing", () => {
   assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
 })
 
-it("batches are as large as they may be, in the order of the calls", () => {
+it("batches fill up to their limit, in call order", () => {
   const proposals = new Proposals({ proposalsMax: 10, proposalsMaxBytes: 10_000 })
   for (const size of [100, 100, 900, 10]) proposals.add(proposal(new Uint8Array(size)))
   const sizes = () => proposals.take(400)?.data.map(({ length }) => length)
@@ -94,7 +94,7 @@ it("batches are as large as they may be, in the order of the calls", () => {
   assert.isTrue(proposals.isEmpty)
 })
 
-it("[RL16] at the end what was not proposed is refused, and the rest is in doubt", () => {
+it("[RL16] on close, queued proposals are rejected and the others are Ambiguous", () => {
   const { accepted, add, proposals } = make()
   const proposed = accepted(5, 3)
   const handed = add()
@@ -120,7 +120,7 @@ const make = () => {
     proposals.add({ ...proposal(), answer: (answer) => void told.push(answer) })
     return told
   }
-  /** One that the core has put into its log at `index`. */
+  /** Adds a proposal that Raft has accepted at `index`. */
   const accepted = (index: number, term: number) => {
     const told = add()
     proposals.accepted(proposals.take(1000)!.token, index, term)

@@ -5,9 +5,9 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
-import type { Core } from "../../../../src/log/raft/RaftNode.ts"
-import type { Place, Remote } from "../../../../src/log/raft/internal/logClient.ts"
-import * as WholeLog from "../../../../src/log/raft/internal/replicatedLog.ts"
+import type { RaftNode } from "../../../../src/log/raft/RaftNode.ts"
+import type { Target, LogClient } from "../../../../src/log/raft/internal/logClient.ts"
+import * as Log from "../../../../src/log/raft/internal/replicatedLog.ts"
 import {
   LogEntry,
   LogIndex,
@@ -17,7 +17,7 @@ import {
 
 const at = LogIndex.make(1)
 
-it.effect("[LM20] entries of a log that was given up while they came are not read", () =>
+it.effect("[LM20] entries are discarded if their log is abandoned during the request", () =>
   Effect.gen(function* () {
     const { log, next, old, theirs } = yield* make
     const read = yield* Effect.forkChild(Stream.runHead(log.entries(at)))
@@ -30,7 +30,7 @@ it.effect("[LM20] entries of a log that was given up while they came are not rea
   })
 )
 
-it.effect("[LM20] a snapshot of a log that was given up while it was asked for is none", () =>
+it.effect("[LM20] a snapshot is discarded if its log is abandoned during the request", () =>
   Effect.gen(function* () {
     const { latest, log, next, old } = yield* make
     const read = yield* Effect.forkChild(Effect.flip(log.snapshots.latest))
@@ -43,7 +43,7 @@ it.effect("[LM20] a snapshot of a log that was given up while it was asked for i
 )
 
 it.effect(
-  "[LM22] who was taken out asks the leader that others name, not the one it remembers",
+  "[LM22] a removed member forwards to the leader that its peers name, not its last own leader",
   () =>
     Effect.gen(function* () {
       const { appended, log, remembers } = yield* make
@@ -53,23 +53,21 @@ it.effect(
     })
 )
 
-it.effect(
-  "[LM16] a node that was just taken out reads on at once from those that have the log",
-  () =>
-    Effect.gen(function* () {
-      const { log, member, theirs } = yield* make
-      const published = member()
-      const read: Array<string> = []
-      const take = (entries: ReadonlyArray<LogEntry>) =>
-        void read.push(...entries.map(({ data }) => new TextDecoder().decode(data)))
-      yield* Effect.forkChild(log.consume!(at, take))
-      yield* settle
-      // With the entry that takes it out it hears the last of its leader.
-      published("out")
-      yield* Deferred.succeed(theirs, [entry("theirs")])
-      yield* settle
-      assert.deepStrictEqual(read.slice(0, 3), ["first", "out", "theirs"])
-    })
+it.effect("[LM16] a removed member immediately continues reading from other members", () =>
+  Effect.gen(function* () {
+    const { log, member, theirs } = yield* make
+    const committed = member()
+    const read: Array<string> = []
+    const take = (entries: ReadonlyArray<LogEntry>) =>
+      void read.push(...entries.map(({ data }) => new TextDecoder().decode(data)))
+    yield* Effect.forkChild(log.consume!(at, take))
+    yield* settle
+    // The entry that removes the node is the last one that the leader sends to it.
+    committed("out")
+    yield* Deferred.succeed(theirs, [entry("theirs")])
+    yield* settle
+    assert.deepStrictEqual(read.slice(0, 3), ["first", "out", "theirs"])
+  })
 )
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
@@ -82,63 +80,72 @@ const entry = (word: string) =>
     data: new TextEncoder().encode(word)
   })
 
-/** A node that has nothing of its log, and asks another one; until it has the `next` log. */
+/** A node with an empty log that reads from a peer, until it switches to the `next` log. */
 const make = Effect.gen(function* () {
   const theirs = yield* Deferred.make<ReadonlyArray<LogEntry>>()
   const latest = yield* Deferred.make<Option.Option<unknown>>()
   const old = {
     log: "old",
-    follows: false,
+    hasLeader: false,
     isCopied: false,
-    copied: () => void (old.isCopied = true),
+    markCopied: () => void (old.isCopied = true),
     latestSnapshot: undefined,
-    published: { first: 1, last: 0, changed: Effect.never }
+    committed: { first: 1, last: 0, changed: Effect.never }
   }
   const next = {
     ...old,
     log: "new",
-    published: { first: 1, last: 1, from: () => [entry("new")], changed: Effect.never }
+    committed: { first: 1, last: 1, from: () => [entry("new")], changed: Effect.never }
   }
-  let core: unknown = old
+  let raftNode: unknown = old
   const appended: Array<string> = []
-  const log = WholeLog.make({
+  const log = Log.make({
     id: "a/1",
     local: { snapshots: { latest: Effect.succeedNone } } as unknown as ReplicatedLog["Service"],
     remote: {
       entries: () => Deferred.await(theirs),
       latest: () => Deferred.await(latest),
-      append: ({ node }: Place) => {
+      append: ({ node }: Target) => {
         appended.push(node)
         return Effect.never
       }
-    } as unknown as Remote,
-    core: () => core as Core,
-    hearsay: () => ({ leader: "b", members: ["b/1"], wanted: undefined, silent: [] }),
+    } as unknown as LogClient,
+    raftNode: () => raftNode as RaftNode,
+    peerView: () => ({ leader: "b", members: ["b/1"], wanted: undefined, silent: [] }),
     isClosed: () => false,
     begun: Effect.void,
     random: yield* Random.Random
   })
-  /** It was led by that one, and hears of no other by itself. */
+  /** Sets the stale leader that the node remembers. */
   const remembers = (leader: string) =>
-    void (core = { ...old, view: { leader }, leaderChanged: Effect.void })
-  /** It is a member, and has one entry. Returns what publishes the one that ends that. */
+    void (raftNode = { ...old, view: { leader }, leaderChanged: Effect.void })
+  /** Makes the node a member with one entry. Returns a function that publishes its removal. */
   const member = () => {
     const entries = [entry("first")]
-    const published = {
+    const committed = {
       first: 1,
       last: 1,
       from: (index: number) => entries.slice(index - 1),
       changed: Effect.never,
       listeners: new Set<() => void>()
     }
-    const found = { ...old, follows: true, published }
-    core = found
+    const found = { ...old, hasLeader: true, committed }
+    raftNode = found
     return (word: string) => {
-      found.follows = false
+      found.hasLeader = false
       entries.push(entry(word))
-      published.last++
-      for (const listener of published.listeners) listener()
+      committed.last++
+      for (const listener of committed.listeners) listener()
     }
   }
-  return { appended, latest, member, log, next: () => void (core = next), old, remembers, theirs }
+  return {
+    appended,
+    latest,
+    member,
+    log,
+    next: () => void (raftNode = next),
+    old,
+    remembers,
+    theirs
+  }
 })

@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { emptyConfiguration } from "@distri/raft/membership/Configuration"
 import type { Snap } from "@distri/raft/Message"
+import type { ProgressView } from "@distri/raft/RaftView"
 import { joining } from "@distri/raft/Restored"
-import { createHash } from "node:crypto"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -10,13 +10,14 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { createHash } from "node:crypto"
 import { Halt } from "../../../../src/Halt.ts"
 import * as SnapshotTransfer from "../../../../src/log/raft/internal/snapshotTransfer.ts"
 import { Unavailable } from "../../../../src/log/ReplicatedLog.ts"
-import * as MemoryStorage from "../../../../src/log/storage/MemoryStorage.ts"
 import { StorageFailed } from "../../../../src/log/storage/LogStorage.ts"
+import * as MemoryStorage from "../../../../src/log/storage/MemoryStorage.ts"
 
-it.effect("[LM15] the core gets the offer when all bytes are here, and not before", () =>
+it.effect("[LM15] Raft receives the offer only after the download is complete", () =>
   Effect.gen(function* () {
     const { complete, hasSnapshot, pieces } = yield* make
     assert.isFalse(hasSnapshot(offer("1-a")))
@@ -31,26 +32,24 @@ it.effect("[LM15] the core gets the offer when all bytes are here, and not befor
   }).pipe(provided)
 )
 
-it.effect(
-  "[LM15] one is fetched at a time; what is offered meanwhile has to be offered again",
-  () =>
-    Effect.gen(function* () {
-      const { complete, fetched, hasSnapshot, pieces } = yield* make
-      for (const reference of ["1-a", "2-a", "1-a"]) assert.isFalse(hasSnapshot(offer(reference)))
-      yield* Queue.offer(pieces, Exit.succeed(bytes))
-      yield* settle
-      assert.deepStrictEqual([fetched, complete], [["1-a"], ["1-a"]])
-      assert.isFalse(hasSnapshot(offer("2-a")))
-      yield* Queue.offer(pieces, Exit.succeed(bytes))
-      yield* settle
-      assert.deepStrictEqual(complete, ["1-a", "2-a"])
-    }).pipe(provided)
-)
-
-it.effect("[LM15] an offer of a later term takes the place of a fetch from a leader before", () =>
+it.effect("[LM15] one download runs at a time, and offers during it are dropped", () =>
   Effect.gen(function* () {
     const { complete, fetched, hasSnapshot, pieces } = yield* make
-    // Nothing comes of the first one: its leader stands still.
+    for (const reference of ["1-a", "2-a", "1-a"]) assert.isFalse(hasSnapshot(offer(reference)))
+    yield* Queue.offer(pieces, Exit.succeed(bytes))
+    yield* settle
+    assert.deepStrictEqual([fetched, complete], [["1-a"], ["1-a"]])
+    assert.isFalse(hasSnapshot(offer("2-a")))
+    yield* Queue.offer(pieces, Exit.succeed(bytes))
+    yield* settle
+    assert.deepStrictEqual(complete, ["1-a", "2-a"])
+  }).pipe(provided)
+)
+
+it.effect("[LM15] an offer from a later term replaces a stalled download", () =>
+  Effect.gen(function* () {
+    const { complete, fetched, hasSnapshot, pieces } = yield* make
+    // The first download gets no data, because its leader hangs.
     assert.isFalse(hasSnapshot(offer("1-a", 1)))
     yield* settle
     yield* TestClock.adjust("900 millis")
@@ -60,7 +59,7 @@ it.effect("[LM15] an offer of a later term takes the place of a fetch from a lea
     yield* TestClock.adjust("100 millis")
     assert.isFalse(hasSnapshot(offer("1-b", 2)))
     yield* settle
-    // It was thought dead, and goes on where it stopped.
+    // The old leader resumes after its pause.
     assert.isFalse(hasSnapshot(offer("1-a", 1)))
     yield* Queue.offer(pieces, Exit.succeed(bytes))
     yield* settle
@@ -68,7 +67,7 @@ it.effect("[LM15] an offer of a later term takes the place of a fetch from a lea
   }).pipe(provided)
 )
 
-it.effect("[LM15] a fetch that goes on is not begun anew for another leader", () =>
+it.effect("[LM15] a download that makes progress is not restarted for a new leader", () =>
   Effect.gen(function* () {
     const { complete, fetched, hasSnapshot, pieces } = yield* make
     assert.isFalse(hasSnapshot(offer("1-a", 1)))
@@ -83,7 +82,7 @@ it.effect("[LM15] a fetch that goes on is not begun anew for another leader", ()
   }).pipe(provided)
 )
 
-it.effect("[LM15] bytes that are others, or do not come, are never handed over", () =>
+it.effect("[LM15] a corrupt or failed download is never passed to Raft", () =>
   Effect.gen(function* () {
     const { complete, fetched, hasSnapshot, pieces } = yield* make
     for (const last of [
@@ -105,7 +104,7 @@ it.effect("the empty snapshot of a new cloud has no bytes to fetch", () =>
   }).pipe(provided)
 )
 
-it.effect("[WA7] a disk that fails ends the node", () =>
+it.effect("[WA7] a disk failure stops the node", () =>
   Effect.gen(function* () {
     const failed = new StorageFailed({ what: "a test", cause: "" })
     const { halt, hasSnapshot } = yield* makeWith((storage) => ({
@@ -125,13 +124,13 @@ const provided = <A, E, R>(self: Effect.Effect<A, E, R>) =>
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 50 })
 
-/** An intake whose pieces the test supplies: until there are as many bytes as there should be. */
+/** A receiver whose chunks the test supplies, up to the size of the snapshot. */
 const makeWith = Effect.fnUntraced(function* (change: (storage: Storage) => Storage) {
   const halt = yield* Halt
   const complete: Array<string> = []
   const fetched: Array<string> = []
   const pieces = yield* Queue.unbounded<Exit.Exit<Uint8Array, Unavailable>>()
-  const hasSnapshot = yield* SnapshotTransfer.make({
+  const hasSnapshot = yield* SnapshotTransfer.makeReceiver({
     storage: change(yield* MemoryStorage.make()),
     restored: joining.snapshot,
     halt,
@@ -168,4 +167,33 @@ const offer = (reference: string, term = 1): Snap => ({
     bytes: bytes.length,
     digest
   }
+})
+
+it("[LM15] an idle transfer expires, and an active one does not", () => {
+  const transfers = new SnapshotTransfer.OutgoingTransfers()
+  const waiting = [progress("a/1", "snapshot"), progress("b/1", "snapshot")]
+  transfers.begin("a/1", 7, 0)
+  transfers.begin("b/1", 7, 0)
+  transfers.fetched("b/1", 6000)
+  transfers.fetched("unknown/1", 6000)
+  const late = (nowMs: number, members = waiting) =>
+    transfers.expire(nowMs, members).map(({ index, peer }) => `${peer} ${index}`)
+  assert.deepStrictEqual(late(9999), [])
+  assert.deepStrictEqual(late(10_000), ["a/1 7"])
+  assert.deepStrictEqual(late(15_999), [])
+  // Raft has learned that the snapshot arrived.
+  assert.deepStrictEqual(late(16_000, [progress("b/1", "replicate")]), [])
+  assert.deepStrictEqual(late(60_000), [])
+})
+
+const progress = (id: string, state: ProgressView["state"]): ProgressView => ({
+  id,
+  match: 0,
+  next: 1,
+  state,
+  isPaused: false,
+  pendingSnapshot: 0,
+  recentActive: true,
+  isLearner: false,
+  inflights: { count: 0, bytes: 0, isFull: false }
 })

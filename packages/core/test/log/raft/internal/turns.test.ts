@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { Turns } from "../../../../src/log/raft/internal/turns.ts"
+import { TurnScheduler } from "../../../../src/log/raft/internal/turns.ts"
 
-it.effect("`now` takes a turn at once, but never inside another one", () =>
+it.effect("`now` runs a turn immediately, but never inside another turn", () =>
   Effect.gen(function* () {
     const tasks: Array<() => void> = []
     let taken = 0
@@ -10,7 +10,7 @@ it.effect("`now` takes a turn at once, but never inside another one", () =>
       taken += 1
       if (taken === 2) turns.now()
     }
-    const turns = new Turns(turn, (task) => tasks.push(task))
+    const turns = new TurnScheduler(turn, (task) => tasks.push(task))
     yield* Effect.forkScoped(turns.run, { startImmediately: true })
     tasks.pop()!()
     turns.now()

@@ -5,7 +5,7 @@ import type { Message } from "@distri/raft/Message"
 import * as fc from "fast-check"
 import * as Frame from "../../../../src/log/raft/pure/Frame.ts"
 
-it("[LM13] what is put into frames comes out of them, in order", () => {
+it("[LM13] messages round-trip through frames in order", () => {
   fc.assert(
     fc.property(anyLog, anyMessages, fc.integer({ min: 1, max: 5000 }), (log, messages, max) => {
       const frames = Frame.encode(log, messages, max)
@@ -16,14 +16,14 @@ it("[LM13] what is put into frames comes out of them, in order", () => {
       )
       for (const [at, { log: found, messages: some }] of decoded.entries()) {
         assert.strictEqual(found, log)
-        // One that is too long alone goes alone.
+        // An oversized message gets its own frame.
         assert.isTrue(frames[at]!.length <= max || some.length === 1)
       }
     })
   )
 })
 
-it("a frame is as full as it may be", () => {
+it("frames fill up to their limit", () => {
   const frames = Frame.encode("log", [vote("a"), vote("b"), vote("c")], 1_000_000)
   assert.strictEqual(frames.length, 1)
   const two = frames[0]!.length - 1
@@ -35,11 +35,11 @@ it("a frame is as full as it may be", () => {
   )
 })
 
-it("nothing to say is no frame", () => {
+it("an empty list of messages produces no frame", () => {
   assert.deepStrictEqual(Frame.encode("log", [], 1000), [])
 })
 
-it("[LM13] bytes that are no frame are answered with what is wrong", () => {
+it("[LM13] malformed bytes decode to an issue", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const frame = Frame.decode(bytes)
@@ -49,16 +49,16 @@ it("[LM13] bytes that are no frame are answered with what is wrong", () => {
   )
 })
 
-it("[LM13] a frame that was cut short is none", () => {
+it("[LM13] a truncated frame is rejected", () => {
   const [frame] = Frame.encode("log", [vote("a")], 1000)
-  // Without a message it is whole, and says nothing.
+  // A frame without messages is valid.
   assert.deepStrictEqual(Frame.decode(frame!.subarray(0, 4)), { log: "log", messages: [] })
   for (let length = 0; length < frame!.length; length += 1)
     if (length !== 4)
       assert.property(Frame.decode(frame!.subarray(0, length)), "issue", `${length}`)
 })
 
-it("[LM13] a frame that was damaged says so, or says something else, and never throws", () => {
+it("[LM13] a corrupted frame decodes to an issue or to other content, and never throws", () => {
   fc.assert(
     fc.property(anyMessages, fc.nat(), fc.integer({ min: 1, max: 255 }), (messages, at, flip) => {
       const [frame] = Frame.encode("log", messages, 1_000_000)

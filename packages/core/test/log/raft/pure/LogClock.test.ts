@@ -5,7 +5,7 @@ import { LogClock } from "../../../../src/log/raft/pure/LogClock.ts"
 const day = 24 * 3600 * 1000
 const hour = 3600 * 1000
 
-/** The clock of a node whose log is at 1,000,000. Times are given as what has passed since. */
+/** The clock of a node whose log time is 1,000,000. Times in the tests are relative to that. */
 const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) => {
   const leaps: Array<number> = []
   const machine = { nowMs: 0, wallMs: 0, asleepMs: 0 }
@@ -14,7 +14,7 @@ const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) 
     nowMs: () => machine.nowMs,
     wallMs: () => 1_000_000 + machine.wallMs,
     asleepMs: () => machine.asleepMs,
-    onLeap: (aheadMs) => leaps.push(aheadMs)
+    onJump: (aheadMs) => leaps.push(aheadMs)
   })
   const entries = [{ time: seenMs }]
   if (hasSeenEntry) clock.received({ _tag: "App", entries } as unknown as Message)
@@ -25,27 +25,27 @@ const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) 
   return { leaps, machine, next }
 }
 
-it("[RL18] a clock that was a day ahead for a second brings the log a few seconds ahead", () => {
+it("[RL18] a clock that is a day ahead for a second advances log time by only a few seconds", () => {
   const { leaps, next } = make()
   assert.strictEqual(next(100, 100), 100)
-  // However many entries come meanwhile.
+  // The number of entries in between makes no difference.
   for (let nowMs = 101; nowMs <= 1100; nowMs += 1) next(nowMs, day + nowMs)
   const after = next(1101, 1101)
   assert.isAtLeast(after, 1101)
   assert.isAtMost(after, 1101 + 7000)
   assert.strictEqual(leaps.length, 1)
-  // Once the time has passed that it was ahead, it is right again.
+  // Log time is correct again once the wall clock has caught up.
   assert.strictEqual(next(20_000, 20_000), 20_000)
 })
 
-it("[RL18] the log follows a clock that was behind and is set right", () => {
+it("[RL18] log time follows a slow clock that is corrected", () => {
   const { next } = make()
   assert.strictEqual(next(0, hour), 5000)
   for (let nowMs = 1000; nowMs < 1.1 * hour; nowMs += 1000) next(nowMs, hour + nowMs)
   assert.strictEqual(next(1.1 * hour, 2.1 * hour), 2.1 * hour)
 })
 
-it("[RL18] the time in which the machine was suspended has passed, once", () => {
+it("[RL18] time in suspend counts as elapsed, once", () => {
   const { leaps, machine, next } = make()
   machine.asleepMs = hour
   assert.strictEqual(next(10, hour + 10), hour + 10)
@@ -53,22 +53,22 @@ it("[RL18] the time in which the machine was suspended has passed, once", () => 
   assert.strictEqual(leaps.length, 1)
 })
 
-it("[RL18] a pause without entries is time that has passed", () => {
+it("[RL18] time without entries counts as elapsed", () => {
   assert.strictEqual(make().next(day, day), day)
 })
 
-it("[RL18] a cloud to which nothing was written yet has no time that would hold the clock back", () => {
+it("[RL18] the zero timestamp of a new cloud does not hold the clock back", () => {
   const { leaps, next } = make({ seenMs: 0 })
   assert.strictEqual(next(100, 100), 100)
   assert.deepStrictEqual(leaps, [])
 })
 
-it("[RL18] after a start the clock counts as it is, but never takes the log back", () => {
+it("[RL18] after a start the wall clock is trusted, but log time never goes back", () => {
   const { leaps, next } = make({ hasSeenEntry: false })
   assert.strictEqual(next(0, 5 * day + 0.5), 5 * day)
   assert.deepStrictEqual(leaps, [])
   const late = make({ hasSeenEntry: false, restoredMs: 1_000_000 + hour })
   assert.strictEqual(late.next(0, 0), hour)
-  // The clock is set right: it is only a little ahead of the log then.
+  // After the correction, the clock is only slightly ahead of log time.
   assert.strictEqual(late.next(1000, hour + 3000), hour + 3000)
 })

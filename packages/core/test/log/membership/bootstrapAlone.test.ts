@@ -3,13 +3,13 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import type { Core } from "../../../../src/log/raft/RaftNode.ts"
-import * as Bootstrap from "../../../../src/log/membership/bootstrap.ts"
-import { LinkFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
-import { ClusterId } from "../../../../src/log/ReplicatedLog.ts"
+import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
+import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
+import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { ClusterId } from "../../../src/log/ReplicatedLog.ts"
 
 describe("a node is alone", () => {
-  it.effect("[LM18] where every address has refused for two seconds", () =>
+  it.effect("[LM18] if every address has refused connections for two seconds", () =>
     Effect.gen(function* () {
       const { isAlone } = yield* joining({})
       yield* TestClock.adjust(1500)
@@ -19,7 +19,7 @@ describe("a node is alone", () => {
     })
   )
 
-  it.effect("[LM18] not because its own process stood still before it could ask", () =>
+  it.effect("[LM18] not if its own process was paused before it could poll", () =>
     Effect.gen(function* () {
       let stoodStillMs = 0
       const { isAlone } = yield* joining({ stoodStillMs: () => stoodStillMs })
@@ -29,7 +29,7 @@ describe("a node is alone", () => {
     })
   )
 
-  it.effect("[LM18] not while somebody does not answer, who may only be busy", () =>
+  it.effect("[LM18] not while a peer is silent, because the peer may only be busy", () =>
     Effect.gen(function* () {
       const { isAlone } = yield* joining({ answer: Effect.never })
       yield* TestClock.adjust(60_000)
@@ -37,7 +37,7 @@ describe("a node is alone", () => {
     })
   )
 
-  it.effect("[LM18] not where nobody can be reached, who may be well and go on without it", () =>
+  it.effect("[LM18] not if all peers are unreachable, because they may be running without it", () =>
     Effect.gen(function* () {
       const answer = Effect.fail(new LinkFailed({ started: false }))
       const { isAlone } = yield* joining({ answer })
@@ -46,9 +46,9 @@ describe("a node is alone", () => {
     })
   )
 
-  it.effect("[LM18] not while a leader brings it what it has not", () =>
+  it.effect("[LM18] not while it is catching up from a leader", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({ core: member("b/1") })
+      const { isAlone } = yield* joining({ raftNode: member("b/1") })
       yield* TestClock.adjust(60_000)
       assert.isFalse(isAlone())
     })
@@ -56,7 +56,7 @@ describe("a node is alone", () => {
 
   it.effect("[LM18] as a voter too, when the others are gone", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({ core: member(undefined) })
+      const { isAlone } = yield* joining({ raftNode: member(undefined) })
       yield* TestClock.adjust(10_000)
       assert.isTrue(isAlone())
     })
@@ -67,20 +67,20 @@ const id = "a/1"
 
 const member = (leader: string | undefined) =>
   ({
-    follows: true,
+    hasLeader: true,
     log: "the-log",
     view: { configuration: { voters: [], learners: [id] }, leader }
-  }) as unknown as Core
+  }) as unknown as RaftNode
 
 const refused = Effect.fail(new LinkFailed({ started: false, refused: true }))
 
 const joining = Effect.fnUntraced(function* (options: {
-  readonly core?: Core
-  /** What every other node does with a question. */
+  readonly raftNode?: RaftNode
+  /** How every peer responds to a poll. */
   readonly answer?: Effect.Effect<never, LinkFailed>
   readonly stoodStillMs?: () => number
 }) {
-  const { answer = refused, core, stoodStillMs = () => 0 } = options
+  const { answer = refused, raftNode, stoodStillMs = () => 0 } = options
   const clock = yield* Clock.Clock
   const made = yield* Bootstrap.make({
     id,
@@ -93,9 +93,9 @@ const joining = Effect.fnUntraced(function* (options: {
       post: () => refused,
       heard: () => {}
     }),
-    core: () => core,
+    raftNode: () => raftNode,
     begin: () => Effect.void,
-    giveUp: Effect.succeed(true),
+    abandon: Effect.succeed(true),
     isLeaving: () => false,
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + stoodStillMs()
   })

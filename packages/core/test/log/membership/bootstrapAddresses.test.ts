@@ -4,11 +4,11 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
-import * as Bootstrap from "../../../../src/log/membership/bootstrap.ts"
-import { RaftTransport } from "../../../../src/log/RaftTransport.ts"
-import { ClusterId } from "../../../../src/log/ReplicatedLog.ts"
+import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
+import { RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { ClusterId } from "../../../src/log/ReplicatedLog.ts"
 
-/** Who votes in the log that a node founds, if it does. `told`: the nodes at the addresses that it knows. */
+/** The voters of the log that a node founds, if any. `told` has the nodes at its known addresses. */
 const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<string, string>>) {
   const begun: Array<Restored> = []
   const clock = yield* Clock.Clock
@@ -24,9 +24,9 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
       post: () => Effect.void,
       heard: () => {}
     }),
-    core: () => undefined,
+    raftNode: () => undefined,
     begin: (_, restored) => Effect.sync(() => void begun.push(restored)),
-    giveUp: Effect.succeed(true),
+    abandon: Effect.succeed(true),
     isLeaving: () => false,
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   })
@@ -36,25 +36,23 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
 }, Effect.provide(SecureRandom.layerWebCrypto))
 
 it.effect(
-  "[LM1] [SE11] one of two nodes founds the cloud, whatever the other is called where it was told",
+  "[LM1] [SE11] one of two nodes founds the cloud, under whichever addresses they know each other",
   () =>
     Effect.gen(function* () {
       const one = "127.0.0.1:1/a"
       const two = "127.0.0.1:2/b"
       assert.deepStrictEqual(yield* founded(one, { "localhost:2": two }), [one])
       assert.isUndefined(yield* founded(two, { "localhost:1": one }))
-      // Names that come before all addresses.
+      // These names sort before all addresses.
       assert.deepStrictEqual(yield* founded(one, { "0:2": two }), [one])
     })
 )
 
-it.effect(
-  "[LM1] [SE11] a node that is known by several addresses, or is this one, counts once",
-  () =>
-    Effect.gen(function* () {
-      const [one, two] = ["127.0.0.1:1/a", "127.0.0.1:2/b"]
-      const told = { "localhost:1": one, "localhost:2": two, "127.0.0.1:2": two }
-      // Three would be three voters, of which one does not exist.
-      assert.deepStrictEqual(yield* founded(one, told), [one])
-    })
+it.effect("[LM1] [SE11] a node with several addresses counts once, including this node", () =>
+  Effect.gen(function* () {
+    const [one, two] = ["127.0.0.1:1/a", "127.0.0.1:2/b"]
+    const told = { "localhost:1": one, "localhost:2": two, "127.0.0.1:2": two }
+    // Counting three nodes would create three voters, one of which does not exist.
+    assert.deepStrictEqual(yield* founded(one, told), [one])
+  })
 )

@@ -1,4 +1,4 @@
-/** What the nodes of a test write into their log, and read there. */
+/** Appends strings to the log of a test node, and reads them back. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"

@@ -7,21 +7,21 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import type { Core } from "../../../../src/log/raft/RaftNode.ts"
-import * as LocalLog from "../../../../src/log/raft/internal/localLog.ts"
+import type { RaftNode } from "../../../../src/log/raft/RaftNode.ts"
+import * as Log from "../../../../src/log/raft/internal/replicatedLog.ts"
 import { ClusterId } from "../../../../src/log/ReplicatedLog.ts"
 import * as MemoryStorage from "../../../../src/log/storage/MemoryStorage.ts"
 
-it.effect("a report of the members says how they are after the change, not before it", () =>
+it.effect("`members` reports the membership after a change, not before it", () =>
   Effect.gen(function* () {
     const changed = yield* Deferred.make<void>()
-    const core = {
-      published: { changed: Deferred.await(changed) },
+    const raftNode = {
+      committed: { changed: Deferred.await(changed) },
       view: { configuration: withVoters(["a/1"]), leader: undefined as string | undefined }
     }
-    const { members } = LocalLog.make({
+    const { members } = Log.makeLocal({
       info: { engine: "RaftLog", cluster: ClusterId.make("test"), durability: "memory" },
-      core: () => core as unknown as Core,
+      raftNode: () => raftNode as unknown as RaftNode,
       nowMs: () => 0,
       storage: yield* MemoryStorage.make(),
       isClosed: () => false,
@@ -30,7 +30,7 @@ it.effect("a report of the members says how they are after the change, not befor
       wanted: Latch.makeUnsafe()
     })
     const report = yield* Effect.forkChild(Stream.runHead(members), { startImmediately: true })
-    core.view.leader = "a/1"
+    raftNode.view.leader = "a/1"
     yield* Deferred.succeed(changed, undefined)
     const found = Option.getOrThrow(yield* Fiber.join(report))
     assert.deepStrictEqual(found, { voters: ["a"], learners: [], leader: "a" })

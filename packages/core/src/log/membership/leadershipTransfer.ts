@@ -1,0 +1,60 @@
+/** Transfers Raft leadership to another voter, before this node stops or when its disk is full or slow. */
+import type { IncarnationId } from "@distri/raft/IncarnationId"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type { RaftNode } from "../raft/RaftNode.ts"
+import { Unavailable } from "../ReplicatedLog.ts"
+import type { Autopilot } from "./autopilot.ts"
+
+const pollInterval = Schedule.spaced("20 millis")
+/** How long one voter gets to take over before the next is tried. */
+const transferTimeout = "1500 millis"
+/** A voter that has been silent for this long counts as unresponsive. */
+export const presentMs = 2000
+
+/** Polls `condition` until it is true. */
+export const until = (condition: () => boolean): Effect.Effect<void> =>
+  Effect.asVoid(
+    Effect.repeat(Effect.sync(condition), { until: (isMet) => isMet, schedule: pollInterval })
+  )
+
+interface Options {
+  readonly raftNode: () => RaftNode | undefined
+  readonly nowMs: () => number
+  readonly autopilot: Pick<Autopilot, "isLeaving">
+}
+
+/**
+ * Tries each responsive voter until one takes over: the most up-to-date first, and voters that are leaving
+ * last. Fails with `NoQuorum` if none does. Does nothing if this node is not the leader.
+ */
+export const handOver = ({
+  raftNode,
+  nowMs,
+  autopilot
+}: Options): Effect.Effect<void, Unavailable> =>
+  Effect.suspend(() => {
+    const current = raftNode()
+    if (current === undefined || !current.leads) return Effect.void
+    const { configuration, progress } = current.view
+    const now = nowMs()
+    const successors = progress
+      .filter(({ id }) => id !== current.id && configuration.voters.includes(id))
+      .filter(({ id }) => now - (current.lastContactMs.get(id) ?? -Infinity) < presentMs)
+      .toSorted(
+        (a, b) =>
+          Number(autopilot.isLeaving(a.id)) - Number(autopilot.isLeaving(b.id)) || b.match - a.match
+      )
+    return Effect.andThen(
+      Effect.forEach(successors, ({ id }) => transferTo(current, id), { discard: true }),
+      () => (current.leads ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
+    )
+  })
+
+const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if (!raftNode.leads) return Effect.void
+    raftNode.input({ _tag: "TransferRequested", to })
+    const isDone = until(() => !raftNode.leads)
+    return Effect.asVoid(Effect.timeoutOption(isDone, transferTimeout))
+  })

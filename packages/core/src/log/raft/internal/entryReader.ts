@@ -1,0 +1,175 @@
+/**
+ * Reads committed entries for `replicatedLog.ts`. A member reads its own Raft log. A replica, or a member
+ * that has lost its leader, pulls the entries from a random member.
+ */
+import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
+import * as Effect from "effect/Effect"
+import type * as Random from "effect/Random"
+import type { PeerView } from "../../membership/bootstrap.ts"
+import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
+import {
+  Compacted,
+  type EntriesError,
+  type LogEntry,
+  type LogId,
+  LogIndex,
+  type ReplicatedLog,
+  type SnapshotRef,
+  type Take,
+  Unavailable
+} from "../../ReplicatedLog.ts"
+import type { RaftNode } from "../RaftNode.ts"
+import type { LogClient, Target } from "./logClient.ts"
+
+/** How often a waiting reader checks that this node still has a leader. */
+const leaderCheckInterval = "1 second"
+const retryDelay = "200 millis"
+
+export interface ReaderOptions {
+  readonly id: string
+  readonly remote: LogClient
+  readonly raftNode: () => RaftNode | undefined
+  readonly peerView: () => PeerView
+  readonly isClosed: () => boolean
+  /** Waits until the `RaftNode` exists or the log is closed. */
+  readonly begun: Effect.Effect<void>
+  readonly random: typeof Random.Random.Service
+}
+
+/** Waits for the batch of entries starting at `from`, and reads it locally or from a member. */
+export const readBatch = (
+  options: ReaderOptions,
+  from: LogIndex
+): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> =>
+  Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> => {
+    const { begun, raftNode, isClosed, remote } = options
+    if (isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
+    const current = raftNode()
+    const retry = readBatch(options, from)
+    if (current === undefined) return Effect.andThen(begun, retry)
+    const { hasLeader, committed } = current
+    if (from <= committed.last)
+      return from >= committed.first ? Effect.succeed(committed.from(from)) : compacted(current)
+    const target = hasLeader ? undefined : randomMember(options)
+    if (target === undefined) {
+      const changed = Effect.timeoutOption(
+        committed.changed,
+        hasLeader ? leaderCheckInterval : retryDelay
+      )
+      return Effect.andThen(changed, retry)
+    }
+    return remote.entries(target, from).pipe(
+      Effect.catchTag(["LinkFailed", "Unavailable"], () => Effect.as(Effect.sleep(retryDelay), [])),
+      // This node may become a member during the request.
+      Effect.raceFirst(Effect.as(committed.changed, [])),
+      Effect.flatMap((entries) => {
+        // Discard the entries if their log was abandoned during the request.
+        if (entries.length === 0 || raftNode() !== current) return retry
+        current.markCopied()
+        return Effect.succeed(entries)
+      })
+    )
+  })
+
+/**
+ * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to `take`
+ * synchronously. Remote reads, and backlogs that need to yield, go through `readBatch` in a fiber.
+ */
+export const consume = (
+  options: ReaderOptions
+): NonNullable<ReplicatedLog["Service"]["consume"]> => {
+  const { raftNode, isClosed } = options
+  return <E>(from: LogIndex, take: Take<E>) => {
+    let next = from
+    const takeSome = (entries: ReadonlyArray<LogEntry>) => {
+      next = (next + entries.length) as LogIndex
+      return take(entries)
+    }
+    /** The effect that `take` returned. It runs outside the race, because its entries are not redelivered. */
+    let pending: ReturnType<Take<E>>
+    const finish = Effect.suspend(() => {
+      const rest = pending ?? Effect.void
+      pending = undefined
+      return rest
+    })
+    /** The fast path. Completes when the fiber has to take over. */
+    const listen = Effect.callback<void>((resume) => {
+      const current = raftNode()
+      if (current?.hasLeader !== true) return resume(Effect.void)
+      const { committed } = current
+      const onNew = () => {
+        if (next > committed.last && !isClosed()) return
+        const isLocal = next >= committed.first && !isClosed()
+        pending = isLocal ? takeSome(committed.from(next)) : Effect.void
+        // Keep listening only if caught up and still a member: a removed node receives no more entries.
+        if (pending === undefined && next > committed.last && current.hasLeader) return
+        committed.listeners.delete(onNew)
+        resume(pending === undefined ? Effect.yieldNow : Effect.void)
+      }
+      committed.listeners.add(onNew)
+      onNew()
+      return Effect.sync(() => committed.listeners.delete(onNew))
+    })
+    /** Completes when this node has no leader, in which case other nodes may have newer entries. */
+    const leaderLost = Effect.sync(() => raftNode()?.hasLeader !== true).pipe(
+      Effect.delay(leaderCheckInterval),
+      Effect.repeat({ until: (isLost) => isLost }),
+      Effect.asVoid
+    )
+    return Effect.suspend(() => readBatch(options, next)).pipe(
+      Effect.flatMap((entries) => takeSome(entries) ?? Effect.void),
+      Effect.andThen(Effect.raceFirst(listen, leaderLost)),
+      Effect.andThen(finish),
+      Effect.forever
+    )
+  }
+}
+
+/** Like `readBatch`, but never asks another node. */
+export const readLocalBatch = (
+  options: Pick<ReaderOptions, "begun" | "isClosed" | "raftNode">,
+  from: LogIndex
+): Effect.Effect<ReadonlyArray<LogEntry>, Compacted | Unavailable> =>
+  Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, Compacted | Unavailable> => {
+    if (options.isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
+    const raftNode = options.raftNode()
+    if (raftNode === undefined) return Effect.andThen(options.begun, readLocalBatch(options, from))
+    const { committed } = raftNode
+    if (from < committed.first) return compacted(raftNode)
+    if (from > committed.last)
+      return Effect.andThen(committed.changed, readLocalBatch(options, from))
+    return Effect.succeed(committed.from(from))
+  })
+
+/** Picks a member other than this node. */
+export const randomMember = ({
+  raftNode,
+  peerView,
+  id,
+  random
+}: ReaderOptions): Target | undefined => {
+  const current = raftNode()
+  const nodes = peerView()
+    .members.map(nodeOf)
+    .filter((node) => node !== nodeOf(id))
+  if (current === undefined || nodes.length === 0) return undefined
+  const node = nodes[Math.floor(random.nextDoubleUnsafe() * nodes.length)]!
+  return { node, log: current.log as LogId }
+}
+
+/** Fails with `Compacted`, which names the snapshot that the reader must restart from. */
+const compacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Unavailable> =>
+  Effect.flatMap(raftNode.awaitSnapshot, () => {
+    const { latestSnapshot, committed } = raftNode
+    return Effect.fail(
+      latestSnapshot === undefined
+        ? new Unavailable({ reason: "Stopping" })
+        : new Compacted({ first: LogIndex.make(committed.first), snapshot: toRef(latestSnapshot) })
+    )
+  })
+
+export const toRef = ({ bytes, index, reference }: SnapshotMeta): SnapshotRef => ({
+  id: reference,
+  index: LogIndex.make(index),
+  bytes
+})

@@ -1,0 +1,160 @@
+/**
+ * Carries out Raft's output for `RaftNode`: sends messages, queues disk writes, publishes committed
+ * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside `RaftNode`'s turn,
+ * the synchronous call that processes all queued input.
+ */
+import type { Entry } from "@distri/raft/Entry"
+import type { Event } from "@distri/raft/Event"
+import { isOnlyVoter } from "@distri/raft/membership/Configuration"
+import type { Message } from "@distri/raft/Message"
+import type { Output } from "@distri/raft/Output"
+import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
+import { Overloaded } from "../../../rpc/RpcError.ts"
+import { Unavailable } from "../../ReplicatedLog.ts"
+import type { RaftNode } from "../RaftNode.ts"
+import type { Durable } from "./groupCommit.ts"
+import type { LeaderMonitor } from "./leaderMonitor.ts"
+import type { PeerSenders } from "./peerSenders.ts"
+import type { Proposals } from "./proposals.ts"
+import type { ReadIndex } from "./readIndex.ts"
+import type { Snapshots } from "./snapshots.ts"
+
+/** With this many unread entries, readers are woken even while the disk is busy. */
+const unreadMax = 256
+
+interface Options {
+  readonly senders: PeerSenders
+  readonly proposals: Proposals
+  readonly readIndex: ReadIndex
+  readonly snapshots: Snapshots
+  readonly monitor: LeaderMonitor
+  readonly isMemory: boolean
+  readonly nowMs: () => number
+  /** Steps Raft immediately, whereas `RaftNode.input` queues the event for the next turn. */
+  readonly step: (event: Event) => void
+}
+
+export class OutputHandler {
+  readonly #node: RaftNode
+  readonly #options: Options
+  /** Batches that have become durable since the last turn. */
+  #durable: Array<Durable> = []
+  /** The entries committed and the reads confirmed in this turn, kept until `answer`. */
+  #commits: ReadonlyArray<Entry> = []
+  #reads: Array<Output["reads"][number]> = []
+
+  constructor(node: RaftNode, options: Options) {
+    this.#node = node
+    this.#options = options
+  }
+
+  addDurable(durable: Durable): void {
+    this.#durable.push(durable)
+  }
+
+  /**
+   * Keeps the order that Raft requires: votes and acknowledgements are sent only after their write is
+   * durable.
+   */
+  handle(output: Output): void {
+    const { senders } = this.#options
+    senders.post(output.messages.filter((message) => this.#canSend(message)))
+    for (const { first, term, token } of output.proposed) {
+      if (token > 0) this.#options.proposals.accepted(token, first, term)
+    }
+    for (const { reason, token } of output.refused) this.#refused(token, reason)
+    if (output.persist !== undefined) {
+      const { afterPersist: messages, batch, mustSync, snapshot } = output.persist
+      // In-memory storage is involved only for snapshots. On disk, a change of only the commit index is
+      // written with the next entries.
+      const needsDisk = this.#options.isMemory ? snapshot !== undefined : mustSync
+      if (!needsDisk && this.#node.disk.isIdle) this.#persisted({ batch, messages, snapshot })
+      else this.#node.disk.add(output.persist)
+      // Report completed batches to Raft before it produces the next one.
+      this.takeDurable()
+    }
+    this.#apply(output.commits)
+    this.#reads.push(...output.reads)
+    if (output.status !== undefined) this.#node.committed.hasChanges = true
+  }
+
+  #canSend(message: Message): boolean {
+    if (message._tag !== "Snap" || this.#options.snapshots.tryOffer(message)) return true
+    this.#node.input({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
+    return false
+  }
+
+  #refused(token: number, reason: Output["refused"][number]["reason"]): void {
+    // Negative tokens are membership changes, which the autopilot retries. Rejected reads match no
+    // proposal, and `ReadIndex` retries them.
+    if (token < 0) return
+    this.#options.proposals.refused(
+      token,
+      reason === "Overloaded"
+        ? new Overloaded({ retryAfterMs: 50, reason: "log" })
+        : new Unavailable({ reason: "NoLeader" })
+    )
+  }
+
+  takeDurable(): void {
+    const durable = this.#durable
+    if (durable.length === 0) return
+    this.#durable = []
+    for (const each of durable) this.#persisted(each)
+  }
+
+  #persisted({ batch, messages, snapshot }: Durable): void {
+    this.#options.senders.post(messages)
+    this.#options.step({ _tag: "Persisted", batch })
+    if (snapshot !== undefined) this.#install(snapshot)
+  }
+
+  /** A snapshot from the leader has replaced the log. Readers must restart from it. */
+  #install(snapshot: SnapshotMeta): void {
+    this.#options.proposals.skipped(snapshot.index)
+    this.#node.configurations.reset(snapshot.index, snapshot.configuration)
+    this.#node.committed.reset(snapshot.index)
+  }
+
+  #apply(commits: ReadonlyArray<Entry>): void {
+    const last = commits.at(-1)
+    if (last === undefined) return
+    // Apply membership changes one at a time, to record the configuration after each.
+    for (const { index, kind } of commits) {
+      if (kind !== "confChange") continue
+      this.#options.step({ _tag: "Applied", index })
+      this.#node.configurations.add(index, this.#node.view.configuration)
+      // If the leader has just made this node the sole voter, campaign now. Checking `leader` excludes old
+      // changes that are replayed after a restart.
+      const { configuration, leader } = this.#node.view
+      if (leader !== undefined && !this.#node.leads && isOnlyVoter(configuration, this.#node.id))
+        this.#node.input({ _tag: "CampaignRequested" })
+      this.#node.lastContactMs.prune((id) => this.#node.isMember(id), this.#options.nowMs())
+    }
+    this.#options.step({ _tag: "Applied", index: last.index })
+    this.#node.committed.add(commits)
+    this.#options.monitor.commitAdvanced()
+    // Not `push(...commits)`: after a restart, there can be more entries than a call accepts as arguments.
+    this.#commits = this.#commits.concat(commits)
+  }
+
+  /**
+   * Whether to wake the readers in this turn. On a follower, applying entries would delay the
+   * acknowledgement that the leader waits for. So readers wait until the disk is idle, but at most until
+   * the next tick.
+   */
+  shouldWakeReaders(hadTick: boolean): boolean {
+    const isUrgent = this.#node.leads || hadTick || this.#reads.length > 0
+    // A completed disk write triggers another turn.
+    return isUrgent || this.#node.committed.unread >= unreadMax || this.#node.disk.isIdle
+  }
+
+  answer(): void {
+    const commits = this.#commits
+    const reads = this.#reads
+    this.#commits = []
+    this.#reads = []
+    for (const entry of commits) this.#options.proposals.committed(entry)
+    for (const { index, token } of reads) this.#options.readIndex.answered(token, index)
+  }
+}
