@@ -10,7 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as CloudKeys from "./internal/cloudKeys.ts"
-import * as Ending from "./internal/ending.ts"
+import * as Shutdown from "./internal/shutdown.ts"
 import { Environment } from "./internal/machine.ts"
 import { Machine, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
@@ -21,8 +21,10 @@ import * as TlsTransport from "./TlsTransport.ts"
 
 export { SettingRefused, type Settings } from "./internal/settings.ts"
 
-/** The cure is in the message, so the error is shown without its stack. */
-const alone = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+/** Hides the stack trace of an error whose message already explains the fix. */
+const withoutStack = <A, E extends Error, R>(
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
   Effect.mapError(effect, (error) => Object.assign(error, { stack: error.message }))
 
 const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Platform, E> =>
@@ -31,9 +33,9 @@ const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Pla
 /**
  * The network, the disk, the load of this process, and WebCrypto.
  *
- * The environment variable `DISTRI_KEY` is read when the layer is built: the path of a key file, or its
- * text. With it all connections are encrypted and prove what the other end is. Without it they are plain
- * TCP, and reach this machine only. A variable that holds no key ends the program.
+ * Building the layer reads the environment variable `DISTRI_KEY`: the path of a key file, or its contents.
+ * With a key, all connections are encrypted and authenticated. Without one, they are plain TCP on loopback
+ * only. An invalid value ends the program.
  *
  * @category layers
  * @since 0.1.0
@@ -45,13 +47,12 @@ export const layer: Layer.Layer<Platform> = withTransport(
       return DISTRI_KEY === undefined
         ? TcpTransport.layer
         : yield* withKey(DISTRI_KEY, "DISTRI_KEY")
-    }).pipe(alone, Effect.orDie)
+    }).pipe(withoutStack, Effect.orDie)
   )
 )
 
 /**
- * The same with a key that the program names: the path of a key file, or its text. `DISTRI_KEY` is not
- * read.
+ * Like `layer`, but ignores `DISTRI_KEY` and uses `key`: the path of a key file, or its contents.
  *
  * @category layers
  * @since 0.1.0
@@ -65,37 +66,36 @@ const withKey = (key: string, source: string) =>
   )
 
 /**
- * What `CloudNode.layer` needs to know, from the environment:
+ * Reads the options for `CloudNode.layer` from the environment:
  *
  * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
  *   machine is found in it by its name or its addresses. Default: `127.0.0.1:7400` alone.
  * - `DISTRI_SELF`: where others reach this node, if it cannot be found or is not in the list.
- * - `DISTRI_NAME`: which node this is, if it is not named by its address: after it has moved.
+ * - `DISTRI_NAME`: the node's name. Default: its address. Set it if the node has moved to a new address.
  * - `DISTRI_DATA`: the folder for its data. Default: memory.
  *
- * The node listens on all interfaces, unless its entry is of this machine only. Fails with `SettingRefused`.
+ * The node listens on all interfaces, unless its address is a loopback address. Fails with `SettingRefused`.
  *
  * @category configuration
  * @since 0.1.0
  */
-export const settings = (): Promise<Settings> => Effect.runPromise(alone(ofNode))
+export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(ofNode))
 
 /**
- * What `Client.layer` needs to know: the nodes in `DISTRI_NODES`. Throws `SettingRefused`.
+ * Reads the seeds for `Client.layer` from `DISTRI_NODES`. Throws `SettingRefused`.
  *
  * @category configuration
  * @since 0.1.0
  */
-export const clientSettings = (): Pick<Settings, "seeds"> => Effect.runSync(alone(ofClient))
+export const clientSettings = (): Pick<Settings, "seeds"> => Effect.runSync(withoutStack(ofClient))
 
 /**
- * Runs a node, or a client, as the main program: SIGTERM and Ctrl-C interrupt it, so that it drains, and a clean
- * end after that has exit status 0. A supervisor takes anything else for a failure. A second Ctrl-C ends it
- * at once, with status 130.
+ * Runs a node or a client as the main program. SIGTERM and Ctrl-C interrupt the program, so that a node
+ * drains. A clean shutdown exits with status 0, because supervisors treat any other status as a failure. A
+ * second Ctrl-C exits immediately with status 130.
  *
- * A promise that is rejected while nobody waits for it, as when a handler forgets an `await`, is logged
- * as an error and fails the request that made it. The node goes on: one request must not end what serves
- * all others.
+ * An unhandled promise rejection, such as from a missing `await` in a handler, is logged as an error. From
+ * Node.js 24 on, it also fails the request that caused it. The node keeps serving all other requests.
  *
  * @category running
  * @since 0.1.0
@@ -105,7 +105,7 @@ export const runMain = <A, E>(program: Effect.Effect<A, E>): void => {
     throw new TypeError(
       "runMain takes an effect. Give it a program that needs the node: Effect.provide(program, Node)"
     )
-  NodeRuntime.runMain(Ending.guard(Effect.andThen(Rejections.handled, program)), {
+  NodeRuntime.runMain(Shutdown.guard(Effect.andThen(Rejections.installListener, program)), {
     teardown: (exit, onExit) =>
       Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
         ? onExit(0)

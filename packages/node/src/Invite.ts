@@ -70,12 +70,12 @@ export const make = Effect.fnUntraced(function* (
 /** An Ed25519 signature has 86 characters, so the end is found even if words follow. */
 const pattern = new RegExp(`(${prefix}\\.([\\w-]+)\\.([\\w-]+))\\.([\\w-]{86})`)
 
-/** The invite in `text`, as one line. A mail may have wrapped and quoted it, with words around it. */
+/** Extracts the invite from `text`, even if an email has wrapped it, quoted it or put words around it. */
 export const lineIn = (text: string): string | undefined =>
   pattern.exec(text.replaceAll(/[\s>]/g, ""))?.[0]
 
 /**
- * What the line says, if the key of the certificate in it has signed it.
+ * Parses an invite. Returns `undefined` if it is malformed, or not signed by the certificate it contains.
  *
  * @category getters
  * @since 0.1.0

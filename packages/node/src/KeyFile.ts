@@ -1,13 +1,13 @@
 /**
  * Reads and makes the key files of a cloud.
  *
- * - The cloud key makes a process a node: one or two lines, each 32 random bytes in base64, as
- *   `openssl rand -base64 32` prints them. The first line signs, both are accepted: so a new key takes
- *   the place of an old one while the cloud runs.
- * - A client key makes a process a client with a name: its private key, its certificate, and the
- *   certificates of the cloud, as PEM.
+ * - The cloud key authenticates a node. It has one or two lines, each 32 random bytes in base64, as printed
+ *   by `openssl rand -base64 32`. The first line signs and both are trusted, which allows key rotation while
+ *   the cloud runs.
+ * - A client key authenticates a named client. It contains the client's private key, its certificate, and the
+ *   cloud's CA certificates, as PEM.
  *
- * **Gotchas**: no error says what a key file contains, nor a text that might be a key.
+ * **Gotchas**: errors must never quote a key file, or any string that might be a key.
  */
 import { isClientName } from "@distri/core/transport/Proof"
 import type * as Arr from "effect/Array"
@@ -20,7 +20,8 @@ import * as path from "node:path"
 import * as Certificate from "./internal/certificate.ts"
 
 /**
- * There is no key where one was named. `source` says where that was, `issue` what is wrong with it.
+ * A key is missing or invalid. `source` names the variable, option or file, and `issue` describes the
+ * problem.
  *
  * @category errors
  * @since 0.1.0
@@ -35,7 +36,7 @@ export class KeyFileDamaged extends Schema.TaggedError<KeyFileDamaged>()("KeyFil
 }
 
 /**
- * No client can have this name.
+ * The client name is invalid or reserved.
  *
  * @category errors
  * @since 0.1.0
@@ -47,7 +48,7 @@ export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
   override get message() {
     return this.name === "cloud"
       ? "a client cannot be called cloud: that is the holder of the cloud key"
-      : `"${this.name}" cannot be the name of a client; take 1 to 32 lower-case letters, digits, - and _, such as web`
+      : `"${this.name}" cannot be the name of a client; use 1 to 32 lower-case letters, digits, - and _, such as web`
   }
 }
 
@@ -69,7 +70,7 @@ export interface ClientKey {
   readonly _tag: "Client"
   readonly name: string
   readonly privateKey: crypto.KeyObject
-  /** As PEM, like `authorities`: one for each line of the cloud key. */
+  /** PEM. So are `authorities`, the CA certificates: one for each line of the cloud key. */
   readonly certificate: string
   readonly authorities: Arr.NonEmptyReadonlyArray<string>
 }
@@ -81,8 +82,8 @@ export interface ClientKey {
 export type Key = CloudKey | ClientKey
 
 /**
- * Reads a key: `given` is the path of a file, or the text itself where there are no files. `source` says
- * in errors where `given` comes from, such as `DISTRI_KEY`. Warns of a file that other users can read.
+ * Reads a key. `given` is the path of a key file, or its contents. `source` names the origin of `given` in
+ * errors, such as `DISTRI_KEY`. Logs a warning if the file is world-readable.
  *
  * @category constructors
  * @since 0.1.0
@@ -96,20 +97,20 @@ export const read = Effect.fnUntraced(function* (
   if (text === "") return yield* damaged("it is empty")
   const direct = parse(text)
   if (Result.isSuccess(direct)) return direct.success
-  // No path has several lines.
+  // A multi-line string is not a path.
   if (text.includes("\n")) return yield* damaged(direct.failure)
 
   const file = path.resolve(text)
   const { bytes, mode } = yield* Effect.tryPromise({
     try: async () => ({ bytes: await fs.readFile(text), mode: (await fs.stat(text)).mode }),
-    catch: (cause) => damaged(unread((cause as NodeJS.ErrnoException).code))
+    catch: (cause) => damaged(describeReadError((cause as NodeJS.ErrnoException).code))
   })
-  // Windows has no such rights.
+  // Windows has no POSIX permission bits.
   if ((mode & 0o004) !== 0 && process.platform !== "win32")
     yield* Effect.logWarning(
       `every user of this machine can read the key file ${file}; change that with chmod 600`
     )
-  // What PowerShell writes into a file is UTF-16.
+  // PowerShell writes files as UTF-16.
   const decoder = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8")
   return yield* Effect.mapError(
     Effect.fromResult(parse(decoder.decode(bytes))),
@@ -117,8 +118,8 @@ export const read = Effect.fnUntraced(function* (
   )
 })
 
-/** The text may be a secret with one wrong letter, so it is not repeated. */
-const unread = (code: string | undefined): string => {
+/** Omits the path, because it may really be a mistyped key. */
+const describeReadError = (code: string | undefined): string => {
   switch (code) {
     case "EACCES":
     case "EPERM":
@@ -131,7 +132,7 @@ const unread = (code: string | undefined): string => {
 }
 
 /**
- * Makes the text of a client key, signed by the first line of the cloud key.
+ * Returns the contents of a new client key file, signed by the first line of the cloud key.
  *
  * @category constructors
  * @since 0.1.0
@@ -155,13 +156,13 @@ export const certify = (name: string, subject: crypto.KeyObject, { signers }: Cl
   return [own, ...signers.map(authority)].join("")
 }
 
-/** The certificate of the cloud for one line of its key. */
+/** Returns the cloud's CA certificate for one line of the cloud key. */
 export const authority = (signer: crypto.KeyObject): string =>
   Certificate.make({ subject: signer, signer, uri: "distri:cloud", isAuthority: true })
 
 const clientUri = "distri:client/"
 
-/** Whose certificate it is, if it is a client's. */
+/** Returns the client name in a certificate, or `undefined` if it is not a client certificate. */
 export const clientNameIn = ({
   subjectAltName = ""
 }: crypto.X509Certificate): string | undefined => {
@@ -170,7 +171,7 @@ export const clientNameIn = ({
   return subjectAltName.startsWith(start) && isClientName(name) ? name : undefined
 }
 
-/** Fails with what is wrong. */
+/** Fails with a description of the problem. */
 const parse = (text: string): Result.Result<Key, string> =>
   text.includes("-----BEGIN") ? parseClient(text) : parseCloud(text)
 
@@ -185,13 +186,13 @@ const parseCloud = (text: string): Result.Result<CloudKey, string> => {
     : Result.succeed({ _tag: "Cloud", signers: [first, ...others] })
 }
 
-/** 32 bytes, of which no letter is lost: Node.js reads any text as base64. */
+/** Checks for exactly 32 bytes by a round trip, because Node.js silently skips invalid base64 characters. */
 const isSecret = (line: string) => {
   const bytes = Buffer.from(line, "base64")
   return bytes.length === 32 && bytes.toString("base64").startsWith(line)
 }
 
-/** The same on every machine that has the secret. */
+/** Derives the signing key deterministically, so all machines with the secret get the same key. */
 const signerOf = (line: string): crypto.KeyObject => {
   const secret = Buffer.from(line, "base64")
   return Certificate.privateKey(
@@ -200,7 +201,7 @@ const signerOf = (line: string): crypto.KeyObject => {
 }
 
 const parseClient = (text: string): Result.Result<ClientKey, string> => {
-  // A variable may have lost the ends of its lines, or have them as \n.
+  // In an environment variable, line breaks may be missing or escaped as \n.
   const parts = Array.from(
     text.matchAll(/-----BEGIN ([A-Z ]+)-----([^-]*)-----END \1-----/g),
     ([, label = "", body = ""]) =>
@@ -219,6 +220,6 @@ const parseClient = (text: string): Result.Result<ClientKey, string> => {
       if (name === undefined || !isSigned || !own.checkPrivateKey(privateKey)) throw new Error()
       return { _tag: "Client" as const, name, privateKey, certificate, authorities }
     }),
-    () => "it begins like a client key, and is none or only a part"
+    () => "it begins like a client key, but is invalid or truncated"
   )
 }

@@ -1,5 +1,6 @@
 /**
- * A socket of Node.js as a `ByteSocket`: its events are plain calls all the way.
+ * Adapts a Node.js socket to `ByteSocket`. For speed, events are delivered by plain callbacks, without
+ * fibers.
  */
 import type { ByteSocket, Events } from "@distri/core/transport/ByteSocket"
 import { local, type Proof } from "@distri/core/transport/Proof"
@@ -9,43 +10,46 @@ import type * as net from "node:net"
 import * as BulkMemory from "./internal/bulkMemory.ts"
 
 const slabBytes = 128 * 1024
-/** A read has at least this much room: bulk comes in fewer reads. */
-const roomBytes = 64 * 1024
-/** After such a read, a full record of TLS, a copy of the next one would cost more than memory of its own. */
+/** The minimum free space offered to a read, so that large transfers need fewer reads. */
+const readMinBytes = 64 * 1024
+/**
+ * One full TLS record. A read of this size indicates a bulk transfer, for which a dedicated buffer is cheaper
+ * than copying.
+ */
 const bulkBytes = 16 * 1024
 
-/** Of a socket that brings bulk: a part of a large body in one read. */
-const ownBytes = 256 * 1024
+/** The size of a dedicated buffer: enough to receive one chunk of a large body in one read. */
+const dedicatedBytes = 256 * 1024
 
-/** All sockets that bring little read into this, one after the other. */
-const room = Buffer.allocUnsafeSlow(roomBytes)
-/** What they brought, side by side. */
+/** The read buffer shared by all sockets that are not in a bulk transfer. */
+const sharedBuffer = Buffer.allocUnsafeSlow(readMinBytes)
+/** Small reads are copied into this slab back to back, to avoid one allocation per read. */
 let slab = Buffer.alloc(0)
 let filled = 0
 
-/** Copies the first `bytes` of `room`, which the next read overwrites. */
-const copied = (bytes: number): Uint8Array => {
+/** Copies the first `bytes` of `sharedBuffer`, which the next read overwrites. */
+const copyToSlab = (bytes: number): Uint8Array => {
   if (slab.length - filled < bytes) {
     slab = Buffer.allocUnsafeSlow(slabBytes)
     filled = 0
   }
   const start = filled
   filled += bytes
-  room.copy(slab, start, 0, bytes)
+  sharedBuffer.copy(slab, start, 0, bytes)
   return slab.subarray(start, filled)
 }
 
 /**
- * Where the reads of one socket go. Without it Node.js allocates 64 KiB for each of them, which costs more than
- * all else that happens to a small frame. A socket that brings bulk has memory of its own while it does.
+ * Supplies the read buffers of one socket. By default Node.js allocates 64 KiB per read, which costs more
+ * than all other processing of a small frame. During a bulk transfer the socket gets a dedicated buffer.
  *
- * Only a socket that this process opens can have it: Node.js has no such option for a server.
+ * Works for outgoing connections only: Node.js servers have no `onread` option.
  *
  * @category models
  * @since 0.1.0
  */
 export class ReadBuffer {
-  private own: Buffer | undefined
+  private dedicated: Buffer | undefined
   private filled = 0
   private isBulk = false
   onBytes: Events["onBytes"] = () => {}
@@ -53,17 +57,21 @@ export class ReadBuffer {
   /** To be passed to `net.connect`. */
   readonly onread: net.OnReadOpts = {
     buffer: () => {
-      if (this.own === undefined ? this.isBulk : this.own.length - this.filled < roomBytes) {
-        this.own = this.isBulk ? Buffer.allocUnsafeSlow(ownBytes) : undefined
+      if (
+        this.dedicated === undefined
+          ? this.isBulk
+          : this.dedicated.length - this.filled < readMinBytes
+      ) {
+        this.dedicated = this.isBulk ? Buffer.allocUnsafeSlow(dedicatedBytes) : undefined
         this.filled = 0
       }
-      return this.own?.subarray(this.filled) ?? room
+      return this.dedicated?.subarray(this.filled) ?? sharedBuffer
     },
     callback: (bytes) => {
       this.isBulk = bytes >= bulkBytes
       const start = this.filled
-      if (this.own !== undefined) this.filled += bytes
-      const chunk = this.own?.subarray(start, this.filled) ?? copied(bytes)
+      if (this.dedicated !== undefined) this.filled += bytes
+      const chunk = this.dedicated?.subarray(start, this.filled) ?? copyToSlab(bytes)
       if (this.onBytes(chunk) === true) {
         BulkMemory.count(bytes)
         this.filled = start
@@ -73,18 +81,19 @@ export class ReadBuffer {
   }
 }
 
-/** A smaller read holds too few requests to be worth a turn of the event loop. */
+/** A smaller read holds too few requests to justify yielding to the event loop. */
 const batchBytes = 2048
 
 /**
- * Reads a socket as a stream, and lets the answers to a large read leave before the next read is handed out.
+ * Reads a socket as a stream. After a large read, pauses for one event loop tick so that the replies are
+ * sent.
  *
- * TLS hands out all records that have arrived in one turn, but sends only the first write of that turn at once.
- * Without a break between records, the caller would idle until the node had answered all of them.
+ * Node.js delivers all received TLS records in one tick, but sends only the first write of that tick
+ * immediately. Without the pause, the client would be idle until the node had answered all records.
  */
 const makeReader = (socket: net.Socket) => {
   let isPaused = true
-  const goOn = () => {
+  const resumeUnlessPaused = () => {
     if (!isPaused) socket.resume()
   }
   return {
@@ -98,7 +107,7 @@ const makeReader = (socket: net.Socket) => {
         }
         if (length < batchBytes || socket.writableLength <= unsent) return
         socket.pause()
-        setImmediate(goOn)
+        setImmediate(resumeUnlessPaused)
       }),
     resume: () => {
       isPaused = false
@@ -112,8 +121,8 @@ const makeReader = (socket: net.Socket) => {
 }
 
 /**
- * Takes over a connected socket, which is paused or has not begun to read. `reads`: what it was opened
- * with, if anything. `proof`: what is proved of the other end.
+ * Takes ownership of a connected socket, which must be paused or not yet reading. `reads`: the `ReadBuffer`
+ * it was opened with, if any. `proof`: the authenticated identity of the remote end.
  *
  * @category constructors
  * @since 0.1.0
@@ -137,7 +146,7 @@ export const fromNet = (
         socket.on("end", onEnd)
         socket.on("error", ({ message }) => onBroken(message))
         socket.on("close", () => onBroken("it was cut"))
-        // Its last event was before this call.
+        // The socket may have closed before the listeners were attached.
         if (socket.destroyed) onBroken("it was cut")
       },
       resume: reader.resume,
@@ -152,7 +161,7 @@ export const fromNet = (
       },
       end: () => void socket.end(),
       cut: () => void socket.destroy(),
-      // After what has been read: all answers to one read leave together.
+      // `setImmediate` runs after pending reads, so all replies to one read are flushed together.
       later: (flush) => void setImmediate(flush)
     }),
     () => Effect.sync(() => socket.destroySoon())

@@ -1,14 +1,13 @@
 /**
  * Measures how busy this Node.js process is, for placement and admission.
  *
- * The delay of the event loop is the 99th percentile of about the last five seconds. A histogram has
- * no memory of time, so two of them take turns: every half span the older one starts anew, and a
- * sample reads the one that has collected longer. They wake the process 100 times a second each, so a process
- * that does next to nothing has none: then nothing is late.
+ * The event loop delay is the 99th percentile over about the last five seconds. A histogram cannot expire old
+ * values, so two of them overlap: every half window the older one is reset, and a sample reads the one with
+ * more history. Each histogram wakes the process 100 times a second, so both are disabled while the process
+ * is idle.
  *
- * **Gotchas**: Node.js records the time between two ticks of a timer, so an idle process would show
- * the timer's interval; it is taken off. A single long stall is one tick among hundreds and does not
- * show: the figure is for load that lasts.
+ * **Gotchas**: Node.js records the time between two timer ticks, so the timer's interval is subtracted. A
+ * single long stall is one tick among hundreds and does not show: the figure measures sustained load.
  */
 import { Load } from "@distri/core/rpc/Load"
 import * as Duration from "effect/Duration"
@@ -21,7 +20,7 @@ import * as perfHooks from "node:perf_hooks"
 import * as Memory from "./internal/memory.ts"
 import { cores } from "./internal/processLimits.ts"
 
-const halfSpan = Duration.millis(2500)
+const halfWindow = Duration.millis(2500)
 const intervalMs = 10
 const nanosPerMs = 1e6
 
@@ -34,10 +33,10 @@ const makeHistogram = Effect.acquireRelease(
   (histogram) => Effect.sync(() => histogram.disable())
 )
 
-/** A process that worked for less of half a span is idle. */
+/** The process counts as idle if it was active for less than this during half a window. */
 const busyMinMs = 100
 
-const textOf = (file: string) =>
+const readOrEmpty = (file: string) =>
   Result.getOrElse(
     Result.try(() => fs.readFileSync(file, "utf8")),
     () => ""
@@ -56,7 +55,7 @@ const make = Effect.gen(function* () {
     older.reset()
     ;[older, younger] = [younger, older]
     since = eventLoopUtilization()
-  }).pipe(Effect.delay(halfSpan), Effect.forever, Effect.forkScoped)
+  }).pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
 
   return Load.of({
     sample: Effect.sync(() => {
@@ -67,7 +66,7 @@ const make = Effect.gen(function* () {
         heapRatio: ratio()
       }
     }),
-    cores: cores(os.availableParallelism(), textOf),
+    cores: cores(os.availableParallelism(), readOrEmpty),
     memory
   })
 })

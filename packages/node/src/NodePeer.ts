@@ -1,5 +1,5 @@
 /**
- * Enrols and runs a peer on Node.js. Everything that the peer is and has lies in one folder.
+ * Enrols and runs a peer on Node.js. The peer's identity and data are stored in one folder.
  *
  * ```ts
  * yield* NodePeer.enrol(invite, { folder: "ana" })               // once
@@ -30,7 +30,7 @@ import * as Credentials from "./internal/credentials.ts"
 import * as PeerFile from "./internal/peerFile.ts"
 import * as TlsPeerTransport from "./internal/peerTransport.ts"
 import { Machine } from "./internal/platform.ts"
-import { everywhere } from "./internal/settings.ts"
+import { wildcardAddress } from "./internal/settings.ts"
 import * as TlsSockets from "./internal/tlsSockets.ts"
 import * as Invite from "./Invite.ts"
 import * as KeyFile from "./KeyFile.ts"
@@ -43,15 +43,15 @@ export { PeerFolderRefused } from "./internal/peerFile.ts"
  */
 export interface Home {
   readonly folder: string
-  /** Where the nodes are. Default: where the invite said. */
+  /** The node addresses. Default: those in the invite. */
   readonly seeds?: ReadonlyArray<string> | undefined
 }
 
 /**
  * Makes the keys of a peer in `folder`, and has the cloud certify them.
  *
- * The keys are stored first, so after any failure the same call may be repeated. `again`: the folder has
- * this peer already, which has missed a change of the cloud key. It keeps its identity.
+ * The keys are stored first, so the call can be retried after any failure. Set `again` to re-enrol an
+ * existing peer that missed a rotation of the cloud key. The peer keeps its identity.
  *
  * @category constructors
  * @since 0.1.0
@@ -68,7 +68,7 @@ export const enrol = Effect.fnUntraced(
     yield* disk.makeDirectory(folder)
     yield* disk.lock(folder)
     const before = yield* PeerFile.read(folder)
-    const issue = before && takenBy(before, invite, again)
+    const issue = before && enrolmentConflict(before, invite, again)
     if (issue !== undefined) return yield* new PeerFile.PeerFolderRefused({ folder, issue })
 
     const { call } = yield* anonymousClient(nodes, invite)
@@ -104,7 +104,8 @@ export const layer = <Rpcs extends Rpc.Any = never>(
     Effect.gen(function* () {
       const { Cloud, Identity, seeds } = yield* open(options)
       const listen =
-        options.listen ?? (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* everywhere(0))
+        options.listen ??
+        (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* wildcardAddress(0))
       return Peer.layer({ ...options, listen }).pipe(
         Layer.provide(Identity),
         Layer.provideMerge(Cloud)
@@ -113,7 +114,7 @@ export const layer = <Rpcs extends Rpc.Any = never>(
   ).pipe(Layer.provide(Machine))
 
 /**
- * Only the `Client` of that peer. It works while another process runs the peer.
+ * Provides only the `Client` of an enrolled peer. Works even while another process runs the peer.
  *
  * @category layers
  * @since 0.1.0
@@ -123,7 +124,7 @@ export const layerClient = (
 ): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
   Layer.unwrap(Effect.map(open(home), ({ Cloud }) => Cloud)).pipe(Layer.provide(Machine))
 
-/** Fails at once if no node answers: a client would try for 30 s, while a person waits. */
+/** Fails immediately if no node is reachable. By default a client would keep the user waiting for 30 s. */
 const anonymousClient = Effect.fnUntraced(function* (
   seeds: ReadonlyArray<Address.Address>,
   { authority }: Invite.Invite
@@ -131,7 +132,7 @@ const anonymousClient = Effect.fnUntraced(function* (
   const credentials = Credentials.trusting([authority])
   const Anonymous = Layer.provideMerge(
     Client.layer({ seeds, warm: 1 }),
-    toNodes(() => credentials)
+    layerNodeTransport(() => credentials)
   )
   const services = yield* Layer.build(Anonymous)
   const { dial } = Context.get(services, Transport)
@@ -139,8 +140,11 @@ const anonymousClient = Effect.fnUntraced(function* (
   return Context.get(services, Client)
 })
 
-/** Why the invite may not replace what the folder has. A new cloud key looks just like another cloud. */
-const takenBy = (
+/**
+ * Returns why the invite must not replace the peer in the folder, or `undefined` if it may. A rotated cloud
+ * key is indistinguishable from another cloud, so that case requires `again`.
+ */
+const enrolmentConflict = (
   { credential, name, nodes }: PeerFile.PeerFile,
   invite: Invite.Invite,
   again: boolean
@@ -183,7 +187,7 @@ const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     )
   )
   const Identity = Layer.mergeAll(
-    toNodes(() => current.tls),
+    layerNodeTransport(() => current.tls),
     Layer.succeed(PeerKeys, { ...keysOf(file), renewed }),
     Layer.effect(
       PeerTransport,
@@ -199,7 +203,7 @@ const checkFolder = (folder: unknown) =>
     ? Effect.void
     : Effect.die(new TypeError('a peer needs a folder for its keys: { folder: "ana" }'))
 
-const toNodes = (credentials: () => Credentials.Credentials) =>
+const layerNodeTransport = (credentials: () => Credentials.Credentials) =>
   Layer.effect(
     Transport,
     TlsSockets.transport(

@@ -1,15 +1,15 @@
 /**
- * The transport over TLS 1.3: each end proves that it is a node, a client, or neither.
+ * Implements `Transport` over TLS 1.3. Each end authenticates as a node or a client, or stays anonymous.
  *
  * ```
- *   dialler    takes only the certificate of a node of this cloud
- *   listener   takes any certificate or none, and says in `Connection.proof` what it proves
+ *   dialler    accepts only the certificate of a node of this cloud
+ *   listener   accepts any certificate or none, and reports the verified identity in `Connection.proof`
  * ```
  *
  * **Gotchas**
  *
- * - A connection counts from the moment when it has come, before its handshake.
- * - Nothing comes back from a listener that does not `run`, so a dial to it waits.
+ * - A connection counts towards the connection limit as soon as it is accepted, before its handshake.
+ * - A listener answers handshakes only after `run` is called. Until then a dial to it waits.
  */
 import type * as Address from "@distri/core/transport/Address"
 import { ListenFailed, Transport } from "@distri/core/transport/Transport"
@@ -21,19 +21,22 @@ import type { Key } from "./KeyFile.ts"
 
 const make = Effect.fnUntraced(function* (key: Key) {
   const credentials = Credentials.make(key)
-  const transport = yield* TlsSockets.transport(() => credentials, "node", foreignKey(key))
+  const transport = yield* TlsSockets.transport(() => credentials, "node", keyMismatchMessage(key))
   return key._tag === "Cloud"
     ? transport
-    : Transport.of({ ...transport, listen: (address) => Effect.fail(isClient(address, key.name)) })
+    : Transport.of({
+        ...transport,
+        listen: (address) => Effect.fail(clientCannotListen(address, key.name))
+      })
 })
 
-/** A client must not be told to take the cloud key. */
-const foreignKey = (key: Key) =>
+/** The advice depends on the kind of key, because a client should never be given the cloud key. */
+const keyMismatchMessage = (key: Key) =>
   key._tag === "Client"
     ? `it has another cloud key than the one that signed the key of this client; make a new one, with "distri client ${key.name}"`
     : "it has another cloud key; DISTRI_KEY has to name the same key on all machines"
 
-const isClient = (address: Address.Address, name: string) =>
+const clientCannotListen = (address: Address.Address, name: string) =>
   new ListenFailed({
     address,
     reason: "Other",
@@ -41,7 +44,8 @@ const isClient = (address: Address.Address, name: string) =>
   })
 
 /**
- * TLS with this key. Listens on any address; with the key of a client it only dials.
+ * Provides TLS with `key`. With the cloud key it can listen on any address; with a client key it can only
+ * dial.
  *
  * @category layers
  * @since 0.1.0

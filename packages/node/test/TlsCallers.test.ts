@@ -295,8 +295,8 @@ it.effect("[SE6] a dial that finds no node of the cloud says what is there", () 
 
     const web = yield* clientKey("web", ours!)
     const posing = yield* tlsServer(web, { ALPNProtocols: ["distri/1"] })
-    assert.match(yield* dialled(posing), /the key of a client, and is no node/)
-    assert.match(yield* dialled(posing, web), /the key of a client, and is no node/)
+    assert.match(yield* dialled(posing), /the key of a client, not of a node/)
+    assert.match(yield* dialled(posing, web), /the key of a client, not of a node/)
     const notHeard = yield* Effect.flip((yield* transportOf(web)).listen(anyPort))
     assert.match(notHeard.message, /key of the client web; a node needs the cloud key/)
 

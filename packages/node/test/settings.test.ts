@@ -50,7 +50,7 @@ it.effect("a node that has another address now keeps its name", () =>
     const { advertise, name } = yield* on(moved)(Settings.ofNode)
     assert.deepStrictEqual([name, advertise], ["10.9.9.9:7400", "10.0.0.2:7400"])
     const wrong = yield* Effect.flip(on({ ...moved, DISTRI_NAME: "two words" })(Settings.ofNode))
-    assert.match(wrong.message, /^DISTRI_NAME: "two words" is no name/)
+    assert.match(wrong.message, /^DISTRI_NAME: "two words" is not a valid name/)
   })
 )
 

@@ -1,10 +1,10 @@
 /// <reference lib="es2024.arraybuffer" />
 /**
- * Keeps the garbage collector out of the way of large bodies.
+ * Reduces garbage collection while large bodies are received.
  *
- * The V8 of Node.js 24 collects its whole heap after every 20 to 60 MB of new buffers, which takes longer than
- * receiving them. So spent buffers are freed at once, and a process that has received much bulk lets V8 count
- * buffers with its heap. That doubles the speed, for about 100 MB.
+ * In Node.js 24, V8 runs a full collection after every 20 to 60 MB of new buffers, which takes longer than
+ * receiving them. So consumed buffers are freed immediately, and after 128 MiB of large frames a V8 flag is
+ * set that counts buffers as part of the heap. This doubles throughput and costs about 100 MB of memory.
  */
 import * as v8 from "node:v8"
 
@@ -13,13 +13,13 @@ const flag = "external-memory-accounted-in-global-limit"
 const maySet =
   // Another V8 may not know the flag, and would print an error.
   process.versions.v8.startsWith("13.6.") &&
-  // Buffers of more than twice the limit of the heap would make V8 collect without a pause.
+  // With the flag, V8 collects continuously once buffers exceed twice the heap limit.
   v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
   !process.execArgv.some((given) => given.includes(flag))
 
 let bytesUntilSet = maySet ? 128 * 1024 * 1024 : Infinity
 
-/** So many bytes of a large frame have arrived. */
+/** Counts received bytes of large frames, and sets the V8 flag at the threshold. */
 export const count = (bytes: number): void => {
   bytesUntilSet -= bytes
   if (bytesUntilSet > 0) return
@@ -27,7 +27,7 @@ export const count = (bytes: number): void => {
   v8.setFlagsFromString(`--${flag}`)
 }
 
-/** Frees the memory of a spent chunk, unless it is part of a larger buffer. */
+/** Frees the memory of a consumed chunk, unless it is part of a larger buffer. */
 export const free = ({ buffer, length }: Uint8Array): void => {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0)
 }

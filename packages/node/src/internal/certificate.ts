@@ -1,8 +1,8 @@
 /**
- * Writes certificates of Ed25519 keys, with `node:crypto` alone.
+ * Encodes X.509 certificates for Ed25519 keys, using only `node:crypto`.
  *
- * Nothing in them is random and none expires: there is nothing to renew, and no clock to be wrong. All
- * authorities have one name, so only the key identifiers tell them apart.
+ * The certificates are deterministic and never expire, so they need neither renewal nor a correct clock. All
+ * certificate authorities share one name and differ only in their key identifiers.
  */
 import * as crypto from "node:crypto"
 
@@ -10,13 +10,13 @@ import * as crypto from "node:crypto"
  * @category models
  */
 export interface Content {
-  /** Whose certificate it is. The public half is enough. */
+  /** The key to certify. The public key is enough. */
   readonly subject: crypto.KeyObject
-  /** The private key that signs it. */
+  /** The issuer's private key. */
   readonly signer: crypto.KeyObject
-  /** What it says of its subject: `distri:node`. */
+  /** The subject alternative name, such as `distri:node`. */
   readonly uri: string
-  /** Its subject may sign others. */
+  /** Whether the subject is a certificate authority. */
   readonly isAuthority: boolean
 }
 
@@ -24,21 +24,21 @@ export interface Content {
 export const make = ({ isAuthority, signer, subject, uri }: Content): string => {
   const [subjectBytes, signerBytes] = [publicBytes(subject), publicBytes(signer)]
   const serial = sha256(subjectBytes, signerBytes).subarray(0, 16)
-  // Positive, and never shortened.
+  // Makes the DER integer positive and free of leading zeros.
   serial[0] = (serial[0]! & 0x3f) | 0x40
   const body = sequence(
     tlv(0xa0, tlv(0x02, Buffer.of(2))),
     tlv(0x02, serial),
     ed25519,
     name("distri"),
-    always,
+    validity,
     name(isAuthority ? "distri" : "distri key"),
     subjectBytes,
     tlv(
       0xa3,
       sequence(
         // Basic constraints, key usage, the identifiers of both keys, and the alternative name.
-        extension("551d13", isAuthority ? sequence(yes) : sequence(), "critical"),
+        extension("551d13", isAuthority ? sequence(derTrue) : sequence(), "critical"),
         extension("551d0f", tlv(0x03, Buffer.from(isAuthority ? [2, 4] : [7, 0x80])), "critical"),
         extension("551d0e", octets(keyId(subjectBytes))),
         extension("551d23", sequence(tlv(0x80, keyId(signerBytes)))),
@@ -50,19 +50,19 @@ export const make = ({ isAuthority, signer, subject, uri }: Content): string => 
   return pem("CERTIFICATE", sequence(body, ed25519, signature))
 }
 
-/** Bytes as text, in the form that all tools read. */
+/** Encodes bytes as PEM. */
 export const pem = (label: string, bytes: Uint8Array): string =>
   `-----BEGIN ${label}-----\n${Buffer.from(bytes)
     .toString("base64")
     .replaceAll(/.{64}(?=.)/g, "$&\n")}\n-----END ${label}-----\n`
 
-/** The Ed25519 key of 32 random bytes. */
+/** Creates an Ed25519 private key from a 32-byte seed. */
 export const privateKey = (seed: Uint8Array): crypto.KeyObject => {
   const key = sequence(tlv(0x02, Buffer.of(0)), ed25519, octets(octets(seed)))
   return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
 }
 
-/** A public Ed25519 key of its 32 bytes. */
+/** Creates an Ed25519 public key from its 32 raw bytes. */
 export const publicKey = (bytes: Uint8Array): crypto.KeyObject =>
   crypto.createPublicKey({
     key: sequence(ed25519, tlv(0x03, Buffer.of(0), bytes)),
@@ -82,7 +82,7 @@ export const sha256 = (...parts: ReadonlyArray<Uint8Array>): Buffer =>
 
 const keyId = (bytes: Uint8Array) => sha256(bytes).subarray(0, 20)
 
-/** A value of ASN.1: what it is, how long, and its parts. */
+/** Encodes an ASN.1 DER value: tag, length, contents. */
 const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
   const body = Buffer.concat(parts)
   const { length } = body
@@ -93,14 +93,14 @@ const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
 const sequence = (...parts: ReadonlyArray<Uint8Array>) => tlv(0x30, ...parts)
 const octets = (bytes: Uint8Array) => tlv(0x04, bytes)
 const oid = (hex: string) => tlv(0x06, Buffer.from(hex, "hex"))
-const yes = tlv(0x01, Buffer.of(0xff))
+const derTrue = tlv(0x01, Buffer.of(0xff))
 const ed25519 = sequence(oid("2b6570"))
 const name = (text: string) =>
   sequence(tlv(0x31, sequence(oid("550403"), tlv(0x0c, Buffer.from(text)))))
-const extension = (id: string, value: Uint8Array, weight?: "critical") =>
-  sequence(oid(id), ...(weight === undefined ? [] : [yes]), octets(value))
-/** A machine without a battery begins in 1970. */
-const always = sequence(
+const extension = (id: string, value: Uint8Array, criticality?: "critical") =>
+  sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octets(value))
+/** Starts in 1970, because a machine without a clock battery boots with that date. */
+const validity = sequence(
   tlv(0x17, Buffer.from("700101000000Z")),
   tlv(0x18, Buffer.from("99991231235959Z"))
 )

@@ -1,4 +1,4 @@
-/** What a node does for peers with the cloud key: reads invites, makes certificates, seals data keys. */
+/** Implements `CloudKeys`, which a node uses to verify invites, certify peers and encrypt their data keys. */
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import * as Arr from "effect/Array"
 import * as Layer from "effect/Layer"

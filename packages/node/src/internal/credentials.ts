@@ -1,5 +1,5 @@
 /**
- * What a process shows of itself in a TLS handshake, and what it makes of the certificate of the other end.
+ * Builds the TLS credentials of this process, and derives the remote identity from a certificate.
  *
  * A node makes a key and a certificate when it starts, and keeps them in memory only.
  */
@@ -26,7 +26,7 @@ export const make = (key: KeyFile.Key): Credentials => {
   })
 }
 
-/** Without `own` a process knows the cloud, and proves nothing of itself. */
+/** Trusts the cloud's `authorities`. Without `own`, this process connects anonymously. */
 export const trusting = (
   authorities: ReadonlyArray<string>,
   own: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
@@ -36,7 +36,7 @@ export const trusting = (
     ...own,
     ca: [...authorities],
     minVersion: "TLSv1.3",
-    // A resumed session shows no certificate.
+    // Disables session tickets, because a resumed session presents no certificate.
     secureOptions: crypto.constants.SSL_OP_NO_TICKET
   })
 })
@@ -45,18 +45,18 @@ const ofNode = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")
   const [signer, ...others] = signers
   const own = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
-  // A client key that was made before the cloud key changed contains only the second line.
-  const across = others.map((other) =>
+  // Cross-signs the new CA: a client key issued before a key rotation trusts only the second line.
+  const crossSigned = others.map((other) =>
     Certificate.make({ subject: signer, signer: other, uri: "distri:cloud", isAuthority: true })
   )
   return {
     privateKey,
-    certificate: [Certificate.make(own), ...across].join(""),
+    certificate: [Certificate.make(own), ...crossSigned].join(""),
     authorities: signers.map(KeyFile.authority)
   }
 }
 
-/** What the certificate of the other end proves. The handshake has shown that its key is there. */
+/** Returns the identity in the remote certificate. The handshake has already proved possession of its key. */
 export const proofOf = (
   { authorities }: Credentials,
   certificate: crypto.X509Certificate | undefined

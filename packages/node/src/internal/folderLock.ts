@@ -1,12 +1,13 @@
 /**
- * Keeps a second process out of a folder (WA10, LI1), by two locks of the operating system. Both end with
- * the process, hold across containers that share the folder, and need no rights outside it.
+ * Prevents two processes from using one folder (WA10, LI1), with two operating system locks. Both are
+ * released when the process exits, work across containers that share the folder, and need no permissions
+ * outside it.
  *
  * 1. `fcntl` on the empty file `lock`, through SQLite. Every release takes this one. The system drops it when
- *    the process closes any descriptor of that file, as a copy of the folder does, so it is renewed.
+ *    the process closes any descriptor of that file, for example to copy the folder, so it is renewed.
  * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until the renewal.
  *    Node.js has no call for it: the program `flock` sets it on a descriptor that it inherits, and ends.
- *    Where that program is missing, the first lock stands alone.
+ *    Where that program is missing, only the first lock is taken.
  */
 import { DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
@@ -16,7 +17,7 @@ import * as fs from "node:fs"
 const renewEvery = "1 second"
 
 export const lockFile = Effect.fnUntraced(function* (directory: string) {
-  // Loaded when it is needed: older releases of Node.js warn that it is new.
+  // Loaded lazily, because older Node.js releases warn that the module is experimental.
   const sqlite = process.getBuiltinModule("node:sqlite")
   if (sqlite === undefined)
     return yield* Effect.die(
@@ -29,29 +30,30 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
     (opened) => Effect.sync(() => opened.close())
   )
   const execute = (sql: string) => attempt(() => database.exec(sql))
-  // SQLite shares a file that it may only read, and says so at the first write. This one stays in memory.
+  // On a read-only file SQLite takes just a shared lock, and fails only at the first write. This write
+  // detects that case, and is never committed.
   yield* execute("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
-  // A query that stays open holds a shared lock, so the file is not free between two transactions.
+  // An open query holds a shared lock, which keeps the file locked between two transactions.
   const query = yield* Effect.acquireRelease(
     attempt(() => database.prepare("SELECT count(*) FROM sqlite_schema").iterate()),
     (rows) => Effect.sync(() => rows.return?.())
   )
   yield* attempt(() => query.next())
-  // A step fails while another process tries the lock.
+  // Errors are ignored: a statement can fail while another process tries to take the lock.
   const renew = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
     Effect.ignore(execute(sql))
   )
   yield* renew.pipe(Effect.delay(renewEvery), Effect.forever, Effect.forkScoped)
 })
 
-/** Holds until `descriptor`, which is of the folder, is closed. */
+/** Locks the folder until `descriptor`, an open descriptor of that folder, is closed. */
 export const lockDescriptor = (directory: string, descriptor: number) =>
   Effect.try(() =>
     childProcess.spawnSync("flock", ["-n", "3"], {
       stdio: ["ignore", "ignore", "pipe", descriptor]
     })
   ).pipe(
-    // It explains every failure but this one.
+    // `flock` prints a message for every failure except a lock conflict.
     Effect.match({
       onSuccess: ({ status, stderr }) => status === 1 && stderr.length === 0,
       onFailure: () => false
@@ -63,7 +65,7 @@ export const lockDescriptor = (directory: string, descriptor: number) =>
     )
   )
 
-/** What SQLite says of a file that it may not write, or that another process has. */
+/** SQLITE_BUSY, SQLITE_READONLY and SQLITE_CANTOPEN. */
 const reasons: Record<number, DiskFailed["reason"]> = { 5: "InUse", 8: "Denied", 14: "Denied" }
 
 const failure = (directory: string, cause: unknown) => {

@@ -1,12 +1,13 @@
+/** Restricts DNS lookups to loopback addresses, so that unauthenticated TCP stays on this machine. */
 import type * as dns from "node:dns"
 import type * as net from "node:net"
 
-/** A host name that leads only to other machines. */
-export class Elsewhere extends Error {}
+/** The host name resolves to no loopback address. */
+export class NotLoopback extends Error {}
 
 export const isLoopback = (ip: string): boolean => ip.startsWith("127.") || ip === "::1"
 
-/** As `lookup`, but finds only addresses that no other machine has. */
+/** Wraps `lookup` so that it returns only loopback addresses. */
 export const loopbackOnly =
   (lookup: typeof dns.lookup): net.LookupFunction =>
   (host, options, done) =>
@@ -14,7 +15,7 @@ export const loopbackOnly =
       if (error !== null) return done(error, [])
       const here = found.filter(({ address }) => isLoopback(address))
       const [first] = here
-      if (first === undefined) return done(new Elsewhere(host), [])
+      if (first === undefined) return done(new NotLoopback(host), [])
       if (options.all === true) return done(null, here)
       done(null, first.address, first.family)
     })

@@ -1,4 +1,7 @@
-/** What a program finds out about the machine that it runs on. A test brings another one. */
+/**
+ * The environment variables, DNS resolver and addresses of this machine, as references that tests can
+ * replace.
+ */
 import * as Context from "effect/Context"
 import * as dns from "node:dns"
 import * as os from "node:os"
@@ -9,14 +12,14 @@ export const Environment = Context.Reference<Readonly<Record<string, string | un
   { defaultValue: () => process.env }
 )
 
-/** Finds the addresses of a host name, as for all programs. */
+/** The operating system's host name resolver. */
 export const Lookup = Context.Reference<typeof dns.lookup>("@distri/node/internal/machine/Lookup", {
   defaultValue: () => dns.lookup
 })
 
 interface Self {
   readonly hostname: string
-  /** Of all its interfaces. */
+  /** The IP addresses of all network interfaces. */
   readonly addresses: ReadonlyArray<string>
 }
 

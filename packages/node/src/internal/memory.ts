@@ -1,4 +1,4 @@
-/** Measures the heap of this process against V8's limit, and all its memory against its container's. */
+/** Measures heap usage against V8's limit, and total memory usage against the container's limit. */
 import type { Memory } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -13,11 +13,11 @@ import * as v8 from "node:v8"
 import * as vm from "node:vm"
 import { oldHeapBytes } from "./processLimits.ts"
 
-/** Both are below the 0.85 at which a node sheds requests, so writes that add are refused first. */
+/** Both ratios are below 0.85, where a node sheds load, so writes that grow the database are rejected first. */
 const heapSafe = 0.7
 const containerSafe = 0.8
 
-/** Between two collections that are asked for: a second for each 50 MB, so they take little of the time. */
+/** Forced collections are one second apart per 50 MB of heap limit, which bounds their share of CPU time. */
 const bytesPerPauseMs = 50_000
 
 export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = heapAndBuffers) {
@@ -39,25 +39,25 @@ export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = 
     collect: () => {
       if (performance.now() - collectedMs < oldBytes / bytesPerPauseMs) return
       collectedMs = performance.now()
-      // The one way to start a collection that marks in steps, and so does not stop the node.
+      // This is the only way to trigger an incremental collection, which does not block the event loop.
       void vm.measureMemory({ execution: "eager" })
     }
   }
   const programBytes = residentBytes() - allocatedBytes()
   const ratio = () => {
-    // Freed buffers stay resident, and new requests use them again: by that figure shedding might never end.
+    // RSS is not used here: freed buffers stay resident for reuse, so load shedding might never end.
     const used = Math.max(
       usedOldBytes() / oldBytes,
       (programBytes + allocatedBytes()) / containerBytes
     )
-    // It may be garbage, which a node that sheds its requests would not collect.
+    // The memory may be garbage, and a node that sheds load allocates too little to trigger a collection.
     if (used > containerSafe) memory.collect()
     return used
   }
   return { memory, ratio }
 })
 
-/** Reads a file, which fails while the process has no descriptor left. */
+/** Returns 0 on failure: `rss` reads a file, which fails when the process is out of descriptors. */
 const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
 
 const heapAndBuffers = () => {

@@ -1,5 +1,5 @@
 /**
- * What TCP and TLS share: the dialler and the listener around their sockets, and the words for their errors.
+ * Dialling, listening and socket error messages, shared by the TCP and TLS transports.
  */
 import * as Acceptor from "@distri/core/transport/Acceptor"
 import * as Address from "@distri/core/transport/Address"
@@ -21,7 +21,7 @@ import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
 
-/** Takes over a socket that has come. */
+/** Takes ownership of an incoming socket. */
 export type Accept = (socket: net.Socket) => Effect.Effect<ByteSocket, unknown, Scope.Scope>
 
 /** Dials with the sockets that `open` opens, within the dial timeout. */
@@ -44,7 +44,7 @@ export const dial =
       { remote: address, limits }
     )
 
-/** Listens on `wanted`; `host` is where that leads, if it was looked up. */
+/** Listens on `wanted`. Pass `host` if the host name has already been resolved. */
 export const listen = Effect.fnUntraced(function* (
   limits: TransportLimits,
   accept: Accept,
@@ -67,17 +67,17 @@ export const listen = Effect.fnUntraced(function* (
   return { address: boundAddress(wanted, server.address), run }
 })
 
-// The server provides the socket to each handler, which its type does not say.
+// The server provides the socket to each handler, but its type does not declare that.
 const accepted = NodeSocket.NetSocket as unknown as Effect.Effect<net.Socket>
 
 const remoteName = ({ remoteAddress, remotePort }: net.Socket) =>
-  remoteAddress === undefined ? "a client that is gone" : `${remoteAddress}:${remotePort}`
+  remoteAddress === undefined ? "a disconnected client" : `${remoteAddress}:${remotePort}`
 
-// The name that was asked for stays: a client of `localhost` need not know which family it got.
+// Keeps the requested host name, so that a client of `localhost` need not know which IP family was bound.
 const boundAddress = (wanted: Address.Address, bound: NetAddress.SocketAddress) =>
   bound._tag === "UnixPathAddress" ? wanted : Address.withPort(wanted, bound.port)
 
-/** Waits until a socket is connected: `event` says so. */
+/** Waits until the socket emits `event`, or fails with `DialFailed`. */
 export const connected = (
   socket: net.Socket,
   event: "connect" | "secureConnect",
@@ -88,7 +88,7 @@ export const connected = (
     let isReached = false
     socket.once("connect", () => (isReached = true))
     socket.once(event, () => resume(Effect.void))
-    // Stays: an error without a listener would end the process.
+    // Never removed: an error event without a listener would crash the process.
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
       const isMismatch = isReached && !isBroken(error)
@@ -113,7 +113,7 @@ export const dialReason = (error: Error): string => {
       return "no machine of this name is known"
     case "EHOSTUNREACH":
     case "ENETUNREACH":
-      return "there is no way to this machine"
+      return "there is no route to this machine"
     case "ETIMEDOUT":
       return "the machine did not answer"
     default:
@@ -142,7 +142,7 @@ export const listenFailed = (address: Address.Address, cause: unknown): ListenFa
       return new ListenFailed({
         address,
         reason: "Other",
-        detail: `port ${port} needs special rights; choose a port from 1024 up`
+        detail: `port ${port} needs elevated privileges; choose a port from 1024 up`
       })
     default:
       return new ListenFailed({ address, reason: "Other", detail: messageOf(cause) })

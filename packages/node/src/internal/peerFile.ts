@@ -35,7 +35,7 @@ const PeerFile = Schema.fromJsonString(
     nodes: Schema.Array(Address),
     signing: Secret,
     exchange: Secret,
-    /** Its certificate and those of the cloud. Absent until a node has answered the enrolment. */
+    /** The peer's certificate and the cloud's CA certificates. Absent until enrolment succeeds. */
     credential: Schema.optionalKey(Schema.String)
   })
 )
@@ -49,7 +49,7 @@ export const damaged = (folder: string) =>
       "has a peer.json that is damaged or of a later release; restore it, or enrol in another folder"
   })
 
-/** Undefined: there is no such file. */
+/** Returns `undefined` if the file does not exist. */
 export const read = Effect.fnUntraced(function* (folder: string) {
   const text = yield* attempt(folder, "read", () =>
     fs
@@ -60,7 +60,7 @@ export const read = Effect.fnUntraced(function* (folder: string) {
   return yield* Effect.mapError(Schema.decodeEffect(PeerFile)(text.trim()), () => damaged(folder))
 })
 
-/** After a crash the file is the old one or the new one. Only its user can read it. */
+/** Replaces the file atomically. Only the file's owner can read it. */
 export const write = Effect.fnUntraced(function* (folder: string, content: PeerFile) {
   const file = `${folder}/peer.json`
   yield* attempt(folder, "written", async () => {

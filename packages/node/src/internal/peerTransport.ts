@@ -37,7 +37,7 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
   })
 })
 
-/** Asks the machine each time: a laptop changes networks. IPv4 first. */
+/** Lists the addresses at which `listener` is reachable, IPv4 first. Not cached: a laptop changes networks. */
 const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
   const { host, port } = Address.parts(listener)
   if (host !== "0.0.0.0" && host !== "::") return [listener]
@@ -53,7 +53,7 @@ const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> 
   return hosts.map((own) => `${own}:${port}`).filter(Address.is)
 }
 
-/** The frames of a connection as a stream of bytes, with backpressure both ways. Both end with the scope. */
+/** Exposes a connection as a byte stream, with backpressure in both directions. The scope closes both. */
 export const streamOf = Effect.fnUntraced(function* (carrier: Connection) {
   const fork = yield* FiberSet.makeRuntime()
   const wanted = Latch.makeUnsafe(false)
@@ -65,7 +65,7 @@ export const streamOf = Effect.fnUntraced(function* (carrier: Connection) {
       fork(Effect.match(sent, { onSuccess: () => done(), onFailure: done }))
     }
   })
-  // TLS has ended in good order by then, or never will.
+  // Aborting is safe: when the stream closes, TLS has either shut down cleanly or never will.
   const cut = carrier.cut ?? carrier.close
   stream.once("close", () => fork(cut))
   yield* Effect.addFinalizer(() =>

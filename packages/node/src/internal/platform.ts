@@ -1,4 +1,4 @@
-/** What nodes, clients and peers on Node.js need beside their network. */
+/** Provides all Node.js platform services except the transport: disk, load, uptime and cryptography. */
 import type { Load } from "@distri/core/rpc/Load"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { Cryptography } from "@distri/core/peer/PeerPlatform"

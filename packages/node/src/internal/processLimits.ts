@@ -1,10 +1,10 @@
-/** What the flags of Node.js and the container allow this process, where Node.js does not say it. */
+/** Derives heap and CPU limits from Node.js flags and cgroups, where Node.js does not report them correctly. */
 import * as path from "node:path"
 
 const mebibyte = 1024 * 1024
 
 /**
- * The limit of V8's old generation, at which the process ends. V8 tells only `totalBytes`, which includes
+ * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which includes
  * the young generation: by default less than a tenth, but 192 of 320 MiB with `--max-old-space-size=128`.
  */
 export const oldHeapBytes = (totalBytes: number, flags: string, machineBytes: number): number => {
@@ -20,8 +20,9 @@ export const oldHeapBytes = (totalBytes: number, flags: string, machineBytes: nu
 }
 
 /**
- * Whole processors, at least one, by the lowest quota of this process's cgroup and those above it. Below one
- * processor Node.js 22 reports all of the machine. `read` gives "" for a file that is not there.
+ * Returns the number of usable cores: the lowest CPU quota of this process's cgroup and its ancestors,
+ * rounded up. With a quota below one core, Node.js 22 reports all cores of the machine. `read` must return ""
+ * for a missing file.
  */
 export const cores = (reported: number, read: (file: string) => string): number => {
   let lowest = reported

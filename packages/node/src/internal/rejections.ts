@@ -1,6 +1,6 @@
 /**
- * What becomes of a promise that is rejected while nobody waits for it. Node.js ends the process, and with
- * it all other requests; the client would carry the call that did it to the next node.
+ * Keeps an unhandled promise rejection from crashing the node. By default Node.js exits, which fails all
+ * other requests, and the client's retry would then crash the next node.
  */
 import { HandlerOwner } from "@distri/core/rpc/RequestContext"
 import * as Cause from "effect/Cause"
@@ -8,23 +8,23 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { AsyncLocalStorage } from "node:async_hooks"
 
-/** Tells the request in whose handler the code runs. Effect restores it whenever a fiber goes on. */
-const failing = new AsyncLocalStorage<(error: unknown) => void>()
+/** Holds the callback that fails the current request. Effect restores the store whenever a fiber resumes. */
+const failRequest = new AsyncLocalStorage<(error: unknown) => void>()
 
-/** Before version 24 it slows down every promise of the process, so there such an error is only logged. */
+/** Before Node.js 24, `AsyncLocalStorage` slows down every promise, so there a rejection is only logged. */
 const isCheap = Number.parseInt(process.versions.node, 10) >= 24
 
 export const layer: Layer.Layer<never> = isCheap
-  ? Layer.succeed(HandlerOwner, (start, fail) => failing.run(fail, start))
+  ? Layer.succeed(HandlerOwner, (start, fail) => failRequest.run(fail, start))
   : Layer.empty
 
-/** From now on such an error ends one request, or is only logged. */
-export const handled = Effect.map(Effect.context<never>(), (context) => {
+/** Installs a listener that logs each unhandled rejection, and fails the request that caused it, if known. */
+export const installListener = Effect.map(Effect.context<never>(), (context) => {
   process.on("unhandledRejection", (reason) => {
-    failing.getStore()?.(reason)
+    failRequest.getStore()?.(reason)
     Effect.runForkWith(context)(
       Effect.logError(
-        "a promise was rejected and nobody waited for it: add the missing await, or catch it",
+        "unhandled promise rejection: add the missing await, or catch it",
         Cause.die(reason)
       )
     )

@@ -1,6 +1,6 @@
 /**
- * Finds out from the environment which node this process is: the same `DISTRI_NODES` on every machine, in which
- * each finds itself.
+ * Reads node and client settings from environment variables. `DISTRI_NODES` is the same on every machine, and
+ * each node finds its own entry by host name or IP address.
  */
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import * as Address from "@distri/core/transport/Address"
@@ -31,17 +31,17 @@ export class SettingRefused extends Schema.TaggedError<SettingRefused>()("Settin
  * @since 0.1.0
  */
 export interface Settings {
-  /** Which node it is: by default its entry. */
+  /** The node's name. Default: its advertised address. */
   readonly name: string
-  /** The entry of this node, where others dial it. */
+  /** The address that other processes dial to reach this node. */
   readonly advertise: string
   readonly listen: string
-  /** All other entries. */
+  /** The other addresses in `DISTRI_NODES`. */
   readonly seeds: ReadonlyArray<string>
   readonly data: string | undefined
 }
 
-const alone = "127.0.0.1:7400"
+const defaultNodes = "127.0.0.1:7400"
 
 /** The settings of a node. */
 export const ofNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
@@ -52,37 +52,37 @@ export const ofNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(functi
       "DISTRI_DATA",
       "it is empty; name a folder, or unset it to keep data in memory"
     )
-  const nodes = yield* listed
-  const self = DISTRI_SELF === undefined ? yield* found(nodes) : yield* named(DISTRI_SELF)
+  const nodes = yield* readNodes
+  const self = DISTRI_SELF === undefined ? yield* findSelf(nodes) : yield* parseSelf(DISTRI_SELF)
   const name = DISTRI_NAME?.trim() ?? self
   if (!Schema.is(NodeId)(name))
     return yield* refused(
       "DISTRI_NAME",
-      `"${name}" is no name; take up to 128 letters, digits and . _ : @ [ ] -, or unset it`
+      `"${name}" is not a valid name; use up to 128 letters, digits and . _ : @ [ ] -, or unset it`
     )
   return {
     name,
     advertise: self,
-    listen: Address.isLoopback(self) ? self : yield* everywhere(Address.parts(self).port),
+    listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data
   }
 })
 
-/** What a client is told: all nodes. */
+/** The settings of a client: all nodes are seeds. */
 export const ofClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.suspend(() =>
-  Effect.map(listed, (seeds) => ({ seeds }))
+  Effect.map(readNodes, (seeds) => ({ seeds }))
 )
 
 const refused = (variable: string, issue: string) => new SettingRefused({ variable, issue })
 
-const listed = Effect.gen(function* () {
-  const { DISTRI_NODES = alone } = yield* Environment
+const readNodes = Effect.gen(function* () {
+  const { DISTRI_NODES = defaultNodes } = yield* Environment
   const nodes = yield* addresses("DISTRI_NODES", Address.list(DISTRI_NODES))
   return yield* Effect.forEach(nodes, (node) => dialable("DISTRI_NODES", node))
 })
 
-const named = (text: string) =>
+const parseSelf = (text: string) =>
   Effect.flatMap(addresses("DISTRI_SELF", Address.parse(text)), (self) =>
     dialable("DISTRI_SELF", self)
   )
@@ -90,7 +90,7 @@ const named = (text: string) =>
 const addresses = <A>(variable: string, result: Result.Result<A, Address.InvalidAddress>) =>
   Effect.mapError(Effect.fromResult(result), ({ message }) => refused(variable, message))
 
-/** Others dial what stands in the list. */
+/** Rejects wildcard hosts and port 0, which other machines cannot dial. */
 const dialable = (variable: string, address: Address.Address) => {
   const { host, port } = Address.parts(address)
   if (port !== 0 && host !== "0.0.0.0" && host !== "::") return Effect.succeed(address)
@@ -102,13 +102,15 @@ const dialable = (variable: string, address: Address.Address) => {
   )
 }
 
-/** The entry that is this machine. */
-const found = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Address>) {
+/** Finds the entry of `nodes` that refers to this machine. */
+const findSelf = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Address>) {
   const { hostname } = yield* Self
-  // Works also while no name can be looked up.
-  const called = nodes.filter((node) => isSameHost(Address.parts(node).host, hostname))
+  // Compares host names first, which works even while DNS is down.
+  const byHostname = nodes.filter((node) => isSameHost(Address.parts(node).host, hostname))
   const here =
-    called.length > 0 ? called : yield* Effect.filter(nodes, isHere, { concurrency: "unbounded" })
+    byHostname.length > 0
+      ? byHostname
+      : yield* Effect.filter(nodes, isHere, { concurrency: "unbounded" })
   const [self, ...others] = here
   if (self === undefined)
     return yield* refused(
@@ -123,7 +125,7 @@ const found = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Address>
   return self
 })
 
-/** One of them may have a domain. */
+/** Either name may have a domain suffix. */
 const isSameHost = (host: string, hostname: string) => {
   const own = hostname.toLowerCase()
   return (
@@ -146,8 +148,8 @@ const isHere = Effect.fnUntraced(function* (node: Address.Address) {
   )
 })
 
-/** All interfaces: where there is IPv6, its socket takes IPv4 as well. */
-export const everywhere = (port: number) =>
+/** Returns the wildcard address for `port`. Prefers IPv6, because such a socket also accepts IPv4. */
+export const wildcardAddress = (port: number) =>
   Effect.map(Self, ({ addresses }) =>
     addresses.some((address) => net.isIPv6(address)) ? `[::]:${port}` : `0.0.0.0:${port}`
   )

@@ -1,4 +1,4 @@
-/** Both ends of a TLS 1.3 handshake, and the words for why one failed. Nodes, clients and peers share them. */
+/** Runs both sides of the TLS 1.3 handshake and explains its failures. Used by nodes, clients and peers. */
 import * as Address from "@distri/core/transport/Address"
 import type { Proof } from "@distri/core/transport/Proof"
 import { Transport } from "@distri/core/transport/Transport"
@@ -14,26 +14,29 @@ import * as Credentials from "./credentials.ts"
 import { Lookup } from "./machine.ts"
 import * as NetTransport from "./netTransport.ts"
 
-/** What both ends speak inside. */
+/** The application protocol that both ends negotiate. */
 const ALPNProtocols = ["distri/1"]
 
-/** A handshake that takes longer is given up. A dial waits no longer, either. */
+/** The timeout of an incoming handshake. Equals the default dial timeout. */
 const handshakeMax = "5 seconds"
 
-/** Handshakes that begin in one turn of the event loop, 1 to 3 ms each. The rest waits, and Raft has its turn. */
+/** Handshakes started per event loop tick. Each takes 1 to 3 ms, so more would starve Raft. */
 const handshakesMax = 16
 
-/** Connections over the limit that get a handshake, and then a proper end. Further ones are cut at once. */
+/** This many connections over the limit still get a handshake and a clean close. Further ones are destroyed. */
 const refusalsMax = 64
 
-/** What a dial expects. Which peer it is, the caller checks by the proof. */
+/** The kind of process a dial expects. For a peer, the caller checks the identity in `Connection.proof`. */
 type Expected = "node" | "peer"
 
-/** `credentials` is asked for each connection. `foreignKey`: what a dial says of another cloud's certificate. */
+/**
+ * `credentials` is called for each connection. `keyMismatchMessage` is the reason in the dial error if the
+ * remote certificate belongs to another cloud.
+ */
 export const transport = Effect.fnUntraced(function* (
   credentials: () => Credentials.Credentials,
   expected: Expected,
-  foreignKey: string
+  keyMismatchMessage: string
 ) {
   const limits = yield* TransportLimits.current
   const lookup = yield* Lookup
@@ -42,7 +45,7 @@ export const transport = Effect.fnUntraced(function* (
     const where = { ...Address.parts(address), lookup, noDelay: true, onread: reads.onread }
     const socket = yield* connect(where, credentials(), expected)
     yield* NetTransport.connected(socket, "secureConnect", address, (error) =>
-      dialReason(error, foreignKey)
+      dialReason(error, keyMismatchMessage)
     )
     return yield* NetSocket.fromNet(
       socket,
@@ -53,7 +56,7 @@ export const transport = Effect.fnUntraced(function* (
   return Transport.make({
     isProven: true,
     dial: NetTransport.dial(limits, open),
-    listen: (address) => NetTransport.listen(limits, accepting(limits, credentials), address)
+    listen: (address) => NetTransport.listen(limits, makeAccept(limits, credentials), address)
   })
 })
 
@@ -66,7 +69,7 @@ export const over = Effect.fnUntraced(function* (
   const socket = yield* side === "callee"
     ? handshake(stream, credentials)
     : Effect.flatMap(connect({ socket: stream }, credentials, "peer"), (socket) =>
-        secured(socket, "secureConnect")
+        awaitSecure(socket, "secureConnect")
       )
   return yield* NetSocket.fromNet(socket, undefined, proofOf(socket, credentials))
 })
@@ -87,19 +90,19 @@ const connect = (
         ...where,
         ALPNProtocols,
         secureContext: context,
-        // Said here, since an environment variable could turn it off.
+        // Set explicitly, because an environment variable can change the default.
         rejectUnauthorized: true,
-        // Else a client could pose as a node.
+        // Without this check a client could impersonate a node.
         checkServerIdentity: (_, { subjectaltname }) =>
           expected === "peer" || subjectaltname === `URI:${Credentials.nodeUri}`
             ? undefined
-            : new Error("it has the key of a client, and is no node")
+            : new Error("it has the key of a client, not of a node")
       })
     ),
     (socket) => Effect.sync(() => socket.destroy())
   )
 
-const dialReason = (error: Error, foreignKey: string): string => {
+const dialReason = (error: Error, keyMismatchMessage: string): string => {
   switch (NetTransport.codeOf(error)) {
     case "ERR_SSL_WRONG_VERSION_NUMBER":
     case "ERR_SSL_PACKET_LENGTH_TOO_LONG":
@@ -110,29 +113,29 @@ const dialReason = (error: Error, foreignKey: string): string => {
     case "UNABLE_TO_GET_ISSUER_CERT":
     case "UNABLE_TO_GET_ISSUER_CERT_LOCALLY":
     case "UNABLE_TO_VERIFY_LEAF_SIGNATURE":
-      return foreignKey
+      return keyMismatchMessage
     case "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL":
     case "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION":
     case "ERR_SSL_UNSUPPORTED_PROTOCOL":
       return "version mismatch: it speaks another protocol; upgrade the older one"
     case "ECONNRESET":
-      return "it ended the connection before it had said what it is: a node without a key (DISTRI_KEY), one with too many connections, or another program"
+      return "it ended the connection during the handshake: a node without a key (DISTRI_KEY), one with too many connections, or another program"
     default:
       return NetTransport.dialReason(error)
   }
 }
 
-/** Why no connection came of a socket that was accepted. */
+/** The TLS handshake failed, timed out or was not attempted. */
 export class HandshakeBroken extends Data.TaggedError("HandshakeBroken")<{
   readonly message: string
 }> {}
 
-/** Takes over the sockets of one listener. Each is let go with its scope, also during its handshake. */
-const accepting = (
+/** Accepts the sockets of one listener. Each socket closes with its scope, even during its handshake. */
+const makeAccept = (
   { connectionsMax }: TransportLimits.TransportLimits,
   credentials: () => Credentials.Credentials
 ): NetTransport.Accept => {
-  const turns = Semaphore.makeUnsafe(handshakesMax)
+  const handshakePermits = Semaphore.makeUnsafe(handshakesMax)
   let open = 0
   const counted = Effect.acquireRelease(
     Effect.sync(() => ++open),
@@ -143,8 +146,8 @@ const accepting = (
     const socket = yield* Effect.interruptible(
       nth > connectionsMax + refusalsMax
         ? Effect.fail(new HandshakeBroken({ message: "there are too many connections" }))
-        : begun(raw).pipe(
-            Effect.andThen(turns.withPermit(nextTurn)),
+        : awaitClientHello(raw).pipe(
+            Effect.andThen(handshakePermits.withPermit(nextTick)),
             Effect.andThen(handshake(raw, credentials())),
             Effect.timeoutOrElse({
               duration: handshakeMax,
@@ -156,20 +159,20 @@ const accepting = (
   })
 }
 
-const nextTurn = Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
+const nextTick = Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
-/** Every record of a handshake begins with it. */
+/** The first byte of every TLS handshake record. */
 const handshakeType = 22
-/** Protocol version, fatal: the answer to a caller without TLS. OpenSSL itself would not answer. */
+/** A fatal `protocol_version` alert, sent to callers that do not use TLS. OpenSSL would send nothing. */
 const alert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
 
 /** Waits until a handshake has begun. Until then a connection costs no more than its socket. */
-const begun = (raw: net.Socket) =>
+const awaitClientHello = (raw: net.Socket) =>
   Effect.callback<void, HandshakeBroken>((resume) => {
     const fail = (message: string) => resume(Effect.fail(new HandshakeBroken({ message })))
     const onReadable = () => {
       const first: Buffer | null = raw.read()
-      // It has ended, which its close says, too.
+      // End of stream, which the close listener handles.
       if (first === null) return
       raw.off("readable", onReadable)
       raw.unshift(first)
@@ -194,10 +197,10 @@ const handshake = (raw: Duplex, { context }: Credentials.Credentials) =>
     })
     // Errors after the handshake come as this event only.
     socket.on("_tlsError" as "error", (error) => socket.destroy(error))
-    return secured(socket, "secure")
+    return awaitSecure(socket, "secure")
   })
 
-const secured = (socket: tls.TLSSocket, event: "secure" | "secureConnect") =>
+const awaitSecure = (socket: tls.TLSSocket, event: "secure" | "secureConnect") =>
   Effect.callback<tls.TLSSocket, HandshakeBroken>((resume) => {
     const fail = (message: string) => resume(Effect.fail(new HandshakeBroken({ message })))
     socket.on("error", ({ message }) => fail(message))

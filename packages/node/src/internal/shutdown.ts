@@ -1,16 +1,19 @@
 /**
- * How a process ends when it is asked to: in good order, unless asked twice, and also where its output is
- * no longer read.
+ * Supports graceful shutdown: a second Ctrl-C forces an exit, and a closed stdout or stderr does not crash
+ * the process.
  */
 import * as Effect from "effect/Effect"
 
-/** A runner such as pnpm passes on what its terminal has sent to this process already. */
-const sameMs = 300
-/** An end that takes longer is explained. */
-const quickMs = 1000
+/**
+ * Signals this close together count as one: runners such as pnpm forward a SIGINT that the terminal has
+ * already delivered.
+ */
+const duplicateWithinMs = 300
+/** If shutdown takes longer than this, a hint is logged. */
+const hintAfterMs = 1000
 
-const explained = Effect.logInfo(
-  "this program ends in good order, which takes a moment; press Ctrl-C once more to end it at once"
+const logHint = Effect.logInfo(
+  "this program is shutting down gracefully, which takes a moment; press Ctrl-C once more to end it at once"
 )
 
 /** While `program` runs a second Ctrl-C ends the process at once, and a closed output does not. */
@@ -20,10 +23,10 @@ export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A
       let firstMs: number | undefined
       const onInterrupt = () => {
         const nowMs = performance.now()
-        if (firstMs !== undefined && nowMs - firstMs > sameMs) process.exit(130)
+        if (firstMs !== undefined && nowMs - firstMs > duplicateWithinMs) process.exit(130)
         if (firstMs !== undefined) return
         firstMs = nowMs
-        setTimeout(() => Effect.runForkWith(context)(explained), quickMs).unref()
+        setTimeout(() => Effect.runForkWith(context)(logHint), hintAfterMs).unref()
       }
       process.on("SIGINT", onInterrupt)
       process.stdout.on("error", ignoreClosed)
@@ -34,7 +37,7 @@ export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A
     (onInterrupt) => Effect.sync(() => process.off("SIGINT", onInterrupt))
   )
 
-/** The reader has ended, as `head` does after ten lines. That is no fault of the program. */
+/** EPIPE means that the reader has exited, as `head` does after ten lines. The program has not failed. */
 const ignoreClosed = (error: NodeJS.ErrnoException) => {
   if (error.code !== "EPIPE") throw error
 }
