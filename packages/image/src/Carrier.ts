@@ -1,16 +1,16 @@
 /**
- * Hides a sealed body in a picture, and finds it again.
+ * Hides an encrypted ("sealed") body in the low bits of a picture (the "cover"), and extracts it again.
  *
- * What protects the content is the seal. The picture is a disguise: whoever looks for low-bit
- * embedding will detect it, and then has sealed bytes. It survives lossless re-encoding, and does
- * not survive JPEG or resizing, as chat and photo applications do.
+ * Only the encryption protects the content. The picture is a disguise: steganalysis can detect and extract
+ * the encrypted bytes. The body survives lossless re-encoding, but not the JPEG compression or resizing that
+ * chat and photo applications apply.
  *
  * ```
- * decoded cover -> window of the size the body needs -> low bits replaced -> PNG, rows stored
+ * decoded cover -> cropped to the size the body needs -> low bits replaced -> uncompressed PNG
  * ```
  *
- * No request decodes or compresses anything with the defaults, so time and size follow the
- * payload and not the cover.
+ * With the default options a request neither decodes nor compresses, so time and file size depend on the
+ * payload, not on the cover.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
@@ -40,17 +40,17 @@ import { isBareEnvelope } from "./pure/MagicBytes.ts"
 export interface CarrierOptions {
   /** Jobs that run at once; default 2. Pass the number of cores: more only adds memory. */
   readonly concurrency?: number
-  /** Jobs that wait for one of those; default 16. The next one is refused as `Overloaded`. */
+  /** Jobs that may be queued; default 16. Further jobs are rejected with `Overloaded`. */
   readonly waiting?: number
-  /** What all jobs may take together; default 256 MiB. Under it, jobs are refused early. */
+  /** The memory budget of all jobs together; default 256 MiB. A job that would exceed it is rejected. */
   readonly memory?: ByteSize.Input
-  /** The largest file that `hide` writes; default, and at most, 128 MiB, which `find` reads. */
+  /** The largest file that `hide` writes. The default and maximum is 128 MiB, the limit of `find`. */
   readonly fileMax?: ByteSize.Input
-  /** The cover for callers who send none: a JPEG, PNG, WebP, TIFF or AVIF file. Default: a painted landscape. */
+  /** The cover for calls without one: a JPEG, PNG, WebP, TIFF or AVIF file. Default: a generated landscape. */
   readonly cover?: Uint8Array
   /**
-   * Leaves libvips the decoders of covers, no cache and one thread a job. For the whole process, so
-   * only where nothing else uses sharp. Default false.
+   * Restricts libvips to the cover formats, disables its cache and uses one thread per job. This affects the
+   * whole process, so enable it only if no other code uses sharp. Default false.
    */
   readonly hardenSharp?: boolean
 }
@@ -62,18 +62,18 @@ export interface CarrierOptions {
 export class Carrier extends Context.Service<
   Carrier,
   {
-    /** The body as a file: a PNG, or with carrier `none` the sealed bytes. Needs no key. */
+    /** Returns a PNG that contains the body, or with carrier `none` the sealed bytes. Needs no key. */
     readonly hide: (
       sealed: Envelope.SealedBody,
       options?: HideOptions
     ) => Effect.Effect<Uint8Array, ImageError>
 
-    /** The body in a file that `hide` made, whatever the carrier. */
+    /** Extracts the body from a file that `hide` made, with either carrier. */
     readonly find: (file: Uint8Array) => Effect.Effect<Envelope.SealedBody, ImageError>
   }
-  // Where there is none, Effect says only this name.
+  // If the service is missing, Effect prints only this key, so the key includes the fix.
 >()("@distri/image/Carrier, which Carrier.layer() provides") {
-  /** Fails when `options.cover` is not a cover. */
+  /** Fails when `options.cover` is not a valid cover. */
   static readonly layer = (options: CarrierOptions = {}): Layer.Layer<Carrier, CoverError> =>
     Layer.effect(Carrier, make(options)).pipe(Layer.provide(Digest.layerWebCrypto))
 }
@@ -108,7 +108,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
       return yield* tooLarge(body, size, fileMaxBytes, bits)
     }
     yield* reserve(cover.decodeBytes + 4 * CoverSize.pixelsOf(size) + 5 * body.length)
-    const samples = aligned(yield* Cover.bringTo(yield* cover.pixels, size, policy))
+    const samples = aligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
     yield* Sliced.run(LowBits.embed(samples, 0, header, 1))
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
@@ -120,7 +120,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
       : [false, true]) {
       const file = yield* smallPng(samples, size, isFiltered)
       if (file.length <= fileMaxBytes) return file
-      // Without its grain a photograph is a third smaller.
+      // Clearing the unused low bits removes sensor noise, which makes a photograph a third smaller.
       yield* Sliced.run(LowBits.clear(spare, bits))
     }
     return yield* tooLarge(body, size, fileMaxBytes, bits)
@@ -151,7 +151,7 @@ const decoded = (pixels: Cover.Pixels): AvailableCover => ({
   pixels: Effect.succeed(pixels)
 })
 
-/** Finds the cover for a call: our own, one that was decoded before, or one to decode. */
+/** Returns a function that resolves the cover of a call: the default, a cached one, or one to decode. */
 const makeCovers = Effect.fnUntraced(function* (ownFile: Uint8Array | undefined) {
   const digest = yield* Digest.Digest
   const cache = CoverCache.make(coverCacheMaxBytes)
@@ -183,7 +183,10 @@ const defaultCover: Effect.Effect<Cover.Pixels> = Effect.suspend(() => {
   }))
 })
 
-/** What fits is the smaller of two limits: pixels, and the file, rows stored, with 64 KiB to spare. */
+/**
+ * Builds the error for an oversized result. Capacity is bounded by the pixel limit, and by the size limit of
+ * the uncompressed file less 64 KiB.
+ */
 const tooLarge = (
   body: Uint8Array,
   picture: CoverSize.Size,
@@ -197,12 +200,12 @@ const tooLarge = (
     CoverSize.capacityBytes(samplesMax, bits) - EnvelopeHeader.bodyOverheadBytes
   )
   if (need > max) return new Envelope.PayloadTooLarge({ need, max })
-  // The body would fit: it is the kept cover that is too large for an answer.
+  // The body would fit, so the cause is a large cover with the size policy `keep`.
   const found = CoverSize.pixelsOf(picture)
   return new CoverTooLarge({ found, max: Math.floor(samplesMax / 3), unit: "pixels" })
 }
 
-/** sharp may hand out a piece of a pool; embedding needs a multiple of four. */
+/** Embedding needs 4-byte alignment, but sharp may return an unaligned slice of a buffer pool. */
 const aligned = (samples: Uint8Array) =>
   samples.byteOffset % 4 === 0 ? samples : new Uint8Array(samples)
 

@@ -1,4 +1,4 @@
-/** How a sealed body is carried, and by which cover. Every field has a default. */
+/** The options of `Carrier.hide`: how to embed an encrypted body, and in which picture. All have defaults. */
 import * as Schema from "effect/Schema"
 
 /**

@@ -1,8 +1,8 @@
 /**
- * What can be wrong with a cover, a picture or a job.
+ * The errors of hiding data in pictures and extracting it.
  *
- * They cross the wire, so they name no path and repeat nothing a library said (IM10). What the
- * envelope itself may refuse is in `@distri/core/peer/Envelope` and part of `ImageError` here.
+ * These errors are sent to clients, so they contain no paths and no library messages (IM10). `ImageError`
+ * also includes the format errors of `@distri/core/peer/Envelope`.
  */
 import {
   HeaderDamaged,
@@ -15,7 +15,7 @@ import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Schema from "effect/Schema"
 
 /**
- * The cover is not of a format that may be decoded. It was not given to a decoder.
+ * The cover's format is not allowed. The cover was not decoded.
  *
  * @category errors
  * @since 0.1.0
@@ -30,7 +30,7 @@ export class UnsupportedCover extends Schema.TaggedError<UnsupportedCover>()("Un
 }
 
 /**
- * The cover is over the limit by its size or by what its header claims. It was not decoded.
+ * The cover's file size or declared dimensions exceed the limit.
  *
  * @category errors
  * @since 0.1.0
@@ -41,36 +41,36 @@ export class CoverTooLarge extends Schema.TaggedError<CoverTooLarge>()("CoverToo
   unit: Schema.Literals(["bytes", "pixels"])
 }) {
   override get message() {
-    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are taken; send a smaller one, or, if it was to keep its size, ask for the size "fit"`
+    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are allowed; send a smaller one, or, if it was to keep its size, ask for the size "fit"`
   }
 }
 
 /**
- * The cover is cut short or does not decode.
+ * The cover is truncated or does not decode.
  *
  * @category errors
  * @since 0.1.0
  */
 export class CoverDamaged extends Schema.TaggedError<CoverDamaged>()("CoverDamaged", {}) {
   override get message() {
-    return "the cover is cut short or damaged"
+    return "the cover is truncated or damaged"
   }
 }
 
 /**
- * The picture to open is cut short or does not decode.
+ * The picture to open is truncated or does not decode.
  *
  * @category errors
  * @since 0.1.0
  */
 export class ImageDamaged extends Schema.TaggedError<ImageDamaged>()("ImageDamaged", {}) {
   override get message() {
-    return "the picture is cut short or damaged; ask for the file again"
+    return "the picture is truncated or damaged; ask for the file again"
   }
 }
 
 /**
- * The decoder or encoder did not end in time and was stopped.
+ * The decoder or encoder timed out and was stopped.
  *
  * @category errors
  * @since 0.1.0
@@ -84,8 +84,8 @@ export class ImageTimedOut extends Schema.TaggedError<ImageTimedOut>()("ImageTim
 }
 
 /**
- * The job needs more memory than all jobs together may take here. It did not start, and trying
- * again does not help: a smaller cover or payload does.
+ * The job needs more memory than the budget of all jobs together, and did not start. Retrying does not help;
+ * use a smaller cover or payload.
  *
  * @category errors
  * @since 0.1.0
@@ -95,7 +95,7 @@ export class JobTooLarge extends Schema.TaggedError<JobTooLarge>()("JobTooLarge"
   maxBytes: Schema.Number
 }) {
   override get message() {
-    return `the job needs ${this.needBytes} bytes of memory, and at most ${this.maxBytes} are given`
+    return `the job needs ${this.needBytes} bytes of memory, and at most ${this.maxBytes} are allowed`
   }
 }
 

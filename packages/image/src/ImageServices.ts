@@ -1,8 +1,8 @@
 /**
  * The two services of a node that hides pictures: `Encrypt` and `Hide`.
  *
- * `Encrypt` is the convenient one: the node sees the picture and the key, forgets both, and logs
- * neither. `Hide` is the one to prefer: the caller seals, and the node only ever sees noise.
+ * `Encrypt` is more convenient: the node sees the picture and the key, but neither stores nor logs them.
+ * `Hide` is safer: the caller encrypts, and the node sees only ciphertext.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as Service from "@distri/core/rpc/Service"
@@ -18,19 +18,22 @@ import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
 
 /**
- * The most bytes that `Encrypt` and `Hide` take as content by default: 4 MiB, so that the picture,
- * four times as large, still fits an answer. With 4 bits a sample it is twice as much, and carrier
- * `none` takes what an answer holds.
+ * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the picture, which is four times as
+ * large, fits in a reply. With `bits: 4` the limit doubles. With carrier `none` only the reply size limits
+ * the content.
  *
  * @category constants
  * @since 0.1.0
  */
 export const contentMaxBytes = 4 * 1024 * 1024
 
-// An answer has at most 16 MiB; some of it is the key and the frame around it.
+// A reply is limited to 16 MiB, including the key and the framing.
 const answerMaxBytes = 16 * 1024 * 1024 - 4096
 
-/** A parameter is too short for most covers, so `cover.bytes` may count the bytes of one that ends the data. */
+/**
+ * Most covers are too large for a parameter, so `cover.bytes` may be the length of a cover appended to the
+ * data.
+ */
 const Parameter = Schema.Struct({
   ...HideOptions.fields,
   cover: Schema.optionalKey(
@@ -43,7 +46,7 @@ const Parameter = Schema.Struct({
 
 const parse = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(Parameter)))
 
-/** At byte level the options are one parameter of JSON, and none is the defaults. */
+/** Decodes a `sendData` request. Its optional parameter holds the options as JSON. */
 const fromBytes = Effect.fnUntraced(function* (
   data: Uint8Array,
   [parameter]: ReadonlyArray<string>
@@ -62,9 +65,9 @@ const fromBytes = Effect.fnUntraced(function* (
 })
 
 /**
- * Seals a picture and hides it. **The node sees the picture and the key**; who minds uses `Hide`.
+ * Encrypts a picture and hides it. **The node sees the picture and the key**; use `Hide` to avoid that.
  *
- * As bytes: the data is the picture, from 1 byte of anything; the reply is the key (32 bytes)
+ * As bytes: the data is the picture, or any non-empty content; the reply is the key (32 bytes)
  * and then the file, which `Envelope.split` takes apart. An optional parameter holds the options
  * as JSON: `{"bits":4}`. With `{"cover":{"bytes":90000}}` the last 90,000 bytes of the data are the cover.
  *
@@ -115,7 +118,7 @@ export class Hide extends Service.make("Hide", {
  * @since 0.1.0
  */
 export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
-  /** The handlers, with all they need. Fails when `options.cover` is not a cover. */
+  /** Provides the handlers and their dependencies. Fails if `options.cover` is not a valid cover. */
   static readonly layer = (
     options: Omit<CarrierOptions, "fileMax"> = {}
   ): Layer.Layer<Layer.Success<typeof handlers>, CoverError> =>
@@ -129,7 +132,7 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
 const handlers = ImageServices.toLayer(
   Effect.gen(function* () {
     const carrier = yield* Carrier
-    // Sealing copies the content twice. Many at once would copy in one turn of the event loop.
+    // Sealing copies the content twice. Concurrent calls would all copy in one tick and block the event loop.
     const sealing = yield* Semaphore.make(1)
     const crypto = yield* Effect.context<Aead.Aead | SecureRandom.SecureRandom>()
     return {

@@ -1,4 +1,4 @@
-/** Opens a file where it is used: in the caller's program, never on a node. */
+/** Extracts and decrypts the content hidden in a file. Runs in the caller's program, never on a node. */
 import * as Envelope from "@distri/core/peer/Envelope"
 import type { Aead } from "effect/crypto/Aead"
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /**
- * Pictures for demonstrations and load tests, painted here: nobody's photograph, no file to ship.
+ * Generates pictures for demos and load tests, so that no photograph has to be licensed or shipped.
  */
 import * as Effect from "effect/Effect"
 import { storedPng } from "./internal/pngWriter.ts"
@@ -36,7 +36,7 @@ export const samplePicture: Effect.Effect<Uint8Array> = Effect.gen(function* () 
 export const distinctPicture = (seed: number): Uint8Array => {
   const size = { width: 36, height: 27 }
   const samples = Sliced.runSync(landscape({ ...size, seed, grain: 6 }))
-  // Grain might agree by chance; the seed in the first pixels does not.
+  // Two seeds could produce the same noise, so the seed itself is written into the first pixels.
   new DataView(samples.buffer).setFloat64(0, seed)
   return Sliced.runSync(storedPng(samples, size))
 }

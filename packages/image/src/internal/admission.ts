@@ -1,9 +1,9 @@
 /**
  * Bounds how many jobs run, how many wait, and how much memory they take together (IM8).
  *
- * A job counts from the call until its last step has ended, which for a decoder that cannot be
- * stopped is after its caller has gone. Memory is reserved in two parts: what the caller brought
- * when the job is admitted, and what the work needs when it starts and knows.
+ * A job counts until its last step ends. A decoder cannot be interrupted, so this may be after the caller has
+ * cancelled. Memory is reserved in two parts: the input size on admission, and the working memory once the
+ * running job knows how much it needs.
  */
 import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Clock from "effect/Clock"
@@ -17,7 +17,7 @@ export interface Limits {
   readonly memoryMaxBytes: number
 }
 
-/** Takes `bytes` more for this job, until it ends. */
+/** Reserves `bytes` more for this job, until it ends. */
 export type Reserve = (bytes: number) => Effect.Effect<void, Overloaded | JobTooLarge>
 
 export interface Admission {
@@ -26,7 +26,7 @@ export interface Admission {
     job: (reserve: Reserve) => Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | Overloaded | JobTooLarge, R>
 
-  /** What is taken right now. */
+  /** The current number of jobs and reserved bytes. */
   readonly taken: () => { readonly jobs: number; readonly bytes: number }
 }
 
@@ -38,16 +38,16 @@ export const make = (limits: Limits): Admission => {
   const jobsMax = limits.concurrency + limits.waitingMax
   let jobs = 0
   let bytes = 0
-  let usualMs = retryMinMs
+  let averageMs = retryMinMs
 
   const refuse = (reason: "queue" | "memory") =>
     Effect.fail(
       new Overloaded({
         reason,
-        // The time until the jobs that are here now have ended, as far as the past tells.
+        // Estimates when the current jobs will be done, from the average job duration.
         retryAfterMs: Math.min(
           retryMaxMs,
-          Math.max(retryMinMs, (usualMs * jobs) / limits.concurrency)
+          Math.max(retryMinMs, (averageMs * jobs) / limits.concurrency)
         )
       })
     )
@@ -89,7 +89,7 @@ export const make = (limits: Limits): Admission => {
       const start = yield* Clock.monotonicTimeNanos
       const result = yield* job
       const tookMs = Number((yield* Clock.monotonicTimeNanos) - start) / 1_000_000
-      usualMs += (tookMs - usualMs) / 8
+      averageMs += (tookMs - averageMs) / 8
       return result
     })
 

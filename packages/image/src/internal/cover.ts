@@ -1,9 +1,9 @@
 /**
- * Reads covers and brings them to size.
+ * Decodes, crops and resizes covers, the pictures in which data is hidden.
  *
- * A cover is untrusted: its format is checked by its first bytes, then by what the decoder says,
- * and its dimensions by its header, all before a pixel is decoded. What comes out is bare RGB, so
- * none of its metadata can get any further (IM4).
+ * A cover is untrusted input. Its magic bytes, the format that the decoder detects, and its declared
+ * dimensions are all checked before any pixel is decoded. The output is raw RGB, so no metadata survives
+ * (IM4).
  */
 import * as Effect from "effect/Effect"
 import {
@@ -32,7 +32,7 @@ export interface Inspected extends Size {
   readonly decodeBytes: number
 }
 
-/** The size of a cover as it will be seen, from its header alone. */
+/** Validates a cover from its header alone, and returns its size after applying its orientation. */
 export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError> =
   Effect.fnUntraced(function* (bytes) {
     const format = formatOf(bytes)
@@ -41,7 +41,7 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError
       return yield* new CoverTooLarge({ found: bytes.length, max: bytesMax, unit: "bytes" })
     }
     const header = yield* Vips.run(
-      () => Vips.open(bytes, { ...Vips.carefully, limitInputPixels: false }).metadata(),
+      () => Vips.open(bytes, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
       () => new CoverDamaged()
     )
     const isHeif = format === "avif" || format === "heic"
@@ -55,9 +55,9 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError
     return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * found }
   })
 
-/** The pixels of a cover that `inspect` accepted. What is transparent lies on white. */
+/** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */
 export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
-  Effect.catchTag(pixelsIn(bytes, Vips.carefully.failOn), "CoverDamaged", (damaged) =>
+  Effect.catchTag(pixelsIn(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (damaged) =>
     // Some cameras leave out the end marker. If more is missing, the decoder warns.
     formatOf(bytes) === "jpeg" ? pixelsIn(withEndMarker(bytes), "warning") : Effect.fail(damaged)
   )
@@ -72,10 +72,10 @@ const withEndMarker = (jpeg: Uint8Array) => {
 const pixelsIn = (bytes: Uint8Array, failOn: "error" | "warning") =>
   Vips.run(
     () =>
-      Vips.open(bytes, { ...Vips.carefully, failOn, limitInputPixels: pixelsMax })
+      Vips.open(bytes, { ...Vips.untrustedInput, failOn, limitInputPixels: pixelsMax })
         .autoOrient()
         .toColourspace("srgb")
-        // Without this sharp leaves a picture of 16 bits that has a profile in P3.
+        // Without this, sharp outputs P3 for a 16-bit picture with a colour profile.
         .withIccProfile("srgb", { attach: false })
         .flatten({ background: "white" })
         .raw()
@@ -89,8 +89,8 @@ const pixelsIn = (bytes: Uint8Array, failOn: "error" | "warning") =>
     )
   )
 
-/** New samples of size `to`, which the caller may write into. `cover` stays as it is. */
-export const bringTo = (
+/** Returns a new buffer of size `to`, which the caller may modify. `cover` is unchanged. */
+export const cropOrResize = (
   cover: Pixels,
   to: Size,
   policy: SizePolicy
@@ -108,7 +108,7 @@ const resize = ({ height, samples, width }: Pixels, to: Size) =>
       .toBuffer()
   )
 
-/** Copies the window in the middle, about a megabyte a slice. */
+/** Copies the centre of the cover, and yields after about every megabyte. */
 function* centre(cover: Pixels, to: Size): Generator<void, Uint8Array> {
   const stride = to.width * 3
   const samples = new Uint8Array(stride * to.height)

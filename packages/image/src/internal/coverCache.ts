@@ -1,7 +1,7 @@
 /**
- * Keeps the covers that were decoded last, so that a cover sent with every call is decoded once.
+ * An LRU cache of decoded covers, so that a cover sent with every call is decoded only once.
  *
- * They are found by the SHA-256 of the file: no two callers can be given each other's cover.
+ * The key is the SHA-256 of the file, so a caller cannot get another caller's cover.
  */
 import type { Pixels } from "./cover.ts"
 

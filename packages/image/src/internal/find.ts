@@ -1,9 +1,8 @@
 /**
- * Finds a sealed body in a file that a stranger may have written.
+ * Extracts an encrypted body from an untrusted picture file.
  *
- * Nothing is allocated on the word of a header: a body of noise cannot be longer than the file
- * that stores it, nor a PNG larger than deflate's best ratio (IM7). Only the rows that carry
- * something are decoded.
+ * Declared sizes are checked before allocating: an incompressible body cannot be longer than its file, and a
+ * PNG cannot expand beyond deflate's best ratio (IM7). Only the rows that carry data are decoded.
  */
 import type { SealedBody } from "@distri/core/peer/Envelope"
 import { HeaderDamaged, NotDistri } from "@distri/core/peer/Envelope"
@@ -45,14 +44,16 @@ export const inPicture = Effect.fnUntraced(function* (
   return { sealId, body }
 })
 
-/** The dimensions of a picture that can be one of ours: lossless RGB. An editor may have added alpha or bits. */
+/**
+ * Checks that the picture is lossless RGB, and returns its size. An editor may have added alpha or bit depth.
+ */
 const inspect = Effect.fnUntraced(function* (
   file: Uint8Array
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
   const format = formatOf(file)
   if (!lossless.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
   const header = yield* Vips.run(
-    () => Vips.open(file, { ...Vips.carefully, limitInputPixels: false }).metadata(),
+    () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
   )
   const pixels = CoverSize.pixelsOf(header)
@@ -68,12 +69,12 @@ const inspect = Effect.fnUntraced(function* (
   return header
 })
 
-/** The rows from the top that hold so many samples. The colours stay as the file has them. */
+/** Decodes the top rows that contain the first `samples` samples, without colour conversion. */
 const firstSamples = (file: Uint8Array, size: CoverSize.Size, samples: number) =>
   Vips.run(
     () =>
       Vips.open(file, {
-        ...Vips.carefully,
+        ...Vips.untrustedInput,
         limitInputPixels: CoverSize.pixelsMax,
         ignoreIcc: true
       })

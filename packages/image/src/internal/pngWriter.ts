@@ -1,9 +1,9 @@
 /**
  * Writes RGB samples as a PNG without compressing them.
  *
- * Sealed bytes do not compress, and looking for a way to cost most of the time a general encoder
- * takes. So the rows go into "stored" blocks of one zlib stream, with no row filter: the file is
- * as large as the samples, a byte a row and 5 bytes every 64 KiB.
+ * Encrypted bytes do not compress, yet a general encoder spends most of its time trying. So the rows go
+ * unfiltered into "stored" blocks of one zlib stream. The overhead is one byte per row and 5 bytes per 64
+ * KiB.
  *
  * Source: "PNG Specification (Third Edition)"; RFC 1950 (zlib) and RFC 1951 §3.2.4.
  */
@@ -26,7 +26,7 @@ const zlibBytes = ({ height, width }: Size): number => {
 /** The exact size of the file that `storedPng` writes. */
 export const storedPngBytes = (size: Size): number => streamAt + zlibBytes(size) + 4 + chunkOverhead
 
-/** `samples`: 3 bytes a pixel, row after row, nothing else. Pauses every half MiB. */
+/** `samples`: 3 bytes a pixel, row after row, nothing else. Yields every half MiB. */
 export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uint8Array> {
   const stride = size.width * 3
   const file = new Uint8Array(storedPngBytes(size))
@@ -35,10 +35,10 @@ export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uin
 
   let at = streamAt + 2
   let left = (stride + 1) * size.height // bytes of rows still to write
-  let room = 0 // bytes the open block still takes
+  let room = 0 // free bytes in the current block
   const openBlock = () => {
     room = Math.min(blockMax, left)
-    file[at] = room === left ? 1 : 0 // the last block says so
+    file[at] = room === left ? 1 : 0 // BFINAL: marks the last block
     view.setUint16(at + 1, room, true)
     view.setUint16(at + 3, ~room & 0xffff, true)
     at += 5
@@ -52,7 +52,7 @@ export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uin
   }
 
   for (let y = 0; y < size.height; y++) {
-    // Each row starts with its filter: 0, none. The byte is there already.
+    // Each row starts with its filter type, 0 (none). The buffer is already zeroed.
     if (room === 0) openBlock()
     at++
     room--
@@ -120,7 +120,7 @@ class Adler {
     let low = this.#low
     let high = this.#high
     for (let at = from; at < to;) {
-      // 3,800 bytes is the most that `high` takes before it outgrows a small integer.
+      // After more than 3,800 bytes, `high` could overflow V8's small integer range.
       const end = Math.min(at + 3800, to)
       for (; at < end; at++) {
         low += bytes[at]!

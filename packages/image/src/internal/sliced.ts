@@ -1,5 +1,5 @@
 /**
- * Drives work that pauses itself, so that a long loop never holds the event loop.
+ * Runs CPU-heavy work in slices, so that it does not block the event loop.
  *
  * The work is a generator that yields about every millisecond. Between two slices other fibers,
  * sockets and timers get their turn, and an interruption takes effect.
@@ -16,7 +16,7 @@ export const run: <A>(work: Generator<void, A>) => Effect.Effect<A> = Effect.fnU
   }
 })
 
-/** Runs the work at once. For small pictures only. */
+/** Runs the work synchronously. For small pictures only. */
 export const runSync = <A>(work: Generator<void, A>): A => {
   for (;;) {
     const step = work.next()

@@ -1,9 +1,8 @@
 /**
- * Runs sharp, and maps what it throws.
+ * Runs sharp (libvips) with a timeout and bounded concurrency, and maps its exceptions to typed errors.
  *
- * **Gotchas.** A libvips call cannot be stopped from outside: the effect ends when the call ends,
- * also when its fiber is interrupted, so that a permit is never given back while a thread still
- * works. sharp throws synchronously for some inputs, so it is constructed inside.
+ * **Gotchas.** A libvips call cannot be cancelled, so `run` is uninterruptible and holds its permit until the
+ * thread is done. sharp throws synchronously for some inputs, so build the pipeline inside `run`'s callback.
  */
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
@@ -16,7 +15,7 @@ const seconds = 20
 const poolDefault = 4
 const threadsForDisk = 2
 
-/** sharp works on libuv's pool, as files do. A process has one pool, so all carriers share the permits. */
+/** sharp shares libuv's thread pool with file I/O. A process has one pool, so the permits are global. */
 const threads = Semaphore.makeUnsafe(poolDefault - threadsForDisk)
 
 /** Leaves two threads of the pool free, or a sync of the log would wait for a picture (LI3). */
@@ -25,17 +24,19 @@ export const fitToPool = Config.Int("UV_THREADPOOL_SIZE").pipe(
   Effect.flatMap((size) => threads.resize(Math.max(1, size - threadsForDisk)))
 )
 
-/** Only a libvips that was built with an HEVC decoder does; the one that comes with sharp is not. */
+/** HEIC needs a libvips with an HEVC decoder, which the build bundled with sharp lacks. */
 export const readsHeic = sharp.format.heif.input.fileSuffix?.includes(".heic") === true
 
-/** What any file that a stranger wrote is decoded with. Many cameras write files that cause warnings. */
-export const carefully = {
+/** Decoder options for untrusted files. Warnings are tolerated, because many cameras' files cause them. */
+export const untrustedInput = {
   failOn: "error",
   sequentialRead: true,
   pages: 1
 } as const satisfies SharpOptions
 
-/** Runs a pipeline. What it throws becomes `damaged()`; without one, it is a bug of ours. */
+/**
+ * Runs a pipeline. An exception other than a timeout becomes `damaged()`, or a defect without that callback.
+ */
 export const run = <A, E = never>(
   pipeline: () => Promise<A>,
   damaged?: () => E
@@ -51,17 +52,17 @@ export const run = <A, E = never>(
     threads.withPermits(1)
   )
 
-/** A pipeline that ends in time. */
+/** Creates a sharp pipeline with a timeout. */
 export const open = (input: Uint8Array, options: SharpOptions): Sharp =>
   sharp(input, options).timeout({ seconds })
 
 let hardened = false
 
 /**
- * Leaves libvips the decoders of covers, no cache and one thread a job, for the whole process.
+ * Restricts libvips to the cover formats, disables its cache and uses one thread per job.
  *
- * Stock libvips decodes SVG, PDF and dozens more, and this closes that for every caller in the
- * process: only for processes in which nobody else uses sharp.
+ * By default libvips decodes SVG, PDF and dozens of other formats. Blocking them affects the whole process,
+ * so use this only if no other code uses sharp.
  */
 export const harden = Effect.sync(() => {
   if (hardened) return

@@ -1,9 +1,8 @@
 /**
  * Decides how large a picture must be to carry a body.
  *
- * One pixel of RGB has three samples. The header takes one bit of each of the first 256; the body
- * takes `bits` of each one after that. A picture of exactly that many pixels is all noise in its
- * low bits, so nothing of it is wasted on pixels that carry nothing.
+ * An RGB pixel has three samples. The header uses one bit of each of the first 256 samples, and the body uses
+ * `bits` bits of each sample after that. By default the picture has just enough pixels for both.
  */
 
 /** @category models */
@@ -18,20 +17,20 @@ export type Bits = 1 | 2 | 4
 /** @category models */
 export type SizePolicy = "crop" | "fit" | "keep"
 
-/** Samples under the header: 32 bytes at one bit each. @category constants */
+/** Samples that carry the header: 32 bytes at one bit per sample. @category constants */
 export const headerSamples = 256
-/** The most pixels of a picture that we write or read. @category constants */
+/** The pixel limit for pictures that are written or read. @category constants */
 export const pixelsMax = 40_000_000
 /** Neither side of a cover is made smaller than this. @category constants */
 export const sideMin = 64
-// Long thin pictures pay a byte a row, and a last row that is mostly padding: IM12 bounds both.
+// Limits the aspect ratio (IM12): a tall picture costs one byte per row, and a wide one pads its last row.
 const proportionMax = 16
 
 /** @category functions */
 export const samplesFor = (bodyBytes: number, bits: Bits): number =>
   headerSamples + (bodyBytes * 8) / bits
 
-/** The longest body that so many samples carry. @category functions */
+/** The longest body that fits in `samples` samples. @category functions */
 export const capacityBytes = (samples: number, bits: Bits): number =>
   Math.max(0, Math.floor(((samples - headerSamples) * bits) / 8))
 

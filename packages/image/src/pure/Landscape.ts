@@ -1,15 +1,15 @@
 /**
  * Paints a soft landscape: sky, sun, hills that fade into haze, and the grain of a camera.
  *
- * It is the cover of a node that was given none, so nobody has to ship or license a photograph.
- * The same seed gives the same picture. A generator, since large ones take tens of milliseconds.
+ * This is the default cover, which avoids shipping and licensing a photograph. The same seed gives the same
+ * picture. The function is a generator, because a large picture takes tens of milliseconds.
  */
 import type { Size } from "./CoverSize.ts"
 
 /** @category models */
 export interface LandscapeOptions extends Size {
   readonly seed: number
-  /** How far grain moves a sample, in levels of 255. */
+  /** The noise amplitude, on the 0 to 255 scale of a sample. */
   readonly grain: number
 }
 
@@ -22,7 +22,7 @@ const haze: Colour = [204, 196, 196]
 const near: Colour = [38, 62, 46]
 const hills = 5
 
-/** 0 to 1, the same for the same two whole numbers. */
+/** Hashes two integers to a number from 0 to 1. */
 const noise = (x: number, y: number): number => {
   let mixed = Math.imul(x, 0x27d4eb2d) ^ Math.imul(y, 0x165667b1)
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b)

@@ -4,10 +4,10 @@
  * A byte becomes 8, 4 or 2 samples, its highest bits first. A table holds those samples for each
  * of the 256 bytes, so one mask and one "or" on a machine word place up to four samples.
  *
- * Both are generators that pause about every millisecond, so that whoever drives them can let
- * other work pass (`internal/sliced.ts`).
+ * The functions are generators that yield about every millisecond, so that `internal/sliced.ts` can keep the
+ * event loop responsive.
  *
- * **Gotchas.** Words need samples that start on a multiple of four bytes.
+ * **Gotchas.** Word access requires the samples to be 4-byte aligned.
  */
 import type { Bits } from "./CoverSize.ts"
 
@@ -44,8 +44,8 @@ const spreads: Readonly<Record<Bits, Spread>> = {
 }
 
 /**
- * Puts `bytes` into the low `bits` of the samples from `from` on, a multiple of four. There must
- * be room for them.
+ * Writes `bytes` into the low `bits` of the samples, starting at index `from`, a multiple of four. The caller
+ * must ensure that the bytes fit.
  *
  * @category functions
  * @since 0.1.0
@@ -70,7 +70,7 @@ export function* embed(
 }
 
 /**
- * Takes `length` bytes out of the low `bits` of the samples from `from` on.
+ * Reads `length` bytes from the low `bits` of the samples, starting at index `from`.
  *
  * @category functions
  * @since 0.1.0
@@ -97,7 +97,7 @@ export function* extract(
   return bytes
 }
 
-/** Sets the low bits of all samples to 0, about a megabyte a slice. @category functions */
+/** Sets the low bits of all samples to 0, and yields after every megabyte. @category functions */
 export function* clear(samples: Uint8Array, bits: Bits): Generator<void, void> {
   for (let at = 0; at < samples.length; at++) {
     samples[at]! &= 0xff << bits

@@ -1,8 +1,8 @@
 /**
- * Names the format of a file by its first bytes, before any decoder sees it.
+ * Detects the format of a file from its first bytes, before any decoder sees it.
  *
- * Decoders accept more than anyone expects (SVG with scripts, PDF, fonts); only what is named
- * here as a picture ever reaches one.
+ * Decoders accept risky formats (SVG with scripts, PDF, fonts), so callers check the result against an
+ * allowlist.
  */
 
 /** @category models */
