@@ -14,7 +14,7 @@ import * as Tests from "./Tests.ts"
 /** The client load of `test-servers`. */
 const clientsOfTestServers = 100
 
-/** Each is a process with a core's work to do; more say nothing about a cloud. */
+/** Each server is a process that can keep one core busy, so more would only measure the machine. */
 const serversMax = 32
 
 const flags = {
@@ -44,7 +44,7 @@ const flags = {
   servers: Flags.count("n-servers", serversMax).pipe(
     Flag.withDefault(3),
     Flag.withMetavar("N"),
-    Flag.withDescription("Servers that a test of clients starts, default 3")
+    Flag.withDescription("Servers to start for a client test, default 3")
   ),
   data: Flags.path("data").pipe(
     Flag.optional,
@@ -57,12 +57,12 @@ const flags = {
     Flag.optional,
     Flag.withMetavar("SECONDS"),
     Flag.withDescription(
-      "In a test that starts servers: kill one with SIGKILL so often, in turn, and start it again"
+      "In a test that starts servers: at this interval, SIGKILL the next server and restart it"
     )
   ),
   report: Flag.Boolean("report").pipe(
     Flag.withDefault(false),
-    Flag.withDescription("Print what every node says about its work")
+    Flag.withDescription("Print the Stats of every node")
   ),
   key: Flags.key,
   json: Flags.json,
@@ -125,5 +125,5 @@ const runMode = Effect.fnUntraced(function* (
   }
 })
 
-/** A server that is told to stop has done what it was started for. */
+/** The exit status after SIGTERM or Ctrl-C. For a server, that is the normal way to stop. */
 export const interruptedStatus = () => (serving ? 0 : 130)

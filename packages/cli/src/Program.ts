@@ -39,7 +39,7 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
   command: Command.Command<Name, Input, ContextInput, E, R>,
   interruptedStatus: () => number = () => 130
 ) => {
-  stopWhenNobodyReads()
+  stopOnClosedOutput()
   NodeRuntime.runMain(main(command, process.argv.slice(2)), {
     disableErrorReporting: true,
     teardown: (exit, onExit) =>
@@ -49,19 +49,19 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
   })
 }
 
-/** Runs `command` with these arguments, and prints what goes wrong. It leaves the process alone. */
+/** Runs `command` with `args` and prints its errors. Installs no signal handlers and does not exit. */
 export const main = <Name extends string, Input, E, R extends Available, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,
   args: ReadonlyArray<string>
 ) =>
-  // `pnpm run x -- --flag` hands the dashes on.
+  // `pnpm run x -- --flag` passes the `--` through.
   Command.runWith(command, { version: release })(args[0] === "--" ? args.slice(1) : args).pipe(
     Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
-    Effect.tapCause(explain)
+    Effect.tapCause(printFailure)
   ) as Effect.Effect<void, unknown>
 
-/** `| head -1` closes our output: then there is nobody to work for. */
-const stopWhenNobodyReads = () => {
+/** Stops the program when its output is closed, for example by `| head -1`. */
+const stopOnClosedOutput = () => {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on("error", () => process.kill(process.pid, "SIGTERM"))
   }
@@ -74,12 +74,12 @@ export const print = (line: string) => Effect.sync(() => void process.stdout.wri
 /** Prints a line to stderr. */
 export const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
 
-const explain = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
+const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   if (Cause.hasInterruptsOnly(cause)) return Effect.void
   const error = Cause.squash(cause)
   // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
-    return warn(`a bug of this program:\n${Cause.pretty(cause)}`)
+    return warn(`internal error (a bug):\n${Cause.pretty(cause)}`)
   // The presenter has already printed usage errors.
   const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
   return isPrinted ? Effect.void : warn(errorLine(error))
