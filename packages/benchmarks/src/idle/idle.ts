@@ -1,4 +1,4 @@
-/** The cost of clients and of nodes that do nothing, with every default. */
+/** Defines the benchmarks for the CPU and memory usage of idle clients and nodes, with default settings. */
 import { type Benchmark, type Measured, type Metric, moduleOf } from "../Benchmark.ts"
 import { nodesCpuUs } from "../metrics.ts"
 

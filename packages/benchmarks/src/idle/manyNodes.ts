@@ -1,4 +1,7 @@
-/** Counts what idle nodes cost, by their number: `pnpm bench-nodes`. See `--help`. */
+/**
+ * Measures how the idle traffic and CPU usage grow with the number of nodes: `pnpm bench-nodes`. See
+ * `--help`.
+ */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { type Connection, Transport } from "@distri/core/transport/Transport"
@@ -11,13 +14,13 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { spawnSync } from "node:child_process"
 import { freePorts } from "../freePorts.ts"
 
-const help = `Counts what idle nodes cost, by their number.
+const help = `Measures how the idle traffic and CPU usage grow with the number of nodes.
 
   pnpm bench-nodes [COUNT...]     default: 3 7 10 30 100; each takes 40 s or more
 
-For each count, one process starts that many nodes at once, in memory, over TCP on loopback, each told of all.
+For each count, one process starts that many nodes at once, in memory, over TCP on loopback, all as seeds.
 After 15 s it counts frames and processor time for 20 s. "found" is how many nodes a client then reaches
-that was told of one replica.
+with one replica as its only seed.
 `
 const settleSeconds = 15
 const windowSeconds = 20

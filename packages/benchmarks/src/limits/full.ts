@@ -1,6 +1,7 @@
 /**
- * Fills a cloud of small nodes until it refuses, then reads, restarts a node, deletes and adds again:
- * `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`. Ends with status 1 if a step fails.
+ * Fills nodes with small heaps until writes fail with `DatabaseFull`, then reads, restarts a node, deletes
+ * and refills: `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`. Exits with status 1 if a
+ * step fails.
  */
 import { Client } from "@distri/core/client/Client"
 import * as DistriNode from "@distri/node/DistriNode"
@@ -32,7 +33,7 @@ const shapes: Record<string, () => Fields> = {
   texts: () => ({ text: "x".repeat(100_000) }),
   bytes: () => ({ bytes: new Uint8Array(100_000) }),
   objects: () => ({ list: list(5000, () => ({})) }),
-  // The estimate is a quarter of the truth here, so the measurement has to refuse.
+  // The database estimates a quarter of the real size here, so the measured heap must trigger the limit.
   names: () => Object.fromEntries(list(10, () => [word(), 1]))
 }
 
@@ -53,7 +54,7 @@ const start = (listen: string, seeds: ReadonlyArray<string>) => {
 const peakMiB = ({ pid }: ChildProcess) =>
   Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024)
 
-const story = Effect.fnUntraced(function* (collection: string) {
+const runShape = Effect.fnUntraced(function* (collection: string) {
   const ports = yield* Effect.promise(() => freePorts(Number(values.nodes)))
   const seeds = ports.map((port) => `127.0.0.1:${port}`)
   const nodes = yield* Effect.forEach(seeds, (seed) => start(seed, seeds), {
@@ -103,5 +104,5 @@ const story = Effect.fnUntraced(function* (collection: string) {
 }, Effect.scoped)
 
 Effect.forEach(positionals.length > 0 ? positionals : Object.keys(shapes), (shape) =>
-  story(shape)
+  runShape(shape)
 ).pipe(Effect.provide(DistriNode.layer), DistriNode.runMain)

@@ -1,6 +1,7 @@
 /**
- * Takes a node to the limits of the database, and prints its longest step for each operation:
- * `pnpm check-limits [SCENARIO ...]`. Fails if one takes over 200 ms of processor time, garbage collection apart.
+ * Runs operations at the database's limits, and prints the longest step (event loop stall) that each causes:
+ * `pnpm check-limits [SCENARIO ...]`. Fails if a step takes over 200 ms of CPU time, excluding garbage
+ * collection.
  */
 import * as Effect from "effect/Effect"
 import { once } from "node:events"
@@ -21,13 +22,13 @@ const row = (what: string, ...cells: ReadonlyArray<string>) =>
   print(what.padEnd(66) + cells.map((cell) => cell.padStart(10)).join(""))
 
 const longestOf = async ({ process: child }: Cloud.Node): Promise<Longest> => {
-  // The collector's reports come a little later.
+  // Garbage collection entries reach the node's observer with a delay.
   await sleep(100)
   child.send("longest")
   return (await once(child, "message"))[0]
 }
 
-/** Returns the longest step. Each scenario ends with a start from the folder. */
+/** Returns the longest step in ms. Each scenario ends by restarting the node from its data folder. */
 const run = async (scenario: Scenario): Promise<number> => {
   const address = Cloud.addressOf(await freePort())
   const place = { address, seeds: [], data: Programs.folder("limits", "disk") }

@@ -1,4 +1,6 @@
-/** A node as in `log/node.ts`, which answers each message with its longest step since the last one. */
+/**
+ * Runs `log/node.ts`, and answers each IPC message with the longest event loop stall since the previous one.
+ */
 import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 // oxlint-disable-next-line import/no-unassigned-import -- it runs the node
 import "../log/node.ts"
@@ -31,7 +33,7 @@ setInterval(() => {
   last = next
 }, 2).unref()
 
-/** The collector reports wall time, so its share of the step is taken off. */
+/** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
 const ownMs = ({ cpuMs, from, to }: Step) => {
   const inside = collections.filter(({ startTime }) => startTime >= from && startTime < to)
   return cpuMs * (1 - inside.reduce((sum, { duration }) => sum + duration, 0) / (to - from))

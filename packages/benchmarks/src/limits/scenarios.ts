@@ -9,14 +9,14 @@ import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 
 type Operation = Effect.Effect<unknown, unknown>
-/** `watchers`: more clients, since one connection takes 4,096 watches. */
+/** `watchers`: additional clients, because one connection allows at most 4,096 watches. */
 export type Scenario = (
   client: Client["Service"],
   watchers: ReadonlyArray<Client["Service"]>
 ) => Record<string, Operation>
 
 const collection = "c"
-const patient = { timeout: "5 minutes" } as const
+const longTimeout = { timeout: "5 minutes" } as const
 
 const times = <A>(length: number, make: (n: number) => A) =>
   Array.from({ length }, (_, n) => make(n))
@@ -29,9 +29,12 @@ const anyOf = (clause: (n: number) => Fields) => ({
 })
 const indexOn = (...keys: ReadonlyArray<string>) => ({ name: keys.join("-"), keys })
 
-const verbs = (client: Client["Service"], watchers: Parameters<Scenario>[1] = [client]) => {
+const makeOperations = (
+  client: Client["Service"],
+  watchers: Parameters<Scenario>[1] = [client]
+) => {
   const { documents } = client
-  const execute = (operation: UserOperation) => documents.execute(operation, patient)
+  const execute = (operation: UserOperation) => documents.execute(operation, longTimeout)
   const batch = (count: number, make: (n: number) => SingleOperation) =>
     Effect.suspend(() => execute({ _tag: "Batch", operations: times(count, make) }))
   return {
@@ -51,9 +54,9 @@ const verbs = (client: Client["Service"], watchers: Parameters<Scenario>[1] = [c
       execute({ _tag: "CreateIndex", collection, index: { ...indexOn(path), unique } }),
     deleteAll: (filter: Fields) =>
       execute({ _tag: "DeleteDocuments", collection, filter, limit: Limits.matchesMax }),
-    count: (filter: Fields) => documents.count(collection, filter, patient),
+    count: (filter: Fields) => documents.count(collection, filter, longTimeout),
     read: (query: Omit<Query, "collection">) =>
-      documents.read({ collection, ...query }, { ...patient, limit: Limits.pageMax }),
+      documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
     /** Opens watches, 2,000 a second, runs `write`, and waits until each watch has seen a change. */
     watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
       const opened = Latch.makeUnsafe()
@@ -71,7 +74,7 @@ const verbs = (client: Client["Service"], watchers: Parameters<Scenario>[1] = [c
 }
 
 const lists: Scenario = (client) => {
-  const { count, create, deleteAll, fill, read, update, watch } = verbs(client)
+  const { count, create, deleteAll, fill, read, update, watch } = makeOperations(client)
   const list = [...times(255_000, () => 0), ...times(1000, Number)]
   const all = { list: { $all: times(Limits.filterListMax, Number) } }
   const ranges = anyOf((n) => ({ list: { $lt: -n } }))
@@ -93,10 +96,10 @@ const lists: Scenario = (client) => {
 }
 
 const objects: Scenario = (client) => {
-  const { count, create, fill, read } = verbs(client)
+  const { count, create, fill, read } = makeOperations(client)
   const list = times(170_000, () => ({}))
-  const rivals = [fields(25_000), ...times(30_000, () => ({ z: 1 }))]
-  const add = fill(2, 1, (n) => ({ list: n === 0 ? list : rivals }))
+  const mixedSizes = [fields(25_000), ...times(30_000, () => ({ z: 1 }))]
+  const add = fill(2, 1, (n) => ({ list: n === 0 ? list : mixedSizes }))
   const inside = (filter: Fields) => count({ list: { $elemMatch: filter } })
   return {
     "add lists of up to 170,000 objects": Effect.andThen(create(), add),
@@ -115,7 +118,7 @@ const objects: Scenario = (client) => {
 }
 
 const wide: Scenario = (client) => {
-  const { count, create, fill, read, update } = verbs(client)
+  const { count, create, fill, read, update } = makeOperations(client)
   const map = fields(55_000)
   const one = { _tag: "AddDocument", collection, document: { map } } as const
   const deep = fields(23_000, (n) => `${n.toString(36)}${".a".repeat(Limits.pathMax - 1)}`)
@@ -124,7 +127,7 @@ const wide: Scenario = (client) => {
       create(),
       fill(12, 1, () => ({ map }))
     ),
-    "add one under a key": client.documents.execute(one, { ...patient, idempotencyKey: "k" }),
+    "add one under a key": client.documents.execute(one, { ...longTimeout, idempotencyKey: "k" }),
     "count, 20 times $in of objects": count({
       $or: times(20, (n) => ({ map: { $in: [{ n }, {}] } }))
     }),
@@ -136,7 +139,7 @@ const wide: Scenario = (client) => {
 }
 
 const entries: Scenario = (client) => {
-  const { create, deleteAll, fill, update } = verbs(client)
+  const { create, deleteAll, fill, update } = makeOperations(client)
   const indexes = times(Limits.indexesMax, (n) => indexOn("list", `f${n}`))
   const list = times(Limits.indexEntriesMax - 1, Number)
   const add = fill(1, 100, () => ({ list }))
@@ -148,7 +151,7 @@ const entries: Scenario = (client) => {
 }
 
 const indexes: Scenario = (client) => {
-  const { create, fill, index, read } = verbs(client)
+  const { create, fill, index, read } = makeOperations(client)
   const add = fill(Limits.indexBuildMax / 100, 100, (n) => ({
     n,
     tags: times(9, (at) => `tag-${(n * 7919 + at) % 50_000}`),
@@ -163,7 +166,7 @@ const indexes: Scenario = (client) => {
 }
 
 const million: Scenario = (client) => {
-  const { count, create, deleteAll, fill, update } = verbs(client)
+  const { count, create, deleteAll, fill, update } = makeOperations(client)
   const add = fill(10_000, 100, (n) => ({ n, city: `city-${n % 500}`, text: "x".repeat(100) }))
   return {
     "add 1,000,000 documents, 2 indexes": Effect.andThen(
@@ -178,7 +181,7 @@ const million: Scenario = (client) => {
 }
 
 const expiry: Scenario = (client) => {
-  const { batch, create, execute, fill } = verbs(client)
+  const { batch, create, execute, fill } = makeOperations(client)
   const until = new Date(Date.now() + 15_000)
   const add = fill(10, 100, () => ({ until, list: times(Limits.indexEntriesMax - 1, Number) }))
   const added = Effect.andThen(create({ expires: "until", indexes: [indexOn("list")] }), add)
@@ -202,14 +205,17 @@ const keys: Scenario = (client) => {
     upsert: true
   } as const
   const write = (n: number) =>
-    client.documents.execute(operation, { ...patient, idempotencyKey: `${n}`.padEnd(128, "k") })
+    client.documents.execute(operation, { ...longTimeout, idempotencyKey: `${n}`.padEnd(128, "k") })
   return {
-    "200,000 idempotency keys": Effect.andThen(verbs(client).create(), each(200_000, 100, write))
+    "200,000 idempotency keys": Effect.andThen(
+      makeOperations(client).create(),
+      each(200_000, 100, write)
+    )
   }
 }
 
 const watches: Scenario = (client, watchers) => {
-  const { create, fill, update, watch } = verbs(client, watchers)
+  const { create, fill, update, watch } = makeOperations(client, watchers)
   const own = watch(
     10_000,
     (to) => ({ to }),
