@@ -1,8 +1,8 @@
 /**
- * Refuses clients and nodes by their name, for the holder of the cloud key.
+ * The services that manage the deny list of client and node names. Callers need the cloud key.
  *
- * A refused name is a document of the collection `distri--refused`. Each node that applies it cuts the
- * connections of that name, and takes no new ones until the name is allowed again (SE4).
+ * Each refused name is a document in the collection `distri--refused`. When a node applies that write, it
+ * closes the connections of that name, and rejects new ones until the name is allowed again (SE4).
  */
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -23,26 +23,26 @@ import { LeaveLog } from "../log/LogServices.ts"
 import { redirect, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 
-/** Where the names are kept: each is the id of a document. */
+/** The name of the collection. Each refused name is a document id. */
 export const refusedNames = `${systemPrefix}refused`
 
-/** Made when the cloud begins: later its clients may have used up the number of collections. */
+/** Created at startup, because clients may later exhaust the limit on collections. */
 export class Refusals extends Collection.make(refusedNames, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
-/** Also under any load: the client that causes it may be the one to refuse. */
+/** These services bypass load shedding, because the client to refuse may be the cause of the overload. */
 const always = true
 
-const ofNode = nodeName("")
+const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
 
 const forCloudKey = ({ _tag }: Identity) =>
   _tag === "Cloud" ? undefined : "this service is for the holder of the cloud key"
 
 /**
- * `client/NAME` or `node/NAME`, at most 128 characters. Another spelling than that of the key or the node would
- * refuse nobody, so a name that neither can have is none.
+ * `client/NAME` or `node/NAME`, at most 128 characters. A name that no client or node can have is rejected,
+ * because refusing it would silently have no effect.
  *
  * @category schemas
  * @since 0.1.0
@@ -52,14 +52,14 @@ export const RefusableName = Schema.String.check(
   Schema.makeFilter((name) => {
     const at = name.indexOf("/") + 1
     const [kind, rest] = [name.slice(0, at), name.slice(at)]
-    const isName = kind === "client/" ? isClientName(rest) : kind === ofNode && isNodeId(rest)
+    const isName = kind === "client/" ? isClientName(rest) : kind === nodePrefix && isNodeId(rest)
     return isName || "no client and no node can have this name; write it as in client/web or node/b"
   })
 )
 
 /**
- * Refuses a name until it is allowed again. A node that is refused loses its part in the log first;
- * `Unavailable`: the log cannot go on without it, and nothing was refused.
+ * Refuses a name until it is allowed again. A node is first removed from the log's membership. If the log
+ * cannot continue without that node, the call fails with `Unavailable` and refuses nothing.
  *
  * @category protocols
  * @since 0.1.0
@@ -73,7 +73,7 @@ export class Refuse extends Service.make("distri/Refuse", {
 }) {}
 
 /**
- * Allows a name again. It is no error if the name was not refused.
+ * Allows a name again. Also succeeds if the name was not refused.
  *
  * @category protocols
  * @since 0.1.0
@@ -105,20 +105,20 @@ export class ListRefused extends Service.make("distri/ListRefused", {
  * @since 0.1.0
  */
 export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
-  /** Serves them on the node `own`. */
+  /** The handlers. `own` is the name of this node. */
   static readonly layer = (own: string) =>
     AccessServices.toLayer(
       Effect.gen(function* () {
         const { documents } = yield* Database
-        const takeOut = yield* makeTakeOut
+        const removeMember = yield* makeRemoveMember
 
         const collection = refusedNames
         return AccessServices.of({
           "distri/Refuse": Effect.fnUntraced(
             function* ({ name }) {
-              // It would be cut off before it hears that it is refused.
+              // This node would be disconnected before it learned that the write was committed.
               if (name === nodeName(own)) return yield* redirect("a node does not refuse itself")
-              if (name.startsWith(ofNode)) yield* takeOut(name.slice(ofNode.length))
+              if (name.startsWith(nodePrefix)) yield* removeMember(name.slice(nodePrefix.length))
               const timeout = yield* timeLeft
               yield* documents
                 .execute({ _tag: "CreateCollection", collection }, { timeout })
@@ -133,8 +133,8 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
                 },
                 { timeout }
               )
-              // With the second entry disks keep that the first is committed, so that a node which starts
-              // without the others applies it.
+              // Writes twice: storing the second entry also persists that the first is committed, so a node
+              // that restarts alone still applies the refusal.
               yield* Effect.andThen(write, write)
             },
             Effect.tapErrorTag("Unavailable", redirectUnavailable)
@@ -167,8 +167,8 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
     )
 }
 
-/** Makes the leader take a node out of the log, if that has a part there. */
-const makeTakeOut = Effect.gen(function* () {
+/** Returns a function that asks the leader to remove a node from the log's membership, if it is a member. */
+const makeRemoveMember = Effect.gen(function* () {
   const member = yield* LogMember
   const peers = yield* RaftTransport
   return Effect.fnUntraced(function* (node: string) {

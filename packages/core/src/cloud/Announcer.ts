@@ -1,18 +1,18 @@
 /**
- * Tells clients what this node knows about the cloud.
+ * Pushes node reports (`UpdateInfo`) to the clients and nodes that are connected to this node.
  *
- * Each client gets every report once. Then it hears from this node every 2 seconds: its own report, or
- * only that it is alive, when the report would say what the client knows already. Of the others it hears
- * from themselves, once it is connected. What decides where requests may go (a new node, another state
- * or status) is told at once, of all.
+ * A new client receives the report of every node. After that, this node sends its own report every 2 seconds,
+ * or only a heartbeat (`Alive`) if the report is unchanged. Other nodes do the same on their own connections.
+ * A change that affects placement (a new node, state or status) is sent immediately, whichever node it
+ * concerns.
  *
- * A client that has shown no key hears of this node only, and of the services that it may call. One that may
- * not use the database hears of no collection.
+ * An unauthenticated client receives only this node's report, with only the services that it may call. A
+ * client without database access receives no collections.
  *
- * Another node hears of third nodes only when their standing changes. The leader tells it of all; any other
- * node tells it of a few, enough to find the leader or the founder.
+ * A connected node receives a third node's report only if `UpdateInfo.standing` has changed. The leader
+ * forwards all reports. Other nodes forward a few, enough to find the leader or the founder.
  *
- * One timer serves all clients, a part of them at a time: thousands in one turn would hold up requests.
+ * One timer serves all clients, one bucket at a time: thousands of sends in one tick would delay requests.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -28,36 +28,36 @@ import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
-const parts = 20
-/** So each part of the clients is told every 2 seconds. */
-const partMs = 100
-/** Fewer clients than this have a turn together, since each turn wakes the process. */
-const partMin = 50
-/** The own report is told anew after this long, whatever it says: load and memory change slowly. */
+const bucketCount = 20
+/** With 20 buckets, each client is refreshed every 2 seconds. */
+const bucketMs = 100
+/** A bucket is filled to this size before another is used, because each bucket in use wakes the process. */
+const bucketMin = 50
+/** This node's report is resent after this long even if unchanged, to carry slow drifts in load and memory. */
 const repeatAfterMs = 30_000
-/** A client that does not read for this long is cut off. */
-const tellMax = "30 seconds"
+/** A client that does not read for this long is disconnected. */
+const sendTimeout = "30 seconds"
 
 type Views = ReadonlyMap<NodeId, NodeView>
 
 interface Client {
   readonly connection: Connection
   readonly isNode: boolean
-  readonly isStranger: boolean
+  readonly isUnauthenticated: boolean
   readonly knowsCollections: boolean
-  /** The first release does not know how to hear just that. */
-  readonly knowsAlive: boolean
-  /** What it was told of each node. */
-  readonly told: Map<NodeId, UpdateInfo>
-  /** It has not taken the last yet. */
+  /** False for protocol 1, which has no `Alive` frame. */
+  readonly supportsAlive: boolean
+  /** The last report sent to this client about each node. */
+  readonly sent: Map<NodeId, UpdateInfo>
+  /** A send is waiting for the client to read. */
   isBusy: boolean
-  /** There was more to tell meanwhile. */
+  /** A report was skipped while `isBusy` was set. */
   missedSome: boolean
 }
 
 /**
- * Runs with the scope. Returns what a session calls for its connection: it is told until that is
- * interrupted. `mayCall`: see `Server`.
+ * Starts the announcer in the current scope. Returns a function that sends reports over one connection until
+ * it is interrupted. `mayCall`: see `Server`.
  *
  * @category constructors
  * @since 0.1.0
@@ -67,33 +67,33 @@ export const make = Effect.fnUntraced(function* (
   mayCall: (service: string, caller: Principal) => boolean = () => true
 ) {
   const { nodes } = yield* NodeTable
-  const { lookAtSelf, refresh, tellAll } = yield* makeTelling(own, mayCall)
-  const clients = Array.from({ length: parts }, () => new Set<Client>())
-  let part = 0
+  const { updateOwnReport, refresh, sendReports } = yield* makeSender(own, mayCall)
+  const buckets = Array.from({ length: bucketCount }, () => new Set<Client>())
+  let current = 0
   let before: Views = new Map()
 
   yield* SubscriptionRef.changes(nodes).pipe(
     Stream.runForEach((views) =>
       Effect.sync(() => {
-        const isNews = placementDiffers(before, views)
+        const hasChanged = placementDiffers(before, views)
         before = views
-        if (!isNews) return
-        lookAtSelf()
-        for (const some of clients) for (const client of some) tellAll(client)
+        if (!hasChanged) return
+        updateOwnReport()
+        for (const bucket of buckets) for (const client of bucket) sendReports(client)
       })
     ),
     Effect.forkScoped
   )
   yield* Effect.suspend(() => {
     let left = 1
-    while (left < parts && clients[(part + left) % parts]!.size === 0) left++
-    // All clients are in one part, or there are none.
-    const wait = left === parts ? pause : Effect.sleep
-    return Effect.map(wait(left * partMs), () => {
-      part = (part + left) % parts
-      const some = clients[part]!
-      if (some.size > 0) lookAtSelf()
-      for (const client of some) refresh(client)
+    while (left < bucketCount && buckets[(current + left) % bucketCount]!.size === 0) left++
+    // All clients are in one bucket, or there are none.
+    const wait = left === bucketCount ? pause : Effect.sleep
+    return Effect.map(wait(left * bucketMs), () => {
+      current = (current + left) % bucketCount
+      const bucket = buckets[current]!
+      if (bucket.size > 0) updateOwnReport()
+      for (const client of bucket) refresh(client)
     })
   }).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
 
@@ -106,24 +106,24 @@ export const make = Effect.fnUntraced(function* (
       const client = {
         connection,
         isNode: caller.identity._tag === "Node",
-        isStranger: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
+        isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
         knowsCollections: knowsCollections(mayCall, caller),
-        knowsAlive: protocol > 1,
-        told: new Map<NodeId, UpdateInfo>(),
+        supportsAlive: protocol > 1,
+        sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
         missedSome: false
       }
-      // The next turn of the present part is a whole round away, or a little less.
-      const some = clients.find(({ size }) => size > 0 && size < partMin) ?? clients[part]!
-      some.add(client)
-      lookAtSelf()
-      tellAll(client)
-      return Effect.sync(() => some.delete(client))
+      // The current bucket is next due in about one full round.
+      const bucket = buckets.find(({ size }) => size > 0 && size < bucketMin) ?? buckets[current]!
+      bucket.add(client)
+      updateOwnReport()
+      sendReports(client)
+      return Effect.sync(() => bucket.delete(client))
     })
 })
 
-/** What is told to one client, and when it is told no more than that the node is alive. */
-const makeTelling = Effect.fnUntraced(function* (
+/** Returns the functions that send a client the reports it lacks, or else a heartbeat. */
+const makeSender = Effect.fnUntraced(function* (
   own: NodeId,
   mayCall: (service: string, caller: Principal) => boolean
 ) {
@@ -131,21 +131,21 @@ const makeTelling = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const fork = Effect.runForkWith(yield* Effect.context<never>())
-  /** The own report as clients get it now, and since when. */
+  /** The report of this node that clients currently receive, and when it was chosen. */
   let self: { readonly info: UpdateInfo; readonly sinceMs: number } | undefined
 
-  const lookAtSelf = () => {
+  const updateOwnReport = () => {
     const info = SubscriptionRef.getUnsafe(nodes).get(own)?.info
     if (info === undefined) return
-    const isNews =
+    const hasChanged =
       self === undefined ||
       nowMs() - self.sinceMs >= repeatAfterMs ||
       UpdateInfo.substance(self.info) !== UpdateInfo.substance(info)
-    if (isNews) self = { info, sinceMs: nowMs() }
+    if (hasChanged) self = { info, sinceMs: nowMs() }
   }
 
-  const toldOf = makeToldOf(mayCall)
-  const forNodes = memoize((views: Views) => toldToNodes(own, views))
+  const redact = makeRedact(mayCall)
+  const forNodes = memoize((views: Views) => viewsForNodes(own, views))
 
   const send = (client: Client, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
     const { connection } = client
@@ -153,13 +153,13 @@ const makeTelling = Effect.fnUntraced(function* (
     client.isBusy = true
     fork(
       Effect.timeoutOrElse(connection.send(head, body), {
-        duration: tellMax,
+        duration: sendTimeout,
         orElse: () => connection.close
       }).pipe(
         Effect.andThen(
           Effect.sync(() => {
             client.isBusy = false
-            if (client.missedSome) tellAll(client)
+            if (client.missedSome) sendReports(client)
           })
         ),
         Effect.ignore
@@ -167,49 +167,55 @@ const makeTelling = Effect.fnUntraced(function* (
     )
   }
 
-  const tell = (client: Client, { heardAtMs, info, status }: NodeView) => {
+  const sendReport = (client: Client, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === own
-    if (client.isStranger && !isOwn) return false
-    const whole = client.knowsAlive && isOwn && self !== undefined ? self.info : info
-    const news = toldOf(whole, client)
-    const told = client.told.get(news.node)
-    if (status === "down" || told === news) return false
-    if (client.isNode && !isOwn && told !== undefined && standAlike(told, news)) return false
+    if (client.isUnauthenticated && !isOwn) return false
+    const whole = client.supportsAlive && isOwn && self !== undefined ? self.info : info
+    const report = redact(whole, client)
+    const sent = client.sent.get(report.node)
+    if (status === "down" || sent === report) return false
+    if (client.isNode && !isOwn && sent !== undefined && samePlacement(sent, report)) return false
     if (client.isBusy) return (client.missedSome = true)
-    client.told.set(news.node, news)
-    send(client, encodeNode(news, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))))
+    client.sent.set(report.node, report)
+    send(
+      client,
+      encodeNode(report, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs)))
+    )
     return true
   }
-  const tellAll = (client: Client) => {
+  const sendReports = (client: Client) => {
     client.missedSome = false
     const views = SubscriptionRef.getUnsafe(nodes)
-    for (const node of client.told.keys()) if (!views.has(node)) client.told.delete(node)
-    for (const view of client.isNode ? forNodes(views) : views.values()) tell(client, view)
+    for (const node of client.sent.keys()) if (!views.has(node)) client.sent.delete(node)
+    for (const view of client.isNode ? forNodes(views) : views.values()) sendReport(client, view)
   }
   const refresh = (client: Client) => {
     const view = SubscriptionRef.getUnsafe(nodes).get(own)
-    if (view === undefined || tell(client, view)) return
-    if (client.knowsAlive && !client.isBusy) send(client, alive)
+    if (view === undefined || sendReport(client, view)) return
+    if (client.supportsAlive && !client.isBusy) send(client, alive)
   }
 
-  return { lookAtSelf, refresh, tellAll }
+  return { updateOwnReport, refresh, sendReports }
 })
 
-/** What a client may hear of a report. Memoized, since `tell` knows a repeat by its identity. */
-const makeToldOf = (mayCall: (service: string, caller: Principal) => boolean) => {
-  const partOf = memoize((info: UpdateInfo) =>
+/** Removes from a report what the client may not see. Memoized, because `sendReport` compares by reference. */
+const makeRedact = (mayCall: (service: string, caller: Principal) => boolean) => {
+  const publicPart = memoize((info: UpdateInfo) =>
     UpdateInfo.forStrangers(
       info,
-      info.services.filter(({ name }) => mayCall(name, stranger))
+      info.services.filter(({ name }) => mayCall(name, unauthenticated))
     )
   )
   const withoutCollections = memoize(UpdateInfo.withoutCollections)
-  return (info: UpdateInfo, { isStranger, knowsCollections }: Client) =>
-    isStranger ? partOf(info) : knowsCollections ? info : withoutCollections(info)
+  return (info: UpdateInfo, { isUnauthenticated, knowsCollections }: Client) =>
+    isUnauthenticated ? publicPart(info) : knowsCollections ? info : withoutCollections(info)
 }
 
-/** In a large cloud that this node does not lead: itself, the members, and then the first by name. */
-const toldToNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
+/**
+ * Selects the reports to forward to other nodes. In a large cloud, a non-leader forwards only a few: its own,
+ * then those of log members, then others in name order.
+ */
+const viewsForNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
   const all = Array.from(views.values()).filter(({ status }) => status !== "down")
   if (all.length <= meshMax || views.get(own)?.info.role === "leader") return all
   const rank = ({ info }: NodeView) => (info.node === own ? 0 : info.role === "replica" ? 2 : 1)
@@ -218,19 +224,19 @@ const toldToNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
     .slice(0, meshMax + 1)
 }
 
-const stranger: Principal = { identity: { _tag: "Anonymous" } }
-const localCaller: Principal = { ...stranger, isLocal: true }
+const unauthenticated: Principal = { identity: { _tag: "Anonymous" } }
+const localCaller: Principal = { ...unauthenticated, isLocal: true }
 
 const alive = { head: encodeAlive(), body: new Uint8Array() }
 
-const standAlike = (one: UpdateInfo, other: UpdateInfo) =>
+const samePlacement = (one: UpdateInfo, other: UpdateInfo) =>
   one === other || UpdateInfo.standing(one) === UpdateInfo.standing(other)
 
 /** Whether anything has changed that decides where requests may go. */
 const placementDiffers = (before: Views, now: Views): boolean => {
   for (const { info, status } of now.values()) {
     const old = before.get(info.node)
-    if (old?.status !== status || !standAlike(old.info, info)) return true
+    if (old?.status !== status || !samePlacement(old.info, info)) return true
   }
   return before.size !== now.size
 }

@@ -18,11 +18,10 @@
  *
  * **Gotchas**
  *
- * - The node whose name comes first in the order of text founds the cloud, once all that it was
- *   told of have answered and none has one. Tell every node of all the others when a cloud begins;
- *   later one address is enough.
- * - In memory a node that stops gives up its vote, and comes back with nothing. Wait until it is
- *   ready again before you stop the next one.
+ * - The node whose name sorts first founds the cloud, once all its seeds have answered that they belong to
+ *   none. On the first start, give every node all the others as seeds. Later one seed is enough.
+ * - Without `data`, a stopping node gives up its vote and restarts empty. Wait until it is ready again before
+ *   you stop the next one.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -77,32 +76,31 @@ export interface CloudNodeOptions {
   /** Where others reach this node: `10.0.0.1:7400`. Default: where it listens. */
   readonly advertise?: string | undefined
   /**
-   * Which node this is, wherever it is: up to 128 letters, digits and `. _ : @ [ ] -`, each name for one
-   * process. It is compared, never dialled. Default: the address where others reach the node. A node with
-   * a name may come back at another address.
+   * The node's unique name: up to 128 letters, digits and `. _ : @ [ ] -`. It identifies the node and is
+   * never dialled. Default: the advertised address. A named node may restart at another address.
    */
   readonly name?: string | undefined
   /**
-   * The other nodes: all of them when the cloud begins, at least one later. An element may hold several,
-   * as an environment variable does. Default: none, and this node is a cloud of one, which others may join.
+   * The addresses of other nodes: all of them on the cloud's first start, at least one later. An element may
+   * be a comma-separated list. Default: none, which starts a single-node cloud that others may join.
    */
   readonly seeds?: ReadonlyArray<string>
-  /** The name of the cloud. Nodes and clients of another name are refused. Default `distri`. */
+  /** The cloud's name. Nodes and clients configured with another name are rejected. Default `distri`. */
   readonly cluster?: string
   /**
-   * The folder where this node keeps its part of the log, for itself alone. Then what was acknowledged
-   * survives the loss of power of all nodes. Default: none; it is kept in memory, and survives as long
-   * as a majority of the voters lives. All nodes of a cloud do the same: one that does otherwise is
-   * not taken in.
+   * The folder for this node's copy of the log, not shared with other nodes. With it, acknowledged writes
+   * survive a power loss on all nodes. Default: none; the log is kept in memory, and survives while a
+   * majority of the voters runs. A cloud cannot mix the two modes: a node with the other mode is not
+   * admitted.
    */
   readonly data?: string | undefined
-  /** What the log keeps, how quick it is, and who votes; each field says its default. */
+  /** The log's retention, timing and voters. Each field documents its default. */
   readonly log?:
     | (Omit<RaftLog.Options, "cluster" | "node"> & Pick<DiskStorage.Options, "segmentBytes">)
     | undefined
   /**
-   * Whether a node that stops gives up its vote. Default: in memory it does; with `data` only where it is
-   * the only one, and another node is there to take it.
+   * Whether a stopping node gives up its vote. Default: true without `data`. With `data`, only if the node is
+   * the sole voter and another node can take over.
    */
   readonly leaveOnStop?: boolean | undefined
   /** Relative strength, for placement. Default: the number of cores. */
@@ -123,12 +121,12 @@ export interface CloudNodeOptions {
   readonly databaseLimits?:
     | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
     | undefined
-  /** Limits of admission; each says its unit and default. */
+  /** Admission control limits. Each field documents its unit and default. */
   readonly limits?: Partial<Admission.Limits>
 }
 
 /**
- * Data was asked for on a disk, and nobody provided one.
+ * The option `data` is set, but no `Disk` service was provided.
  *
  * @category errors
  * @since 0.1.0
@@ -151,22 +149,22 @@ export class CloudNode extends Context.Service<
     readonly state: Effect.Effect<NodeState>
     readonly stats: Effect.Effect<Stats>
     /**
-     * Gives up the vote of this node, for good: before it is taken out of the cloud. `Unavailable`:
-     * the others could not go on without it.
+     * Permanently gives up this node's vote. Call it before decommissioning the node. Fails with
+     * `Unavailable` if the other nodes could not continue without this one.
      */
     readonly leave: Effect.Effect<void, Unavailable>
     /**
-     * Never succeeds. Dies when a rule of this node is broken, or the cloud refuses it: then the process
-     * must end.
+     * Never succeeds. Dies if an invariant is violated or the cloud refuses this node. The process must then
+     * exit.
      */
     readonly halted: Effect.Effect<never>
   }
-  // Where there is none, Effect says only this name.
+  // If the service is missing, Effect prints only this key, so the key includes the fix.
 >()("@distri/core/cloud/CloudNode, which CloudNode.layer(services, { listen }) provides") {
   /**
-   * Runs a node until the scope closes, then drains it. It is ready when the layer is built:
-   * with the vote that it is to have, or without it where every other address refused it for 2 s, or
-   * after a minute, which it logs.
+   * Runs a node until the scope closes, then drains it. The node is ready once the layer is built. Building
+   * waits until the node has caught up and, if it is to be a voter, has its vote. The wait ends early if all
+   * other addresses refuse connections for 2 s, or with a warning after one minute.
    *
    * `group`: the services to offer besides the built-in ones. Requires a handler for each.
    */
@@ -187,7 +185,7 @@ export class CloudNode extends Context.Service<
   > => Layer.fresh(Layer.unwrap(assemble(group as never, options))) as never
 }
 
-/** Listens, and then puts the layers together: the address may be known only now. */
+/** Listens first and then composes the layers, because with port 0 the address is not known earlier. */
 const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
@@ -238,7 +236,8 @@ const assemble = Effect.fnUntraced(function* (
   const Router = Server.layer(group.merge(builtIn), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
-  // As far below what is retained as by default, or a full leader would wait for a snapshot for ever.
+  // Keeps the default ratio to the retention limit. Otherwise a leader with a full log could wait forever for
+  // a snapshot.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(Router),
@@ -255,7 +254,7 @@ const assemble = Effect.fnUntraced(function* (
   )
 })
 
-/** The layer that keeps this node's part of the log. */
+/** Selects the log storage: on disk if `data` is set, otherwise in memory. */
 const storageOf = Effect.fnUntraced(function* (
   data: string | undefined,
   segmentBytes: number,

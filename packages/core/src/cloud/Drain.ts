@@ -1,49 +1,48 @@
 /**
- * Ends a node without losing a request.
+ * Shuts a node down gracefully, without losing requests.
  *
  * | step | bound |
  * |---|---|
- * | the state is `draining`: nodes and clients are told at once; the listener stays open | - |
- * | nothing new is taken; what waits is handed back, and clients send it elsewhere | - |
- * | another node leads the log, if this one did; then, in memory, this node gives up its vote, so that the others need it no more | 8 s, beside the next |
- * | running handlers finish, and their answers leave | `drainTimeout` less 5 s |
- * | what still runs is interrupted; its callers see a broken connection | 1 s |
- * | clients close their connections, since they were told; what they still send is answered | 2 s |
- * | the other connections are flushed and closed, by whoever owns them | 2 s each |
+ * | the state is `draining`: nodes and clients are notified; the listener stays open | - |
+ * | new and queued requests are rejected, and clients retry them on other nodes | - |
+ * | a leader transfers leadership; a node without a disk gives up its vote | 8 s, parallel to the next step |
+ * | running handlers finish, and their replies are sent | `drainTimeout` less 5 s |
+ * | remaining handlers are interrupted; their callers see a broken connection | 1 s |
+ * | the notified clients close their connections; late requests still get a reply | 2 s |
+ * | the other connections are flushed and closed when their scopes close | 2 s each |
  *
  * **Gotchas**
  *
- * The node must be the last layer that is built and so the first that is closed: a layer merged
- * beside it would close in parallel, and take away what running handlers need.
+ * The node must be the last layer built, so that it is closed first. A layer merged beside it would close in
+ * parallel, and release resources that running handlers need.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Server } from "../rpc/Server.ts"
 
-/** Kept for the steps after the handlers, so that the whole fits into `drainTimeout`. */
+/** Reserved for the steps after the handlers finish, so that the whole drain fits into `drainTimeout`. */
 const closingTime = Duration.seconds(5)
 const stopMax = "1 second"
-/** A longer wait is explained: for requests, */
+/** A longer wait for running requests is logged. */
 const explainAfter = "1 second"
-/** and for the log. Where no other node is left, that is known before. */
+/** A longer wait to leave the log is logged. The last node of a cloud finishes sooner. */
 const explainLogAfter = "5 seconds"
 
-/** How long another node may take to lead, */
+/** The timeout of the leadership transfer. */
 const handOverMax = Duration.seconds(3)
 /**
- * and how long the log may take to go on without this node. One that ends halfway may take it along, so this
- * is nearly all the time there is before `docker stop` kills.
+ * The timeout for leaving the log, including the leadership transfer. Exiting halfway can cost the log its
+ * quorum, so this is most of the 10 s that `docker stop` allows.
  */
 const leaveLogMax = Duration.seconds(8)
 
 /** How long clients have to close their connections after everything was answered. */
-const leaveMax = "2 seconds"
+const disconnectMax = "2 seconds"
 
 /**
- * Drains `server`. `announce` tells nodes and clients that this node leaves; `clients` counts
- * their connections. Never fails. Handlers get `drainTimeout` less 5 s for leaving, and a
- * second at least.
+ * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clients` counts open client
+ * connections. Handlers get `drainTimeout` less 5 s to finish, and one more second to react to interruption.
  *
  * @category constructors
  * @since 0.1.0
@@ -52,15 +51,18 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   const { announce, clients, server } = options
   yield* announce
   yield* server.drain
-  // A client whose handler was interrupted learns it from the end of the connection.
-  // Beside the handlers, so that it is done when the node is killed before they end, as by `docker stop` after 10 s.
-  const [isDone] = yield* Effect.all([finish(server, options.drainTimeout), leaveLog(options)], {
-    concurrency: 2
-  })
+  // Leaves the log in parallel with the handlers, in case the process is killed before they finish.
+  const [isDone] = yield* Effect.all(
+    [awaitHandlers(server, options.drainTimeout), leaveLog(options)],
+    {
+      concurrency: 2
+    }
+  )
+  // Callers of interrupted handlers wait for the connection to close, so do not wait for them.
   if (!isDone) return
   yield* Effect.sync(clients).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),
-    Effect.timeoutOption(leaveMax)
+    Effect.timeoutOption(disconnectMax)
   )
 })
 
@@ -68,7 +70,7 @@ interface Options {
   readonly server: Server["Service"]
   readonly announce: Effect.Effect<void>
   readonly clients: () => number
-  /** Another node leads the log, if this one did. */
+  /** Transfers leadership, if this node is the leader. */
   readonly handOver: Effect.Effect<void>
   /** This node gives up its vote. */
   readonly leave: Effect.Effect<void>
@@ -78,21 +80,21 @@ interface Options {
 const leaveLog = Effect.fnUntraced(function* ({ drainTimeout, handOver, leave }: Options) {
   const max = Duration.min(drainTimeout, leaveLogMax)
   const gone = yield* Effect.andThen(Effect.timeoutOption(handOver, handOverMax), leave).pipe(
-    explained(
+    logIfSlow(
       () =>
-        `this node waits up to ${Duration.format(max)} until the log goes on without it; killed before, one that has no disk may take the database along`,
+        `this node waits up to ${Duration.format(max)} to leave the log; killing a node without a disk before then may lose the database`,
       explainLogAfter
     ),
     Effect.timeoutOption(max)
   )
   if (gone._tag === "None")
     yield* Effect.logWarning(
-      `the log did not go on without this node within ${Duration.format(max)}; what only it holds ends with it, unless it has a disk`
+      `this node could not leave the log within ${Duration.format(max)}; unless it has a disk, entries that only this node holds are lost`
     )
 })
 
-/** Says what is waited for, if that takes longer. */
-const explained =
+/** Logs `why()` if the wrapped effect takes longer than `after`. */
+const logIfSlow =
   (why: () => string, after: Duration.Input = explainAfter) =>
   <A, E>(waiting: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     Effect.raceFirst(
@@ -103,23 +105,23 @@ const explained =
       )
     )
 
-/** Whether all handlers ended by themselves. */
-const finish = Effect.fnUntraced(function* (
+/** Waits for running handlers, and interrupts them on timeout. Returns whether all finished in time. */
+const awaitHandlers = Effect.fnUntraced(function* (
   server: Server["Service"],
   drainTimeout: Duration.Duration
 ) {
   const max = Duration.max(Duration.subtract(drainTimeout, closingTime), Duration.zero)
   const idle = yield* server.idle.pipe(
-    explained(
+    logIfSlow(
       () =>
-        `this node waits up to ${Duration.format(max)} for ${server.requestStats().running} requests that run (drainTimeout); give it that time before you kill it, as docker stop --time does`
+        `this node waits up to ${Duration.format(max)} for ${server.requestStats().running} running requests (drainTimeout); give it that time before you kill it, as docker stop --time does`
     ),
     Effect.timeoutOption(max)
   )
   if (idle._tag === "Some") return true
   const { running } = server.requestStats()
   yield* Effect.logWarning(
-    `${running} requests still ran after the time for draining; they were interrupted`
+    `${running} requests were still running at the drain timeout and were interrupted`
   )
   yield* server.stop
   yield* Effect.timeoutOption(server.idle, stopMax)

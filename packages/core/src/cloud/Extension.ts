@@ -1,8 +1,8 @@
 /**
  * Lets handlers be built inside a node, with its database and its log.
  *
- * A layer that is provided to `CloudNode.layer` is built before the node, when neither exists. This one
- * hands the node its recipe instead.
+ * A layer provided to `CloudNode.layer` is built before the node, when the database and the log do not exist
+ * yet. `insideNode` passes the unbuilt layer to the node, which builds it later.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ import type { NodeTable } from "../nodes/NodeTable.ts"
 
 type OfNode = Database | LogMember | NodeTable
 
-/** What a node builds beside its own handlers. There is at most one. @category references */
+/** An extra layer that a node builds with its own handlers. There is at most one. @category references */
 export const Extension = Context.Reference<Layer.Layer<never, never, OfNode>>(
   "@distri/core/cloud/Extension",
   { defaultValue: () => Layer.empty }

@@ -1,6 +1,6 @@
 /**
- * Calls a service of one node by type: no placement and no repeats. Nodes use it among
- * themselves.
+ * Makes typed calls from one node to another, without placement or retries, and builds `RaftTransport` on
+ * them.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -12,7 +12,7 @@ import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
-/** Nodes wait for each other as long as the longest wait of an internal service, and a little. */
+/** The request deadline: somewhat longer than the longest wait of any internal service. */
 const remainingMs = 30_000
 
 export const callNode =
@@ -44,29 +44,29 @@ const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
 const mayHaveStarted = (refusal: RpcError): boolean =>
   refusal._tag === "ServiceFailed" || ("started" in refusal && refusal.started === true)
 
-/** The log reaches the other nodes over the connections that this node has to them anyway. */
+/** Sends the log's messages over the node's existing connection pool. */
 export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPool> = Layer.effect(
   RaftTransport,
-  Effect.map(ConnectionPool, (links) =>
+  Effect.map(ConnectionPool, (pool) =>
     RaftTransport.of({
-      known: Effect.map(links.addresses, (addresses) => Array.from(addresses)),
-      at: (address) => callNode(links.to(address as Address)),
-      nodeAt: links.nodeAt,
-      call: (node) => callNode(links.node(node)),
+      known: Effect.map(pool.addresses, (addresses) => Array.from(addresses)),
+      at: (address) => callNode(pool.to(address as Address)),
+      nodeAt: pool.nodeAt,
+      call: (node) => callNode(pool.node(node)),
       post: (node, frame) =>
-        links.node(node).pipe(
+        pool.node(node).pipe(
           Effect.mapError(() => new LinkFailed({ started: false })),
-          Effect.flatMap((link) =>
-            Effect.mapError(link.post(frame), ({ started }) => new LinkFailed({ started }))
+          Effect.flatMap((connection) =>
+            Effect.mapError(connection.post(frame), ({ started }) => new LinkFailed({ started }))
           )
         ),
       offer: (node, frame) =>
-        links
+        pool
           .connected()
           .get(node as NodeId)
           ?.offer(frame) === true,
-      isConnected: (node) => links.connected().has(node as NodeId),
-      heard: (node) => links.heard(node)
+      isConnected: (node) => pool.connected().has(node as NodeId),
+      heard: (node) => pool.heard(node)
     })
   )
 )

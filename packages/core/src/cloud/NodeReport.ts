@@ -1,8 +1,8 @@
 /**
- * What a node says about itself: its state, its `UpdateInfo` and its `Stats`.
+ * Tracks a node's state, and builds its report (`UpdateInfo`) and its `Stats`.
  *
- * Handlers are built before the server that counts for Stats, so the answer to Stats is filled in
- * once the node is put together (`StatsSource`).
+ * Handlers are built before the `Server` that counts requests, so the Stats handler gets its data through a
+ * `Deferred` (`StatsSource`), which is completed at startup.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -21,7 +21,7 @@ import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
-import { moved } from "./pure/UpdateSchedule.ts"
+import { loadChanged } from "./pure/UpdateSchedule.ts"
 import { Stats } from "./Stats.ts"
 import {
   Incarnation,
@@ -32,7 +32,7 @@ import {
 } from "../rpc/UpdateInfo.ts"
 
 /**
- * Where the handler of Stats finds its answer.
+ * Supplies the Stats handler with its data, once the node is assembled.
  *
  * @category services
  * @since 0.1.0
@@ -55,7 +55,7 @@ export const layerStats = StatsService.toLayer(() =>
 )
 
 /**
- * The answer to Stats, for the caller of the handler that runs: it names collections only if the caller may use them.
+ * Removes the collections from `stats` unless the current caller may use the database.
  *
  * @category combinators
  */
@@ -64,13 +64,13 @@ export const statsForCaller = (
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
-    // Stats has no answer for anonymous callers where there is a key.
+    // With a cloud key, anonymous callers cannot call Stats. So an anonymous caller here is local.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
     return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
   })
 
 /**
- * Takes what the node `from` reports: about itself, or it is dropped.
+ * Records a report received from the node `from`. Drops the report if it describes another node.
  *
  * @category combinators
  * @since 0.1.0
@@ -91,18 +91,18 @@ export interface NodeReport {
   readonly setState: (state: NodeState) => Effect.Effect<void>
   /** The report as of now. Each has a sequence number of its own. */
   readonly current: Effect.Effect<UpdateInfo>
-  /** Whether `info`, an earlier report, still says what others act on. */
+  /** Whether the earlier report `info` is still accurate in the fields that other nodes act on. */
   readonly holds: (info: UpdateInfo) => Effect.Effect<boolean>
   readonly load: Effect.Effect<LoadInfo>
   readonly stats: Effect.Effect<Stats>
-  /** Connections of clients. */
+  /** The number of open client connections. */
   readonly clients: () => number
   /** Counts a client's connection while `session` runs. */
   readonly counted: <A, E, R>(session: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
 /**
- * What a node says of itself before it has begun: which process it is, and where.
+ * Returns the initial report of a starting node: only its identity and address are meaningful.
  *
  * @category constructors
  * @since 0.1.0
@@ -128,7 +128,7 @@ export const first = (node: NodeId, address: Address, startedAtMs: number): Upda
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: {
-  /** The first report, of before there was anything to tell. */
+  /** The initial report, from `first`. */
   readonly self: UpdateInfo
   /** Default: the number of cores. */
   readonly capacity: number | undefined
@@ -139,7 +139,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const loadOfNode = yield* Load
   const server = yield* Server
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
-  const life = yield* makeLife
+  const tracker = yield* makeStateTracker
   const { address, incarnation, node } = options.self
   const identity = {
     node,
@@ -153,9 +153,9 @@ export const make = Effect.fnUntraced(function* (options: {
     const { queued, running, waiting } = server.requestStats()
     return { ...sample, inFlight: running - waiting, queued }
   })
-  const acting = { state: life.state, load, log: member.status }
+  const placementInputs = { state: tracker.state, load, log: member.status }
   const { collections, digest, version } = database
-  const observed = Effect.all({ ...acting, digest, collections })
+  const observed = Effect.all({ ...placementInputs, digest, collections })
 
   const current = Effect.gen(function* () {
     const { digest, log, ...rest } = yield* observed
@@ -173,8 +173,8 @@ export const make = Effect.fnUntraced(function* (options: {
   })
 
   const holds = (info: UpdateInfo) =>
-    Effect.map(Effect.all({ ...acting, version }), ({ log: { role }, ...now }) =>
-      saysTheSame(info, { ...now, role, services: info.services })
+    Effect.map(Effect.all({ ...placementInputs, version }), ({ log: { role }, ...now }) =>
+      isUnchanged(info, { ...now, role, services: info.services })
     )
 
   const stats = Effect.gen(function* () {
@@ -185,27 +185,27 @@ export const make = Effect.fnUntraced(function* (options: {
       ...(yield* Effect.map(observed, ({ digest, log, ...rest }) => ({
         ...rest,
         ...digest,
-        ...standingOf(log)
+        ...logStatsOf(log)
       }))),
       ...counters,
       ...standing,
       refused: { ...counters.refused },
       release,
       uptimeMs: nowMs - startedMs,
-      ...life.counts(),
+      ...tracker.counts(),
       durability: log.info.durability
     })
   })
 
-  const { counts: _, ...rest } = life
+  const { counts: _, ...rest } = tracker
   const report: NodeReport = { ...rest, current, holds, load, stats }
   return report
 })
 
-const saysTheSame = (before: UpdateInfo, now: Parameters<typeof UpdateInfo.substance>[0]) =>
-  UpdateInfo.substance(before) === UpdateInfo.substance(now) && !moved(before.load, now.load)
+const isUnchanged = (before: UpdateInfo, now: Parameters<typeof UpdateInfo.substance>[0]) =>
+  UpdateInfo.substance(before) === UpdateInfo.substance(now) && !loadChanged(before.load, now.load)
 
-const standingOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
+const logStatsOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
   role,
   survives,
   term,
@@ -213,8 +213,8 @@ const standingOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
   ...(leader !== undefined && { leader })
 })
 
-/** The state of a node, and what is counted beside requests. */
-const makeLife = Effect.gen(function* () {
+/** Tracks the node's state, and counts its client connections and outages. */
+const makeStateTracker = Effect.gen(function* () {
   const ref = yield* Ref.make<NodeState>("starting")
   let clients = 0
   let outages = 0

@@ -1,13 +1,13 @@
 /**
- * The services that every node offers to everyone.
+ * Defines the built-in Stats service. Separate from its handler, so that clients can import it.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 
 /**
- * What the node has done, as `Stats`. Answered in every state and under any load; it is not
- * counted itself. By bytes: no data, and JSON as the reply.
+ * Returns the node's `Stats`, in every state and under any load. The call itself is not counted. With
+ * `sendData`, send no data; the reply is JSON.
  *
  * @category services
  * @since 0.1.0

@@ -1,7 +1,7 @@
 /**
  * Describes what a node reports about its work.
  *
- * Every node answers Stats in every state and under any load (CL11). The numbers obey two laws at
+ * Every node answers Stats in every state and under any load (CL11). The numbers obey two equations at
  * every moment (CL21): `received = accepted + refused`, and `accepted = completed + failed +
  * cancelled + handedBack + queued + running`.
  */
@@ -10,7 +10,7 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
 
 /**
  * - `received`: public and database requests, counted on the node that got them.
- * - `accepted`: those it took. `refused`: the others, by reason.
+ * - `accepted`: those it admitted. `refused`: the others, by reason.
  * - `completed`: typed service errors included. `failed`: ended in a defect or at the deadline.
  * - `cancelled`: given up by the caller. `handedBack`: not started when the node began to drain.
  * - `outages`: times the node left `ready` without being asked to.
@@ -25,14 +25,14 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   incarnation: Schema.Number,
   release: Schema.String,
   state: NodeState,
-  /** The part of this node in the log, and who leads it, as far as it knows. */
+  /** This node's role in the log. `leader`, `term` and `voters` are also this node's view. */
   role: LogRole,
   leader: Schema.optionalKey(Schema.String),
   term: Schema.Number,
   voters: Schema.Array(Schema.String),
   /**
-   * How many more voters may be lost before writes stop; negative: they have stopped. Only the leader
-   * hears who is there: the others take all voters but a lost leader for well.
+   * How many more voters can fail before writes stop. Negative if writes have stopped. Only the leader tracks
+   * all voters: other nodes assume that every voter is healthy, except a lost leader.
    */
   survives: Schema.Number,
   /** How long the process has run, in ms. */

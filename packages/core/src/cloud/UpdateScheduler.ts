@@ -1,14 +1,14 @@
 /**
- * Reports this node to the others, often enough and not more.
+ * Schedules the reports (`UpdateInfo`) that this node sends to other nodes.
  *
- * One fiber sleeps until the next report is due; a signal may wake it earlier. When is decided in
- * `pure/UpdateSchedule`.
+ * One fiber sleeps until the next report is due, or until a signal wakes it. `pure/UpdateSchedule` decides
+ * the timing.
  *
  * **Gotchas**
  *
- * - `broadcast` hands the report to connections and does not wait for slow ones: after a second,
- *   or when a more urgent report waits, it is interrupted; the next one names the collections again.
- * - A connection that opens later gets a whole report from whoever greets it.
+ * - `broadcast` is interrupted after one second, or when an urgent report is due, so slow connections do not
+ *   block the scheduler. The next report then includes the collections again.
+ * - The scheduler does not handle new connections. The `Announcer` sends them a full report.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -22,7 +22,7 @@ import { UpdateInfo } from "../rpc/UpdateInfo.ts"
 const broadcastMax = "1 second"
 
 /**
- * What may call for a report.
+ * An event that may trigger a report.
  *
  * @category models
  * @since 0.1.0
@@ -36,15 +36,15 @@ export type Signal = Schedule.Signal
 export class UpdateScheduler extends Context.Service<
   UpdateScheduler,
   {
-    /** Something changed. Returns at once; many signals make one report. */
+    /** Signals a change and returns immediately. Several signals are coalesced into one report. */
     readonly signal: (signal: Signal) => Effect.Effect<void>
   }
 >()("@distri/core/cloud/UpdateScheduler") {
   /**
    * - `current`: the report as of now, with a `seq` of its own and with all collections.
-   * - `broadcast`: hands a report to everyone who should have it.
-   * - `confirm`: tells them that the last one still holds, which is much less work. `false`: it does not,
-   *   or cannot be said. Absent: each report is a new one.
+   * - `broadcast`: sends a report to all its recipients.
+   * - `confirm`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new report is
+   *   needed. Without `confirm`, a new report is always sent.
    */
   static readonly layer = (options: {
     readonly current: Effect.Effect<UpdateInfo>
@@ -56,31 +56,31 @@ export class UpdateScheduler extends Context.Service<
       Effect.gen(function* () {
         const halt = yield* Halt
         const wake = yield* Latch.make()
-        const hurry = yield* Latch.make()
+        const urgent = yield* Latch.make()
         let state = Schedule.initial
 
         const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
         const report = Effect.gen(function* () {
-          const isNews = Schedule.isNews(state)
+          const needsReport = Schedule.needsReport(state)
           state = Schedule.reporting(state, yield* now)
-          if (!isNews && options.confirm !== undefined && (yield* options.confirm)) return
+          if (!needsReport && options.confirm !== undefined && (yield* options.confirm)) return
           const info = yield* options.current
-          const whole = Schedule.lacks(state, info)
+          const withCollections = Schedule.needsCollections(state, info)
           const done = yield* options
-            .broadcast(whole ? info : UpdateInfo.withoutCollections(info))
+            .broadcast(withCollections ? info : UpdateInfo.withoutCollections(info))
             .pipe(
               Effect.as(true),
-              Effect.raceFirst(Effect.as(hurry.await, false)),
+              Effect.raceFirst(Effect.as(urgent.await, false)),
               Effect.timeoutOrElse({ duration: broadcastMax, orElse: () => Effect.succeed(false) })
             )
           state = done ? Schedule.sent(state, info) : Schedule.lost(state)
         })
 
         yield* Effect.gen(function* () {
-          // Closed before the look at the state: a signal after it opens them again.
+          // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
-          yield* hurry.close
+          yield* urgent.close
           const waitMs = Schedule.dueAtMs(state) - (yield* now)
           if (waitMs <= 0) return yield* report
           yield* Effect.timeoutOption(wake.await, waitMs)
@@ -91,8 +91,8 @@ export class UpdateScheduler extends Context.Service<
             Effect.suspend(() => {
               const dueAtMs = Schedule.dueAtMs(state)
               state = Schedule.signalled(state, signal)
-              if (state.need === "now") return Effect.andThen(wake.open, hurry.open)
-              // Most signals change nothing, and who sleeps until then may sleep on.
+              if (state.need === "now") return Effect.andThen(wake.open, urgent.open)
+              // Most signals do not change the due time, and need not wake the fiber.
               return Schedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
             })
         })

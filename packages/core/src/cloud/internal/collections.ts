@@ -1,9 +1,10 @@
+/** Creates the collections that a node declares, in the background. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 
-/** Creates what is missing, as soon as the log has a leader. Returns the fiber that does it. */
+/** Creates missing collections and indexes, and retries until the log has a leader. Returns the fiber. */
 export const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
   const { documents } = yield* Database
   return yield* Effect.forEach(
@@ -17,11 +18,11 @@ export const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Col
         }),
         Effect.catch(({ message }) =>
           Effect.logError(
-            `the collection "${collection.collection}" is not as this node offers it: ${message}`
+            `the collection "${collection.collection}" could not be created as this node declares it: ${message}`
           )
         ),
         Effect.catchDefect((defect) =>
-          Effect.logError("a collection that this node offers is not right", defect)
+          Effect.logError("a collection that this node declares is invalid", defect)
         )
       ),
     { discard: true }

@@ -63,9 +63,9 @@ export const startNode = Effect.fnUntraced(function* (
   const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
-  const tell = yield* Reporting.startReporting(report, yield* Roster.start(node))
+  const announceState = yield* Reporting.startReporting(report, yield* Roster.start(node))
   yield* report.setState("catchingUp")
-  // What stops the node now ends its start too, and not only what comes after that.
+  // A halt or a name conflict must also abort the startup.
   yield* Effect.raceAllFirst([
     Effect.andThen(catchUp, applied),
     halt.stopped,
@@ -76,25 +76,25 @@ export const startNode = Effect.fnUntraced(function* (
   const missing = member.missing()
   if (missing.length > 0)
     yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
-  // Before the first client comes. Without a key there are no names to refuse clients by.
+  // Starts before clients are served. Without a cloud key, clients have no names that could be refused.
   if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
   yield* server.open
   yield* report.setState("ready")
-  yield* tell
+  yield* announceState
 
   const collections = options.collections ?? []
-  // Without types it may be one alone, and a collection is a class.
+  // A JavaScript caller may pass a single collection, which is a class, instead of an array.
   yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
 
-  yield* Effect.forkScoped(lastWords(halt, report))
+  yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.
   yield* Effect.addFinalizer(() =>
     drain({
       server,
-      announce: Effect.andThen(report.setState("draining"), tell),
+      announce: Effect.andThen(report.setState("draining"), announceState),
       clients: report.clients,
       handOver: Effect.ignore(member.handOver),
-      leave: Effect.ignore(leaving(member, node, options)),
+      leave: Effect.ignore(leaveIfNeeded(member, node, options)),
       drainTimeout
     }).pipe(Effect.andThen(report.setState("stopped")))
   )
@@ -108,44 +108,44 @@ export const startNode = Effect.fnUntraced(function* (
   }
 })
 
-/** Says why the node stops, if it has to. */
-const lastWords = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
+/** If the node halts, sets its state to `failed` and logs the cause. */
+const reportHalt = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
   Effect.tapDefect(halt.stopped, (defect) =>
     Effect.andThen(
       report.setState("failed"),
       Effect.logFatal(
-        isBrokenRule(defect)
-          ? "a rule of this node is broken; it stops"
-          : "this node cannot go on; it stops",
+        isInvariantViolation(defect)
+          ? "invariant violated; stopping this node"
+          : "fatal error; stopping this node",
         defect
       )
     )
   )
 
-/** Each package has a class of its own for them. */
-const isBrokenRule = (defect: unknown): boolean =>
+/** Compares by name, because each package has its own `InvariantViolation` class. */
+const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
-/** What a node that stops does with its vote. */
-const leaving = (
+/** Gives up the vote of a stopping node, as `leaveOnStop` or its default requires. */
+const leaveIfNeeded = (
   { end, status }: LogMember["Service"],
   node: string,
   { data, leaveOnStop = data === undefined ? true : undefined }: Options
 ): Effect.Effect<void, Unavailable> => {
   if (leaveOnStop !== undefined) return leaveOnStop ? end : Effect.void
-  // On a disk a voter keeps its vote, unless that is the only one: no write could succeed before it is back.
-  // One without a vote says that it leaves, so that it is not given one now.
+  // With a disk, a voter keeps its vote, unless it is the only voter: then all writes would wait for its
+  // return. A replica announces that it is leaving, so that the leader does not promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
     role === "replica" || (voters.length === 1 && voters[0] === node) ? end : Effect.void
   )
 }
 
-/** A node that is not where it should be by then serves all the same. */
+/** After this long, a node starts serving even if it has not caught up. */
 const catchUpMax = "1 minute"
 
 /**
- * Waits until this node has the vote that it is to have, and what the log had when it asked. Where
- * nobody is there to ask, not for long: services need no log.
+ * Waits until this node has its intended role in the log, and has applied all entries committed by then. If
+ * no other node is running, the wait ends early, because services work without the log.
  */
 const catchUp = Effect.gen(function* () {
   const { barrier } = yield* Database
@@ -163,7 +163,7 @@ const catchUp = Effect.gen(function* () {
   )
 })
 
-/** What all connections of this node share. */
+/** Builds the state and callbacks that all incoming connections share. */
 const makeConnectionContext = Effect.fnUntraced(function* (
   cluster: string,
   { counted }: NodeReport.NodeReport
@@ -175,7 +175,7 @@ const makeConnectionContext = Effect.fnUntraced(function* (
   const server = yield* Server
   const table = yield* NodeTable
   const { end, self, use } = yield* Names
-  const take = NodeReport.take(table)
+  const acceptReport = NodeReport.take(table)
   return {
     node: self.node,
     cluster,
@@ -186,8 +186,8 @@ const makeConnectionContext = Effect.fnUntraced(function* (
     onLog: (yield* LogMember).receive,
     onReport: (from, report, way) =>
       from === report.node
-        ? Effect.andThen(use(way, report), take(from, report))
-        : take(from, report),
+        ? Effect.andThen(use(way, report), acceptReport(from, report))
+        : acceptReport(from, report),
     onEnd: end,
     onAlive: (from) => table.heard?.(from)
   }

@@ -1,3 +1,4 @@
+/** Enforces on this node the deny list that `AccessServices` stores in the database (SE4). */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
@@ -10,18 +11,18 @@ import { refusedNames } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { databaseVersion } from "./databaseVersion.ts"
 
-/** So long a node that others refuse looks for one that takes it: theirs may be an old copy. */
-const othersMax = "2 seconds"
-const lookEvery = Schedule.spaced("20 millis")
+/** How long a refused node waits for any other node to accept it. The refusal may come from a stale replica. */
+const gracePeriod = "2 seconds"
+const pollSchedule = Schedule.spaced("20 millis")
 
 /**
- * From now on this node refuses whom its copy of the database refuses, and ends when the cloud refuses it.
- * Returns what ends once it has applied what it knew of the log when it started.
+ * Keeps `RefusedNames` in sync with the local replica, and halts this node if the cloud refuses it. Returns
+ * an effect that waits until the replica has applied all entries known to be committed.
  */
 export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running, version } = yield* Database
   const { guard } = yield* Halt
-  const links = yield* ConnectionPool
+  const pool = yield* ConnectionPool
   const member = yield* LogMember
   const names = yield* CurrentRefusedNames
   const versionNow = yield* databaseVersion
@@ -33,9 +34,9 @@ export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
 
   yield* names.selfRefused.await.pipe(
     Effect.andThen(Effect.sync(() => names.selfRefused.closeUnsafe())),
-    Effect.andThen(Effect.sleep(othersMax)),
+    Effect.andThen(Effect.sleep(gracePeriod)),
     Effect.andThen(() =>
-      links.connected().size === 0 ? Effect.die(new Error(refusedMessage(node))) : Effect.void
+      pool.connected().size === 0 ? Effect.die(new Error(refusedMessage(node))) : Effect.void
     ),
     Effect.forever({ disableYield: true }),
     guard,
@@ -45,9 +46,9 @@ export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   const hasApplied = Effect.zipWith(version, member.status, (at, { commit }) => at >= commit)
   return Effect.repeat(Effect.andThen(running, hasApplied), {
     until: (has) => has,
-    schedule: lookEvery
+    schedule: pollSchedule
   }).pipe(Effect.ignore)
 })
 
 const refusedMessage = (node: NodeId) =>
-  `the cloud refuses this node, and no other node takes it; to let it come back: distri allow ${nodeName(node)}, and start it again`
+  `the cloud refuses this node, and no other node accepts it; to let it come back: distri allow ${nodeName(node)}, and start it again`

@@ -1,5 +1,5 @@
 /**
- * Tells the other nodes about this one: its report, or only that the last one still holds.
+ * Sends this node's report to other nodes, or only a heartbeat if the report is unchanged.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -16,55 +16,55 @@ import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
 import type { Audience } from "./roster.ts"
 
-/** A report is told anew after this long, whatever it says. */
+/** A report is resent after this long, even if unchanged. */
 const repeatAfterMs = 10_000
-const lookAtLoadEveryMs = 250
+const sampleLoadEveryMs = 250
 
-type Say = (to: ClientConnection) => Effect.Effect<void>
+type Send = (to: ClientConnection) => Effect.Effect<void>
 
-/** Reports this node to its audience from now on. Returns what tells its state at once. */
+/** Starts sending reports to `audience`. Returns an effect that signals a state change to the scheduler. */
 export const startReporting = Effect.fnUntraced(function* (
   report: NodeReport,
   audience: Effect.Effect<Audience>
 ) {
-  const links = yield* ConnectionPool
+  const pool = yield* ConnectionPool
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  /** The last report, and the connections that it went over. */
+  /** The last report. `sentTo` holds the connections that have received it. */
   let last: { readonly info: UpdateInfo; readonly atMs: number } | undefined
-  let told = new WeakSet<ClientConnection>()
+  let sentTo = new WeakSet<ClientConnection>()
 
-  const tell = (to: ClientConnection, info: UpdateInfo) =>
-    Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => told.add(to))))
+  const sendReport = (to: ClientConnection, info: UpdateInfo) =>
+    Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => sentTo.add(to))))
 
-  const forAudience = (say: Say) =>
-    Effect.flatMap(audience, (hears) => {
-      if (hears === "all") return forAll(say)
-      const connected = Array.from(links.connected().values())
-      return Effect.succeed(connected.filter(({ node }) => hears(node)).map(say))
+  const forAudience = (send: Send) =>
+    Effect.flatMap(audience, (includes) => {
+      if (includes === "all") return forAll(send)
+      const connected = Array.from(pool.connected().values())
+      return Effect.succeed(connected.filter(({ node }) => includes(node)).map(send))
     })
 
-  /** Each node that is connected once, and each address where another one may be. */
-  const forAll = (say: Say) =>
-    Effect.map(links.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
-      const connected = links.connected()
-      const isElsewhere = (address: string) => {
-        const node = links.nodeAt(address)
+  /** Sends once to each connected node, and dials every other known address. */
+  const forAll = (send: Send) =>
+    Effect.map(pool.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
+      const connected = pool.connected()
+      const isUnconnected = (address: string) => {
+        const node = pool.nodeAt(address)
         return node === undefined || !connected.has(node)
       }
-      const dialled = Array.from(addresses).filter(isElsewhere)
+      const dialled = Array.from(addresses).filter(isUnconnected)
       return [
-        ...Array.from(connected.values(), say),
-        ...dialled.map((address) => Effect.ignore(Effect.flatMap(links.to(address), say)))
+        ...Array.from(connected.values(), send),
+        ...dialled.map((address) => Effect.ignore(Effect.flatMap(pool.to(address), send)))
       ]
     })
 
   const broadcast = Effect.fnUntraced(function* (info: UpdateInfo) {
     last = { info, atMs: nowMs() }
-    told = new WeakSet()
+    sentTo = new WeakSet()
     yield* table.report(info)
-    yield* Effect.all(yield* forAudience((to) => tell(to, info)), {
+    yield* Effect.all(yield* forAudience((to) => sendReport(to, info)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -73,15 +73,15 @@ export const startReporting = Effect.fnUntraced(function* (
   const confirm = Effect.gen(function* () {
     if (last === undefined || nowMs() - last.atMs >= repeatAfterMs) return false
     const { info } = last
-    // The first release takes only whole reports as a sign of life.
-    for (const { protocol } of links.connected().values()) if (protocol === 1) return false
+    // Nodes with protocol 1 have no heartbeat frame, and need full reports.
+    for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* report.holds(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    const words = yield* forAudience((to) =>
-      told.has(to) ? Effect.ignore(to.alive) : tell(to, info)
+    const sends = yield* forAudience((to) =>
+      sentTo.has(to) ? Effect.ignore(to.alive) : sendReport(to, info)
     )
     // A slow node does not delay the others.
-    for (const word of words) yield* Effect.forkChild(word, { startImmediately: true })
+    for (const send of sends) yield* Effect.forkChild(send, { startImmediately: true })
     return true
   })
 
@@ -92,10 +92,10 @@ export const startReporting = Effect.fnUntraced(function* (
   const isLarge = () => SubscriptionRef.getUnsafe(table.nodes).size > meshMax
   yield* Effect.flatMap(report.load, (load) =>
     Effect.andThen(
-      // In a large cloud the load goes along with the report of each second.
+      // In a large cloud, load changes wait for the regular report, once a second.
       isLarge() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
-      // That a node is no longer idle may show a little later.
-      (load.inFlight + load.queued > 0 ? Effect.sleep : pause)(lookAtLoadEveryMs)
+      // An idle node uses the coarser shared timer, so new load may be reported slightly later.
+      (load.inFlight + load.queued > 0 ? Effect.sleep : pause)(sampleLoadEveryMs)
     )
   ).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
   return Effect.flatMap(report.state, (state) => scheduler.signal({ _tag: "StateChanged", state }))

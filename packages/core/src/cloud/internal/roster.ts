@@ -6,8 +6,9 @@
  *           <──roster──
  * ```
  *
- * The leader hears every node. The others ask it each second which nodes are up, and take its word for
- * those that they do not hear themselves. While nothing changes, the answer is a digest.
+ * Every node reports to the leader. The other nodes poll the leader each second for the roster, the list of
+ * nodes that are up, and rely on it for nodes they are not connected to. If the roster is unchanged, the
+ * reply is only a digest.
  */
 import * as Base64 from "@distri/store/value/Base64"
 import * as Effect from "effect/Effect"
@@ -27,15 +28,18 @@ import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /** The shared timer rounds it up to a second. */
-const askEveryMs = 750
-const answerMax = "2 seconds"
-/** Of one answer; each has up to 64 KiB. */
+const pollEveryMs = 750
+const pollTimeout = "2 seconds"
+/** Reports per reply. Each is up to 64 KiB. */
 const reportsMax = 32
 
-const Listed = Schema.Struct({ node: NodeId, standing: Schema.String })
+const RosterEntry = Schema.Struct({ node: NodeId, standing: Schema.String })
 type Views = ReadonlyMap<NodeId, NodeView>
 
-/** The nodes that are `up`, unless the caller has this `digest` already, and the reports that it is `lacking`. */
+/**
+ * Returns the reports of the nodes in `lacking`, and the roster (`up`) unless the caller's `digest` is
+ * current.
+ */
 export class ReadRoster extends Service.make("distri/ReadRoster", {
   payload: Schema.Struct({
     digest: Schema.String,
@@ -43,7 +47,7 @@ export class ReadRoster extends Service.make("distri/ReadRoster", {
   }),
   success: Schema.Struct({
     digest: Schema.String,
-    up: Schema.optionalKey(Schema.Array(Listed)),
+    up: Schema.optionalKey(Schema.Array(RosterEntry)),
     reports: Schema.Array(UpdateInfo)
   }),
   access: "internal",
@@ -69,78 +73,79 @@ const rosterOf = memoize((views: Views) => {
   return { up, digest: Base64.encode(hash.digest()) }
 })
 
-/** Which of the connected nodes get this node's reports. `all`: every address does, and is dialled for it. */
+/** Selects the connected nodes that get this node's reports. `all` also dials every known address. */
 export type Audience = "all" | ((node: NodeId) => boolean)
 
-/** Follows the leader's roster for as long as the scope is open. Returns the audience of the moment. */
+/** Polls the leader's roster until the scope closes. Returns an effect that computes the current audience. */
 export const start = Effect.fnUntraced(function* (own: NodeId) {
   const { guard } = yield* Halt
-  const links = yield* ConnectionPool
+  const pool = yield* ConnectionPool
   const member = yield* LogMember
   const table = yield* NodeTable
-  const read = makeRead(own, links, table)
+  const read = makeRead(own, pool, table)
   const views = () => SubscriptionRef.getUnsafe(table.nodes)
 
-  const tellsAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
+  const reportsToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
     if (role === "leader" || hasEarlierRelease(views())) return Effect.succeed(true)
     if (views().size > meshMax) return Effect.succeed(false)
-    return Effect.map(links.addresses, ({ size }) => size < meshMax)
+    return Effect.map(pool.addresses, ({ size }) => size < meshMax)
   }
-  // The log of a former member names the members of its time.
+  // Also checks the reported role, because a former member's own member list is stale.
   const isMember =
     ({ leader, learners, voters }: LogStatus) =>
     (node: NodeId) =>
       [leader, ...voters, ...learners].includes(node) || views().get(node)?.info.role !== "replica"
 
-  const look = Effect.gen(function* () {
-    yield* pause(askEveryMs)
+  const poll = Effect.gen(function* () {
+    yield* pause(pollEveryMs)
     const status = yield* member.status
-    if (status.leader === undefined || status.leader === own || (yield* tellsAll(status))) return
-    // Without an answer the connections stay: the search for a leader needs them.
+    if (status.leader === undefined || status.leader === own || (yield* reportsToAll(status)))
+      return
+    // If the leader does not answer, keep all connections: they are needed to find the next leader.
     if (yield* Effect.isFailure(read(status.leader))) return
     // A replica copies entries from any member.
-    yield* links.keepOnly?.(isMember(yield* member.status)) ?? Effect.void
+    yield* pool.keepOnly?.(isMember(yield* member.status)) ?? Effect.void
   })
-  yield* look.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
+  yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
 
   return Effect.gen(function* (): Effect.fn.Return<Audience> {
     const status = yield* member.status
     const { leader, role } = status
-    if (yield* tellsAll(status)) return "all"
+    if (yield* reportsToAll(status)) return "all"
     return role === "replica" && leader !== undefined ? (node) => node === leader : isMember(status)
   })
 })
 
-/** Such a node has no roster, and expects to hear from every node. */
+/** A node of an earlier release has no roster, and expects reports from every node. */
 const hasEarlierRelease = memoize((views: Views) =>
   Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlier(info))
 )
 
 /**
- * Reports name no internal services, so this goes by a service that is as old as the roster. The first report
- * of a process names none.
+ * Reports omit internal services, so this checks for `DescribeCollection`, which was released with the
+ * roster. The initial report of a process lists no services at all.
  */
 const isEarlier = memoize(
   ({ services }: UpdateInfo) =>
     services.length > 0 && !services.some(({ name }) => name === DescribeCollection._tag)
 )
 
-/** Asks the leader once, and enters its answer into the table. */
-const makeRead = (own: NodeId, links: ConnectionPool["Service"], table: NodeTable["Service"]) => {
+/** Returns a function that fetches the roster from the leader and updates the node table. */
+const makeRead = (own: NodeId, pool: ConnectionPool["Service"], table: NodeTable["Service"]) => {
   let digest = ""
   let lacking: ReadonlyArray<NodeId> = []
-  let up: ReadonlyArray<typeof Listed.Type> = []
-  // The leader's word must not keep another process of the same name alive.
-  const isKnown = ({ node, standing }: typeof Listed.Type) => {
+  let up: ReadonlyArray<typeof RosterEntry.Type> = []
+  // Compares more than the name, so that the roster does not keep an old incarnation of a node marked as up.
+  const isKnown = ({ node, standing }: typeof RosterEntry.Type) => {
     const view = SubscriptionRef.getUnsafe(table.nodes).get(node)
     return view !== undefined && UpdateInfo.standing(view.info) === standing
   }
   return Effect.fnUntraced(function* (leader: string) {
-    const asked = callNode(links.node(leader))(ReadRoster, {
+    const asked = callNode(pool.node(leader))(ReadRoster, {
       digest,
       lacking: lacking.slice(0, reportsMax)
     })
-    const answer = yield* Effect.timeout(asked, answerMax)
+    const answer = yield* Effect.timeout(asked, pollTimeout)
     for (const report of answer.reports) yield* table.report(report)
     if (answer.up !== undefined) {
       const still = new Set(answer.up.map(({ node }) => node))

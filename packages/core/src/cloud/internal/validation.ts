@@ -10,9 +10,9 @@ import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 
-/** A name stands in each request for it. */
+/** Every request carries the service name. */
 const nameMaxLength = 128
-/** Of a report, beside the names of services: what a node says of itself and of its collections. */
+/** Space reserved in a report for everything but services: the node's own fields and its collections. */
 const otherBytes = 2048
 
 const accessKinds: ReadonlyArray<AccessKind> = ["internal", "public", "database"]
@@ -20,7 +20,7 @@ const repeats: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
-/** Why a node cannot offer `own` beside its `builtIn` services, with the cure, or nothing. */
+/** Returns a message if the node cannot offer `own` beside its `builtIn` services, otherwise `undefined`. */
 export const servicesIssue = (own: Services | undefined, builtIn: Services): string | undefined => {
   if (own?.keys === undefined)
     return "a node offers a group of services, also where there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
@@ -28,13 +28,13 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
     if (name === "" || name.length > nameMaxLength)
       return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
-      return `every node has a service ${name} of its own, which would answer in the place of yours; give yours another name`
+      return `every node has a service ${name} of its own, which would shadow yours; give yours another name`
     const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
-    // Or `access: "nodes"` would be for all clients.
+    // Without this check, a mistake such as `access: "nodes"` would admit all clients.
     if (!accessKinds.includes(access))
-      return `${name} has access "${String(access)}", which says nothing; write callers: "anyone", "clients", "nodes", or a function that says why not`
+      return `${name} has access "${String(access)}", which is not valid; write callers: "anyone", "clients", "nodes", or a function that returns a reason to reject`
     if (!isCallers(callers))
-      return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that says why not`
+      return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that returns a reason to reject`
     if (!repeats.includes(repeat))
       return `${name} has repeat "${repeat}", and may have one of ${repeats.join(", ")}`
     if (concurrency !== "cores" && !(concurrency > 0))
@@ -44,7 +44,7 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
     name: service._tag,
     fingerprint: Fingerprint.of(service as Service.Any),
     repeat: "keyed",
-    // Where there is no room a report leaves out how long they take.
+    // A report that would be too large omits the timings.
     meanMs: 0
   }))
   const bytes = otherBytes + new TextEncoder().encode(JSON.stringify(services)).length
@@ -53,7 +53,7 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
     : undefined
 }
 
-/** Between a name and what others read of it there is nothing to escape. */
+/** Node names are limited to characters that need no escaping. */
 const Name = Schema.String.check(
   Schema.makeFilter(
     (name) =>
@@ -64,7 +64,7 @@ const Name = Schema.String.check(
 
 const Limit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
 
-/** What no type checks at run time, and would end the node later, without a name. */
+/** The options whose invalid values would otherwise crash the node later, with an unhelpful error. */
 const Options = Schema.Struct({
   cluster: Schema.optional(Schema.NullOr(ClusterId)),
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
@@ -86,7 +86,7 @@ const Options = Schema.Struct({
 })
 const read = Schema.decodeUnknownResult(Options)
 
-/** Why a node cannot run with these options, with the cure, or nothing. */
+/** Returns a message if the options are invalid, otherwise `undefined`. */
 export const optionsIssue = (options: unknown): string | undefined => {
   if (options === undefined)
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
@@ -96,7 +96,7 @@ export const optionsIssue = (options: unknown): string | undefined => {
     : undefined
 }
 
-/** Where others reach the node, if that is said. */
+/** Parses the option `advertise`, if it is set. */
 export const parseAdvertised = (
   text: string | null | undefined
 ): Result.Result<Address.Address | undefined, Address.InvalidAddress> =>

@@ -1,15 +1,15 @@
 /**
- * Decides when a node reports itself, and whether the report names its collections.
+ * Decides when a node sends its report, and whether the report includes its collections.
  *
- * Many small changes become one report: at least 50 ms apart, at least once a second. `draining`
- * waits for nothing, since every request that still comes must be sent away. What the database holds
- * decides nothing about where requests go: it goes along with the next report.
+ * Changes are coalesced: reports are at least 50 ms and at most one second apart. `draining` is reported
+ * immediately, because the node must reject every request that still arrives. Database changes do not affect
+ * placement, so they wait for the next report.
  */
 import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-const apartMs = 50
-const everyMs = 1_000
-/** A load that changed by less, relative to the last report, is not worth one. */
+const intervalMinMs = 50
+const intervalMaxMs = 1_000
+/** A smaller relative change in load does not trigger a report. */
 const loadRatio = 0.1
 
 /** What happened in the node. @category models */
@@ -22,7 +22,7 @@ export type Signal =
 export interface State {
   readonly sentAtMs: number
   readonly sentLoad: LoadInfo | undefined
-  /** As the receivers have them; undefined: they may have none. */
+  /** The collections that the receivers have, or `undefined` if that is unknown. */
   readonly sentCollections: ReadonlyArray<CollectionInfo> | undefined
   readonly need: "none" | "soon" | "now"
 }
@@ -35,7 +35,7 @@ export const initial: State = {
   need: "now"
 }
 
-/** Something happened. */
+/** Updates the urgency of the next report after a signal. */
 export const signalled = (state: State, signal: Signal): State => {
   const need = needOf(state, signal)
   return need === "none" || state.need === "now" ? state : { ...state, need }
@@ -47,17 +47,17 @@ export const dueAtMs = (state: State): number => {
     case "now":
       return Number.NEGATIVE_INFINITY
     case "soon":
-      return state.sentAtMs + apartMs
+      return state.sentAtMs + intervalMinMs
     case "none":
-      return state.sentAtMs + everyMs
+      return state.sentAtMs + intervalMaxMs
   }
 }
 
-/** Whether the next report has something to say, or has to repeat what may be lost. */
-export const isNews = ({ need, sentCollections }: State): boolean =>
+/** Whether a heartbeat is not enough: something has changed, or the last report may have been lost. */
+export const needsReport = ({ need, sentCollections }: State): boolean =>
   need !== "none" || sentCollections === undefined
 
-/** A report is made: what is signalled from here on needs another one. */
+/** Records the start of a report. Later signals need another report. */
 export const reporting = (state: State, nowMs: number): State => ({
   ...state,
   sentAtMs: nowMs,
@@ -65,18 +65,18 @@ export const reporting = (state: State, nowMs: number): State => ({
 })
 
 /** Whether the receivers lack these collections. */
-export const lacks = (state: State, { collections }: UpdateInfo): boolean =>
+export const needsCollections = (state: State, { collections }: UpdateInfo): boolean =>
   collections !== undefined &&
   (state.sentCollections === undefined || !same(state.sentCollections, collections))
 
-/** `info` went out, with all its collections or as before. */
+/** Records that `info` was broadcast. */
 export const sent = (state: State, info: UpdateInfo): State => ({
   ...state,
   sentLoad: info.load,
   sentCollections: info.collections ?? state.sentCollections
 })
 
-/** Nobody knows who got the last report: the next one is whole. */
+/** Records an interrupted broadcast. Delivery is unknown, so the next report includes the collections. */
 export const lost = (state: State): State => ({ ...state, sentCollections: undefined })
 
 const needOf = (state: State, signal: Signal): State["need"] => {
@@ -84,20 +84,22 @@ const needOf = (state: State, signal: Signal): State["need"] => {
     case "StateChanged":
       return signal.state === "draining" ? "now" : "soon"
     case "LoadChanged":
-      return state.sentLoad === undefined || moved(state.sentLoad, signal.load) ? "soon" : "none"
+      return state.sentLoad === undefined || loadChanged(state.sentLoad, signal.load)
+        ? "soon"
+        : "none"
     case "ServiceChanged":
       return "soon"
   }
 }
 
-/** Each part has a least size below which a change is noise. */
-export const moved = (from: LoadInfo, to: LoadInfo): boolean =>
+/** Whether the load has changed enough to report. Each metric has a floor, so noise near zero is ignored. */
+export const loadChanged = (from: LoadInfo, to: LoadInfo): boolean =>
   differs(from.inFlight + from.queued, to.inFlight + to.queued, 1) ||
   differs(from.eventLoopP99Ms, to.eventLoopP99Ms, 10) ||
   differs(from.heapRatio, to.heapRatio, 0.1)
 
-const differs = (from: number, to: number, least: number): boolean =>
-  Math.abs(to - from) > loadRatio * Math.max(from, least)
+const differs = (from: number, to: number, floor: number): boolean =>
+  Math.abs(to - from) > loadRatio * Math.max(from, floor)
 
 const same = (a: ReadonlyArray<CollectionInfo>, b: ReadonlyArray<CollectionInfo>): boolean => {
   if (a.length !== b.length) return false
