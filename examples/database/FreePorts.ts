@@ -1,7 +1,6 @@
 /**
- * Finds loopback addresses that nobody listens on, since nodes must know each other's before the
- * first of them starts. The ports lie below those that the system hands out by itself. **Gotcha**: another
- * process may still take one in between.
+ * Finds free loopback ports, because nodes must know each other's addresses before the first one starts. The
+ * ports are below the ephemeral range. **Gotcha**: another process may take a port before its node does.
  */
 import { Effect, Random } from "effect"
 import * as net from "node:net"

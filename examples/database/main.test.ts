@@ -49,7 +49,7 @@ it.live(
 )
 
 it.live(
-  "every section of the guide runs, and says what the page shows",
+  "every section of the guide runs, and prints what the page shows",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("guide.ts")
@@ -65,7 +65,7 @@ it.live(
       ]) {
         assert.include(stdout, line)
       }
-      // On a slow machine its nodes may have more to say while they end.
+      // On a slow machine the nodes may log more lines during shutdown.
       assert.include(stdout.split("\n"), "All was right.")
     }),
   60_000

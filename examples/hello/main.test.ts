@@ -10,7 +10,7 @@ const start = (file: string, ...args: ReadonlyArray<string>) =>
 const linesOf = (child: Effect.Success<ReturnType<typeof start>>) =>
   child.stdout.pipe(Stream.decodeText, Stream.splitLines)
 
-it.live("a node and a client say what the README promises, and the node stops by SIGTERM", () =>
+it.live("a node and a client print what the README promises, and the node stops on SIGTERM", () =>
   Effect.gen(function* () {
     const node = yield* start("node.ts", "127.0.0.1:0")
     const ready = yield* Stream.runHead(linesOf(node))

@@ -30,7 +30,7 @@ it.live(
           Effect.forkChild
         )
         const ask = Effect.timed(client.call(StatsService, undefined, { node }))
-        // Other work of the machine may hold up a whole round, but not one after the other.
+        // Other load on the machine may delay one round, but not several in a row.
         let medianMs = Infinity
         for (let round = 0; round < rounds && medianMs >= 50; round++) {
           const asked = yield* Effect.replicateEffect(ask, askings)

@@ -33,7 +33,7 @@ const runs = <A, E, R extends Layer.Success<typeof platform>>(
 ) => it.live(name, () => test().pipe(Effect.scoped, Effect.provide(platform)) as never, 120_000)
 
 describe("input that cannot be used", () => {
-  runs("is told in one line that says what to do, and ends with a status", () =>
+  runs("is reported in one line with the fix, and a failing exit status", () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem
       const folder = yield* fs.makeTempDirectoryScoped()
@@ -188,7 +188,7 @@ describe("a load test", () => {
   )
 })
 
-/** Command lines that cannot be used, and what each is told. */
+/** Invalid command lines, each with its error message. */
 const unusable = (
   files: Readonly<Record<"empty" | "large" | "none" | "folder", string>>,
   unused: string
@@ -205,7 +205,7 @@ const unusable = (
     [`${encrypt} --n 0`, /--n: "0".*from 1 to/],
     [`${encrypt} --n many`, /--n: "many"/],
     [`${encrypt} --n 25,00`, /--n: "25,00"/],
-    // The number is taken, and what comes next is not.
+    // The number is accepted, and the next argument is rejected.
     [`${encrypt} --n 2,500 --image ${files.none}`, /there is no file .*none\.jpg/],
     [`${encrypt} --n-servers 99`, /--n-servers: "99".*from 1 to/],
     [`${encrypt} --image ${files.none}`, /no file .*none\.jpg/],

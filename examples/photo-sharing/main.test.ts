@@ -6,7 +6,7 @@ import * as FreePorts from "../image-cloud/FreePorts.ts"
 import { type Machine, start, startCloud, thisMachine } from "./Cloud.ts"
 import { story } from "./Story.ts"
 
-/** `RUNS=3` also tells the story on one network, and with only the owner behind a router. */
+/** `RUNS=3` also runs the demo on one network, and with only the owner behind a router. */
 const runs = Number(process.env["RUNS"] ?? 1)
 
 const quiet = () => Effect.void
@@ -15,7 +15,7 @@ const on =
   (args, options) =>
     node(args, options).process
 
-it.live("the story is told on this machine", () =>
+it.live("the scripted demo runs on one machine", () =>
   Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ awaitLine }) =>
     Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All was right/))
   )

@@ -7,7 +7,7 @@ import type { Change, Writer } from "./Writer.ts"
 export const events = (watcher: Watcher, writer: Writer): ReadonlyArray<string> => {
   const first = watcher.events[0]?.version ?? 0
   const seen = names(watcher.events)
-  // Writes from before the watch started are writesPerPhase of its initial documents.
+  // Writes from before the watch started are part of its initial documents.
   const written = names(writer.changes.filter(({ version }) => version >= first))
   const missed = Array.from(written).filter((name) => !seen.has(name)).length
   const invented = Array.from(seen).filter((name) => !written.has(name)).length

@@ -39,7 +39,7 @@ it("makes a client's key, and prints nothing else: it may go into a file", async
   }
 })
 
-it("says in one line what is wrong, and ends with 1", async () => {
+it("prints an error as one line, and exits with status 1", async () => {
   const wrong: ReadonlyArray<readonly [line: string, says: RegExp]> = [
     ["client web", /DISTRI_KEY is not set/],
     ["clint web", /Did you mean this\? client/],

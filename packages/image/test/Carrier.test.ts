@@ -87,7 +87,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM4] applies a cover's orientation, and keeps nothing else it says of itself", () =>
+  it.effect("[IM4] applies a cover's orientation, and drops all other metadata", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.vips(() =>
         Support.pixels(200, 100)
@@ -108,7 +108,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM4] gives back, bit for bit, contents that decoders would choke on", () =>
+  it.effect("[IM4] returns contents that are not valid pictures bit for bit", () =>
     Effect.gen(function* () {
       const jpeg = yield* Support.vips(() => Support.pixels(20, 20).jpeg().toBuffer())
       for (const content of [
@@ -150,7 +150,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM4] never writes into a cover it keeps", () =>
+  it.effect("[IM4] never modifies a cached cover", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.cover(150, 150)
       const original = (yield* Support.samplesOf(bytes)).data
@@ -161,7 +161,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM1] refuses what no picture may carry, and says how much one may", () =>
+  it.effect("[IM1] rejects a body too large for any picture, and reports the limit", () =>
     Effect.gen(function* () {
       const carrier = yield* Carrier
       const sealed = yield* Envelope.seal(noise(1))
@@ -201,14 +201,16 @@ layer(Support.carrierLayer())("photographs", (it) => {
 })
 
 layer(Support.carrierLayer({ fileMax: "1 MiB" }))("a limit for the file", (it) => {
-  it.effect("[IM12] deflates what would not fit stored, unless it was told to store", () =>
-    Effect.gen(function* () {
-      const content = noise(270_000)
-      assert.isBelow((yield* roundTrip(content)).length, 1024 * 1024)
-      const stored = roundTrip(content, { compression: "store" })
-      assert.strictEqual(yield* tagOf(stored), "PayloadTooLarge")
-      assert.strictEqual(yield* tagOf(roundTrip(noise(600_000))), "PayloadTooLarge")
-    })
+  it.effect(
+    "[IM12] compresses a file that would not fit uncompressed, unless compression is store",
+    () =>
+      Effect.gen(function* () {
+        const content = noise(270_000)
+        assert.isBelow((yield* roundTrip(content)).length, 1024 * 1024)
+        const stored = roundTrip(content, { compression: "store" })
+        assert.strictEqual(yield* tagOf(stored), "PayloadTooLarge")
+        assert.strictEqual(yield* tagOf(roundTrip(noise(600_000))), "PayloadTooLarge")
+      })
   )
 
   it.effect("[IM12] says that the kept cover is too large, when the content is not", () =>
@@ -224,7 +226,7 @@ layer(Support.carrierLayer({ fileMax: "1 MiB" }))("a limit for the file", (it) =
 })
 
 describe("a carrier with a cover of its own", () => {
-  it.effect("[IM6] uses it for who brings none", () =>
+  it.effect("[IM6] uses that cover for calls without one", () =>
     Effect.gen(function* () {
       const cover = yield* Support.cover(80, 80, 9)
       const original = (yield* Support.samplesOf(cover)).data
@@ -236,7 +238,7 @@ describe("a carrier with a cover of its own", () => {
     })
   )
 
-  it.effect("[IM7] is not built on a file that is no cover", () =>
+  it.effect("[IM7] fails to build with an invalid cover", () =>
     Effect.gen(function* () {
       const layer = Support.carrierLayer({ cover: noise(100) })
       assert.strictEqual(yield* tagOf(Effect.provide(Carrier, layer)), "UnsupportedCover")

@@ -137,7 +137,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
       assert.lengthOf(lines, 1)
       assert.isAtLeast(spans.length, 1)
       const traced = spans.map(({ attributes, name }) => inspect([name, attributes], { depth: 12 }))
-      // Where this checkout lies is no secret of a user: stack traces name it.
+      // The path of this checkout is not user data, and appears in stack traces.
       const root = path.resolve(import.meta.dirname, "../../..")
       const seen = [...lines, ...outcomes.printed, ...traced].join("\n").replaceAll(root, "")
       const key = Buffer.from(Redacted.value(outcomes.key))
@@ -155,8 +155,8 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
   )
 })
 
-describe("what the cloud is told", () => {
-  it("[IM1] both may be sent again, one per core", () => {
+describe("the service definitions", () => {
+  it("[IM1] both may be retried, and run one call per core", () => {
     for (const service of [Encrypt, Hide]) {
       assert.deepInclude(Service.optionsOf(service), { repeat: "pure", concurrency: "cores" })
     }
@@ -172,7 +172,7 @@ describe("what the cloud is told", () => {
   )
 })
 
-describe("pictures of our own", () => {
+describe("generated pictures", () => {
   it.effect("[IM1] the sample is a JPEG of the usual size, and always the same", () =>
     Effect.gen(function* () {
       const [first, second] = yield* Effect.all([samplePicture, samplePicture])

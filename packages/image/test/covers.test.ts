@@ -69,7 +69,7 @@ layer(carrierLayer({ fileMax: "100 KiB" }))("a cover", (it) => {
   )
 })
 
-test.effect("[LI4] at byte level a cover of any size may end the data", () =>
+test.effect("[LI4] with sendData, a cover of any size may be appended to the data", () =>
   Effect.gen(function* () {
     const data = noise(20_010)
     const options = { cover: { bytes: data.subarray(10), size: "fit" } }

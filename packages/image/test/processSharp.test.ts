@@ -17,7 +17,7 @@ const decodesSvg = vips(() =>
 )
 
 // One test, in a file of its own: what it changes is changed for the whole process.
-it.effect("[IM11] the process keeps its own sharp, unless hardenSharp asks for it", () =>
+it.effect("[IM11] leaves the global sharp settings alone, unless hardenSharp is set", () =>
   Effect.gen(function* () {
     const before = settings()
     yield* Effect.provide(Carrier, carrierLayer())

@@ -7,7 +7,7 @@ import { carrierLayer, noise, same, sharp, tagOf, vips } from "./support.ts"
 
 type Treatment = (file: Uint8Array) => Promise<Uint8Array>
 
-layer(carrierLayer())("what happens to a picture on its way", (it) => {
+layer(carrierLayer())("a picture that is altered in transit", (it) => {
   const content = noise(20_000)
 
   const treated = Effect.fnUntraced(function* (treat: Treatment) {

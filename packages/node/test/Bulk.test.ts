@@ -22,7 +22,7 @@ it.live.each([
   ["TCP", DistriNode.layer],
   ["TLS", DistriNode.layerKey(Buffer.alloc(32, 7).toString("base64"))]
 ] as const)(
-  "[WI3] small and large bodies stay as they came while buffers are used again: %s",
+  "[WI3] small and large bodies stay intact while buffers are reused: %s",
   ([, Platform]) =>
     Effect.gen(function* () {
       const { sendData } = yield* Client

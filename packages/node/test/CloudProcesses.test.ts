@@ -72,7 +72,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL5] a leader that stood still answers no read from before it was deposed",
+      "[RL5] a paused and deposed leader serves no stale read",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -82,10 +82,10 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
           const answersOfPaused = Effect.gen(function* () {
             const { address, name } = yield* leaderOf(cloud)
             yield* cloud.signal(name, "SIGSTOP")
-            // Another one leads, since the writes go on.
+            // Writes continue, so another node is the leader.
             yield* writers.more(50)
             const before = writers.acknowledged.size
-            // Asked while it stands still, so they are the first that it reads when it goes on.
+            // Sent during the pause, so the old leader reads these requests first when it resumes.
             const ask = Effect.option(tokensAt(nodes, "paused", address))
             const reads = yield* Effect.forEach(Array.from({ length: 20 }), () =>
               Effect.forkScoped(ask)
@@ -96,7 +96,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
             for (const tokens of answers) assert.isAtLeast(Object.keys(tokens).length, before)
             return answers
           })
-          // On a busy machine it may stand still until its connection is given up, and answers none.
+          // On a busy machine the connection may time out during the pause, and no read is answered.
           const answers = yield* Effect.repeat(answersOfPaused, {
             until: ({ length }) => length > 0,
             times: 3
@@ -110,7 +110,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
   }
 )
 
-/** Every node says that each acknowledged token was added once, and no other. None ended by itself. */
+/** Checks that every node has exactly the acknowledged tokens, once each, and that no node crashed. */
 const holdsOnce = Effect.fnUntraced(function* (
   nodes: ThreeNodes["Service"],
   id: string,

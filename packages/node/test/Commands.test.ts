@@ -12,7 +12,7 @@ const commands = Object.entries(scripts).flatMap(([name, line]) => {
   return file === undefined ? [] : [{ name, file }]
 })
 
-it("every command of the repository says what it does, and does nothing else", async () => {
+it("every command of the repository prints its help without running", async () => {
   assert.isAbove(commands.length, 8)
   const run = promisify(execFile)
   await Promise.all(

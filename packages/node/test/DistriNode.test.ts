@@ -19,7 +19,7 @@ import * as os from "node:os"
 import { DistriNode, KeyFile } from "../src/index.ts"
 import { Environment } from "../src/internal/machine.ts"
 
-it.effect("has all that a node needs of its platform", () =>
+it.effect("provides all platform services that a node needs", () =>
   Effect.gen(function* () {
     yield* Effect.all([Transport, Disk, Load, Aead.Aead, Digest.Digest, SecureRandom.SecureRandom])
   }).pipe(Effect.provide(DistriNode.layer))
@@ -97,6 +97,6 @@ it.live("a client with a key of its own calls a node that has the cloud key", ()
   })
 )
 
-it("what is no program is told so", () => {
+it("runMain rejects an argument that is not an effect", () => {
   assert.throws(() => DistriNode.runMain(Layer.empty as never), /Effect.provide\(program, Node\)/)
 })

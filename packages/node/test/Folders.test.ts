@@ -1,4 +1,4 @@
-/** Folders that a cloud of December 2026 wrote, under other addresses than then. */
+/** Opens data folders written by the December 2026 release, on nodes with new addresses. */
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -19,7 +19,7 @@ import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 
 const release = path.join(import.meta.dirname, "../../../releases/2026-12/format")
-/** Without names the nodes had their addresses. */
+/** Those nodes had no names, so their addresses served as names. */
 const old = [17464, 17465, 17466]
 const at = (port: number) => `127.0.0.1:${port}`
 

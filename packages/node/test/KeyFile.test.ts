@@ -38,7 +38,7 @@ it.effect("a cloud key gives the same signing key on every machine and in every 
   })
 )
 
-it.effect("a key file reads as people and their tools write it", () =>
+it.effect("reads key files as common editors and tools write them", () =>
   Effect.gen(function* () {
     const expected = yield* signersIn(`${one}\n${two}`)
     assert.strictEqual(new Set(expected).size, 2)
@@ -54,7 +54,7 @@ it.effect("a key file reads as people and their tools write it", () =>
   })
 )
 
-it.effect("[SE7] what is no key is refused with the cure, and not repeated", () =>
+it.effect("[SE7] the error for an invalid key explains the fix and does not quote the key", () =>
   Effect.gen(function* () {
     const long = crypto.randomBytes(48).toString("base64")
     const cases: ReadonlyArray<readonly [content: string, issue: string]> = [
@@ -85,7 +85,7 @@ it.effect("[SE7] what is no key is refused with the cure, and not repeated", () 
   })
 )
 
-it.effect("a key file that every user can read is good, with a warning", () =>
+it.effect("accepts a world-readable key file, with a warning", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
     const logs = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
@@ -101,7 +101,7 @@ it.effect("a key file that every user can read is good, with a warning", () =>
 
 const parts = (text: string) => text.split(/(?=-----BEGIN)/)
 
-it.effect("a client key reads back, also from a variable without ends of lines", () =>
+it.effect("reads a client key back, even from a variable without line breaks", () =>
   Effect.gen(function* () {
     const cloud = yield* cloudKey(`${one}\n${two}`)
     const text = yield* KeyFile.makeClient("web", cloud)
@@ -124,7 +124,7 @@ it.effect("a client key reads back, also from a variable without ends of lines",
   })
 )
 
-it.effect("the name of a client is a short word, and not that of the cloud key", () =>
+it.effect("a client name must be a short word other than cloud", () =>
   Effect.gen(function* () {
     const cloud = yield* cloudKey(one!)
     for (const name of ["", "Web", "-a", "a b", "a/b", "a".repeat(33), "web\n"]) {

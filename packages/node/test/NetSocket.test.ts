@@ -16,7 +16,7 @@ it.effect("turns Nagle's algorithm off, also for a socket that was opened with i
   })
 )
 
-/** Two records arrive in one read, and each is answered. As with TLS, no write ends within its turn. */
+/** Two records arrive in one read, and each is answered. As with TLS, no write ends within its tick. */
 const twoRecords = Effect.gen(function* () {
   const stream = new Duplex({ read: () => {}, write: (_, __, done) => void setImmediate(done) })
   const like = Object.assign(stream, { setNoDelay: vi.fn(), destroySoon: vi.fn() })
@@ -38,7 +38,7 @@ const turns = Effect.repeat(
   { times: 2 }
 )
 
-it.effect("sends the answers to one large record before it hands out the next", () =>
+it.effect("sends the replies to one large record before it delivers the next", () =>
   Effect.gen(function* () {
     const { unsent } = yield* twoRecords
     yield* turns

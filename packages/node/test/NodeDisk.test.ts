@@ -30,7 +30,7 @@ const machine = Effect.gen(function* () {
 diskStorageContract("DiskStorage on this machine's disk", machine)
 
 it.live(
-  "[WA1] [WA10] what was acknowledged before kill -9 is there, and the folder is free",
+  "[WA1] [WA10] acknowledged entries survive kill -9, and the folder lock is released",
   () =>
     Effect.gen(function* () {
       const place = yield* machine
@@ -69,23 +69,25 @@ it.live("where Node.js is too old for a lock, the error says which release has o
   }).pipe(Effect.ensuring(Effect.sync(() => vi.restoreAllMocks())), Effect.provide(NodeDisk.layer))
 )
 
-it.live("[WA10] a lock is had by one, in this process too, and says who is in the way", () =>
-  Effect.gen(function* () {
-    const { disk, directory } = yield* machine
-    yield* Effect.scoped(
-      Effect.gen(function* () {
-        yield* disk.lock(directory)
-        const refused = yield* Effect.flip(Effect.scoped(disk.lock(directory)))
-        assert.strictEqual(refused.reason, "InUse")
-        assert.include(refused.message, "another process uses the folder; stop that one")
-      })
-    )
-    yield* Effect.scoped(disk.lock(directory))
-    assert.deepStrictEqual(yield* disk.list(directory), ["lock"])
-  })
+it.live(
+  "[WA10] the lock is exclusive, even within one process, and the error explains the conflict",
+  () =>
+    Effect.gen(function* () {
+      const { disk, directory } = yield* machine
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          yield* disk.lock(directory)
+          const refused = yield* Effect.flip(Effect.scoped(disk.lock(directory)))
+          assert.strictEqual(refused.reason, "InUse")
+          assert.include(refused.message, "another process uses the folder; stop that one")
+        })
+      )
+      yield* Effect.scoped(disk.lock(directory))
+      assert.deepStrictEqual(yield* disk.list(directory), ["lock"])
+    })
 )
 
-it.effect("[LI1] the lock that every release takes is back after a copy of the folder", () =>
+it.effect("[LI1] the file lock is renewed after the process copies the folder", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
     yield* Effect.scoped(
@@ -126,7 +128,7 @@ it.effect("[LI1] a lock file that is read-only is refused", () =>
   })
 )
 
-it.effect("[LI2] a path through a symbolic link and .. means what it means to the system", () =>
+it.effect("[LI2] resolves a path with a symbolic link and .. as the operating system does", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
     fs.mkdirSync(`${directory}/volume/current`, { recursive: true })
@@ -147,7 +149,7 @@ it.effect("[LI2] a read may ask for 2 GiB and more", () =>
   })
 )
 
-it.live("[WA9] folders are made with those above them, files are read and written anywhere", () =>
+it.live("[WA9] creates parent folders, and reads and writes at any offset", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
     const deep = `${directory}/a/b/c`
@@ -171,7 +173,7 @@ it.live("[WA9] folders are made with those above them, files are read and writte
   })
 )
 
-it.live("[WA10] what a disk refuses has a reason and a way out", () =>
+it.live("[WA10] disk errors give a reason and a fix", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
     const missing = Effect.scoped(disk.open(`${directory}/none`, "read"))
@@ -183,7 +185,7 @@ it.live("[WA10] what a disk refuses has a reason and a way out", () =>
   })
 )
 
-it.live("[WA13] a device that is full says so", () =>
+it.live("[WA13] reports a full device", () =>
   Effect.gen(function* () {
     if (!fs.existsSync("/dev/full")) return
     const { disk } = yield* machine
@@ -197,7 +199,7 @@ it.live("[WA13] a device that is full says so", () =>
   })
 )
 
-/** What another process is told when it takes the lock of the file alone. */
+/** The result when another process tries to take only the file lock. */
 const lockAsFirstRelease = (directory: string) => {
   const program = `new (require("node:sqlite").DatabaseSync)("lock").exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE")`
   const options = { cwd: directory, encoding: "utf8" } as const
@@ -225,7 +227,7 @@ const append = (directory: string) =>
       ({ child }) => Effect.sync(() => child.kill("SIGKILL"))
     ),
     ({ child, state }) => ({
-      /** Waits until it has told `index`, and returns the last one it told. */
+      /** Waits until the process has reported `index`, and returns the last index reported. */
       tells: (index: number) =>
         Effect.callback<number>((resume) => {
           state.wake = () => {
@@ -233,7 +235,7 @@ const append = (directory: string) =>
           }
           state.wake()
         }),
-      /** Kills it, and returns the last index it told, when all that it told has arrived. */
+      /** Kills the process, reads its remaining output, and returns the last index reported. */
       kill: Effect.callback<number>((resume) => {
         child.once("close", () => resume(Effect.succeed(state.last)))
         child.kill("SIGKILL")

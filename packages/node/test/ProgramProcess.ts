@@ -1,4 +1,4 @@
-/** Runs a TypeScript program as a process of its own, which talks with its starter by messages. */
+/** Runs a TypeScript program as a child process with an IPC channel. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -8,7 +8,7 @@ import * as fs from "node:fs"
 export interface Program {
   readonly file: string
   readonly args: ReadonlyArray<string>
-  /** What the program prints goes to the end of this file. None: nowhere. */
+  /** The program's output is appended to this file. Default: discarded. */
   readonly logFile?: string | undefined
   readonly environment?: Readonly<Record<string, string>> | undefined
   /** Called with every message of the program, the first one included. */
@@ -17,7 +17,7 @@ export interface Program {
 
 export interface ProgramProcess {
   readonly pid: number
-  /** Ends with the first message of the program. */
+  /** Completes on the program's first message. */
   readonly ready: Effect.Effect<void>
   /** How the process ended: `status 0`, `signal SIGKILL`. */
   readonly ended: Effect.Effect<string>

@@ -1,4 +1,4 @@
-/** Names that a cloud refuses, when its nodes start again with their disks. */
+/** Refused names stay refused after nodes restart from disk. */
 import { Disk } from "@distri/core/log/storage/Disk"
 import { Allow, Refuse } from "@distri/core/cloud/AccessServices"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
@@ -20,40 +20,38 @@ const shop = { proof: keyOf("shop") }
 const stopAll = (nodes: ReadonlyArray<{ readonly stop: Effect.Effect<void> }>) =>
   Effect.forEach(nodes, ({ stop }) => stop, { concurrency: "unbounded" })
 
-simulated(
-  "[SE4] a name that was refused stays so when all start again, also for a node that is alone",
-  () =>
-    Effect.gen(function* () {
-      const { start } = yield* makeNetwork
-      const begin = (port: number) =>
-        start(
-          port,
-          three.filter((other) => other !== port),
-          { data: String(port), log: { segmentBytes: 256 * 1024 }, drainTimeout: 0 }
-        )
-      const beginAll = (ports: ReadonlyArray<number>) =>
-        Effect.forEach(ports, begin, { concurrency: "unbounded" })
+simulated("[SE4] a name stays refused after a full restart, even on a node that starts alone", () =>
+  Effect.gen(function* () {
+    const { start } = yield* makeNetwork
+    const begin = (port: number) =>
+      start(
+        port,
+        three.filter((other) => other !== port),
+        { data: String(port), log: { segmentBytes: 256 * 1024 }, drainTimeout: 0 }
+      )
+    const beginAll = (ports: ReadonlyArray<number>) =>
+      Effect.forEach(ports, begin, { concurrency: "unbounded" })
 
-      const nodes = yield* beginAll(three)
-      const operator = yield* clientAs(cloudKey, three)
-      yield* operator.call(Refuse, { name: "client/web" })
-      const versions = yield* Effect.forEach(nodes, ({ node: { stats } }) => stats)
-      const last = Math.max(...versions.map(({ version }) => version))
-      for (const node of nodes) yield* until(node, ({ version }) => version >= last)
-      yield* stopAll(nodes)
+    const nodes = yield* beginAll(three)
+    const operator = yield* clientAs(cloudKey, three)
+    yield* operator.call(Refuse, { name: "client/web" })
+    const versions = yield* Effect.forEach(nodes, ({ node: { stats } }) => stats)
+    const last = Math.max(...versions.map(({ version }) => version))
+    for (const node of nodes) yield* until(node, ({ version }) => version >= last)
+    yield* stopAll(nodes)
 
-      const alone = yield* begin(7402)
-      assert.strictEqual(yield* asked(shop, echo, 7402), "answered")
-      assert.strictEqual(yield* asked(web, echo, 7402), "HelloRefused")
+    const alone = yield* begin(7402)
+    assert.strictEqual(yield* asked(shop, echo, 7402), "answered")
+    assert.strictEqual(yield* asked(web, echo, 7402), "HelloRefused")
 
-      const others = yield* beginAll([7401, 7403])
-      for (const port of three) assert.strictEqual(yield* asked(web, echo, port), "HelloRefused")
-      yield* operator.call(Allow, { name: "client/web" })
-      assert.include(yield* Effect.forEach(three, (port) => asked(web, echo, port)), "answered")
-      yield* stopAll([alone, ...others])
-    }).pipe(
-      Effect.scoped,
-      Effect.provide(MemoryTransport.layerAs(cloudKey)),
-      Effect.provide(Layer.merge(Base, Layer.succeed(Disk, SimDisk.make(new DiskImage()))))
-    )
+    const others = yield* beginAll([7401, 7403])
+    for (const port of three) assert.strictEqual(yield* asked(web, echo, port), "HelloRefused")
+    yield* operator.call(Allow, { name: "client/web" })
+    assert.include(yield* Effect.forEach(three, (port) => asked(web, echo, port)), "answered")
+    yield* stopAll([alone, ...others])
+  }).pipe(
+    Effect.scoped,
+    Effect.provide(MemoryTransport.layerAs(cloudKey)),
+    Effect.provide(Layer.merge(Base, Layer.succeed(Disk, SimDisk.make(new DiskImage()))))
+  )
 )

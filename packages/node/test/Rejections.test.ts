@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url"
 import * as ProgramProcess from "./ProgramProcess.ts"
 
 it.live(
-  "[CL29] a promise that nobody waits for fails the request that made it, and no other",
+  "[CL29] an unhandled rejection fails only the request that caused it",
   () =>
     Effect.gen(function* () {
       const messages: Array<unknown> = []

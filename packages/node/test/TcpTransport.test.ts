@@ -90,20 +90,18 @@ it.effect("[TR10] a dial without an answer is given up after the dial timeout", 
   }).pipe(withNames({ "silent.test": [] }))
 )
 
-it.effect(
-  "[SE8] without a key a name that leads to this machine is good to listen on and to dial",
-  () =>
-    Effect.gen(function* () {
-      const transport = yield* Transport
-      const listener = yield* transport.listen(Address.Address.make("here.test:0"))
-      yield* Effect.forkScoped(listener.run(echo))
-      assert.match(listener.address, /^here\.test:[1-9]\d*$/)
-      yield* Effect.flatMap(transport.dial(listener.address), once)
-    }).pipe(withNames({ "here.test": ["0.0.0.0", "127.0.0.1"] }))
+it.effect("[SE8] without a key, listens on and dials a host name that resolves to loopback", () =>
+  Effect.gen(function* () {
+    const transport = yield* Transport
+    const listener = yield* transport.listen(Address.Address.make("here.test:0"))
+    yield* Effect.forkScoped(listener.run(echo))
+    assert.match(listener.address, /^here\.test:[1-9]\d*$/)
+    yield* Effect.flatMap(transport.dial(listener.address), once)
+  }).pipe(withNames({ "here.test": ["0.0.0.0", "127.0.0.1"] }))
 )
 
-// 0.0.0.0 is no loopback address, and yet a connection to it stays on this machine.
-it.effect("[SE8] without a key a process neither listens on nor dials what is elsewhere", () =>
+// 0.0.0.0 is not a loopback address, and yet a connection to it stays on this machine.
+it.effect("[SE8] without a key, neither listens on nor dials a non-loopback address", () =>
   Effect.gen(function* () {
     const transport = yield* Transport
     const here = yield* transport.listen(Address.Address.make("127.0.0.1:0"))

@@ -21,7 +21,7 @@ export class ThreeNodes extends Context.Service<
   {
     readonly cloud: Cloud.Cloud
     readonly client: Client["Service"]
-    /** What ended without being told to. */
+    /** The nodes that exited unexpectedly. */
     readonly surprises: ReadonlyArray<string>
   }
 >()("@distri/node/test/ThreeNodes") {
@@ -56,7 +56,7 @@ export class ThreeNodes extends Context.Service<
   ).pipe(Layer.provide(Client.layer({ seeds: [] })), Layer.provide(DistriNode.layer))
 }
 
-/** Ends when all are ready. */
+/** Completes when all nodes are ready. */
 export const startAll = (cloud: Cloud.Cloud): Effect.Effect<void> =>
   Effect.forEach(names, (name) => Effect.andThen(cloud.start(name), cloud.ready(name)), {
     concurrency: "unbounded",
@@ -76,9 +76,9 @@ export const leaderOf = (cloud: Cloud.Cloud): Effect.Effect<Cloud.Member> =>
 export interface Writers {
   readonly acknowledged: ReadonlySet<string>
   readonly failures: ReadonlyArray<string>
-  /** Ends when so many more are acknowledged. */
+  /** Waits until the given number of further writes is acknowledged. */
   readonly more: (count: number) => Effect.Effect<void>
-  /** Ends when each knows what became of its last write. */
+  /** Completes when each client knows the outcome of its last write. */
   readonly stop: Effect.Effect<void>
 }
 
@@ -139,7 +139,7 @@ export const startWriting = Effect.fnUntraced(function* (
   return started
 })
 
-/** How often each token was added, as `node` says, and no answer is older than the question. */
+/** How often each token was added, by a linearizable read on `node`. */
 export const tokensAt = ({ client }: ThreeNodes["Service"], id: string, node: Address) =>
   Effect.map(
     client.call(

@@ -1,4 +1,4 @@
-/** What connects to a node with a key, and what a process with a key finds where it dials. */
+/** TLS authentication of incoming and outgoing connections. */
 import { assert, it } from "@effect/vitest"
 import * as Address from "@distri/core/transport/Address"
 import type { Proof } from "@distri/core/transport/Proof"
@@ -36,7 +36,7 @@ const clientKey = Effect.fnUntraced(function* (name: string, cloud: string) {
   return key._tag === "Cloud" ? yield* KeyFile.makeClient(name, key) : ""
 })
 
-/** A node that says what it has heard of each caller. */
+/** A node that reports the identity of each caller. */
 const node = Effect.fnUntraced(function* (key = ours!) {
   const transport = yield* transportOf(key)
   const listener = yield* transport.listen(anyPort)
@@ -55,7 +55,7 @@ const proofFor = Effect.fnUntraced(function* (caller: string, key?: string) {
   return yield* Queue.take(proofs)
 })
 
-/** Connects, lets `speak` do what it likes, and waits for the end, which it returns. */
+/** Connects, runs `speak`, and returns how the connection ended. */
 const stranger = (
   address: Address.Address,
   connect: (at: { readonly host: string; readonly port: number }) => net.Socket,
@@ -135,7 +135,7 @@ it.effect("[SE1] no certificate, a foreign one and a resumed session prove nothi
   })
 )
 
-it.effect("[SE6] a caller that says something else, or nothing, is let go, and no other", () =>
+it.effect("[SE6] disconnects only the callers that send invalid bytes or nothing", () =>
   Effect.gen(function* () {
     const reasons: Array<string> = []
     const logs = Layer.merge(
@@ -207,7 +207,7 @@ it.effect("[SE6] handshakes that are never finished delay no other, nor the end 
 it.effect("[TR9] a connection far over the limit is cut without a handshake", () =>
   Effect.gen(function* () {
     const { address, proofs } = yield* node()
-    // Nobody takes the place of a node.
+    // A node's connection is never evicted.
     yield* Effect.flatMap(transportOf(ours!), ({ dial }) => dial(address))
     yield* Queue.take(proofs)
     const connected = yield* Queue.unbounded<void>()
@@ -222,7 +222,7 @@ it.effect("[TR9] a connection far over the limit is cut without a handshake", ()
 const plain = Effect.map(Layer.build(TcpTransport.layer), Context.get(Transport))
 
 for (const [name, make] of [["TCP", plain] as const, ["TLS", transportOf(ours!)] as const])
-  it.effect(`[TR9] over ${name} silent connections keep nobody out, and cut off nobody`, () =>
+  it.effect(`[TR9] over ${name} silent connections neither block nor evict other callers`, () =>
     Effect.gen(function* () {
       const { dial, listen } = yield* make
       const { address, run } = yield* listen(anyPort)
@@ -247,7 +247,7 @@ for (const [name, make] of [["TCP", plain] as const, ["TLS", transportOf(ours!)]
       yield* Fiber.joinAll(strangers)
       yield* Effect.forEach([first, second], talk)
 
-      // Now all have said who they are.
+      // Now all callers have identified themselves.
       const third = yield* dial(address)
       const lost = yield* Effect.flip(third.receive)
       assert.strictEqual(lost._tag === "ConnectionLost" && lost.reason, "Ended")
@@ -255,7 +255,7 @@ for (const [name, make] of [["TCP", plain] as const, ["TLS", transportOf(ours!)]
     }).pipe(Effect.provideService(TransportLimits.ConnectionsMax, 2))
   )
 
-/** What a process with our key says of what it has dialled. */
+/** The result of dialling with this cloud's key. */
 const dialled = Effect.fnUntraced(function* (address: Address.Address, key = ours!) {
   const { dial } = yield* transportOf(key)
   return (yield* Effect.flip(dial(address))).reason
@@ -286,48 +286,53 @@ const tlsServer = Effect.fnUntraced(function* (text: string, options: tls.TLSSoc
   )
 })
 
-it.effect("[SE6] a dial that finds no node of the cloud says what is there", () =>
-  Effect.gen(function* () {
-    const { address: foreignNode } = yield* node(foreign!)
-    assert.match(yield* dialled(foreignNode), /another cloud key; DISTRI_KEY has to name the same/)
-    const asClient = yield* dialled(foreignNode, yield* clientKey("web", ours!))
-    assert.match(asClient, /another cloud key .* make a new one, with "distri client web"/)
+it.effect(
+  "[SE6] if a dial reaches something other than a node of the cloud, the error describes it",
+  () =>
+    Effect.gen(function* () {
+      const { address: foreignNode } = yield* node(foreign!)
+      assert.match(
+        yield* dialled(foreignNode),
+        /another cloud key; DISTRI_KEY has to name the same/
+      )
+      const asClient = yield* dialled(foreignNode, yield* clientKey("web", ours!))
+      assert.match(asClient, /another cloud key .* make a new one, with "distri client web"/)
 
-    const web = yield* clientKey("web", ours!)
-    const posing = yield* tlsServer(web, { ALPNProtocols: ["distri/1"] })
-    assert.match(yield* dialled(posing), /the key of a client, not of a node/)
-    assert.match(yield* dialled(posing, web), /the key of a client, not of a node/)
-    const notHeard = yield* Effect.flip((yield* transportOf(web)).listen(anyPort))
-    assert.match(notHeard.message, /key of the client web; a node needs the cloud key/)
+      const web = yield* clientKey("web", ours!)
+      const posing = yield* tlsServer(web, { ALPNProtocols: ["distri/1"] })
+      assert.match(yield* dialled(posing), /the key of a client, not of a node/)
+      assert.match(yield* dialled(posing, web), /the key of a client, not of a node/)
+      const notHeard = yield* Effect.flip((yield* transportOf(web)).listen(anyPort))
+      assert.match(notHeard.message, /key of the client web; a node needs the cloud key/)
 
-    const later = yield* tlsServer(ours!, { ALPNProtocols: ["distri/2"] })
-    assert.match(yield* dialled(later), /^version mismatch/)
-    const oldContext = tls.createSecureContext({ maxVersion: "TLSv1.2" })
-    const old = yield* tlsServer(ours!, { secureContext: oldContext })
-    assert.match(yield* dialled(old), /^version mismatch/)
+      const later = yield* tlsServer(ours!, { ALPNProtocols: ["distri/2"] })
+      assert.match(yield* dialled(later), /^version mismatch/)
+      const oldContext = tls.createSecureContext({ maxVersion: "TLSv1.2" })
+      const old = yield* tlsServer(ours!, { secureContext: oldContext })
+      assert.match(yield* dialled(old), /^version mismatch/)
 
-    const greets = yield* server(() =>
-      net.createServer((socket) => void socket.on("error", () => {}).end("220 ready\r\n"))
-    )
-    assert.match(yield* dialled(greets), /speaks no TLS: it is a node without a key/)
-    const hangsUp = yield* server(() => net.createServer((socket) => void socket.destroy()))
-    assert.match(yield* dialled(hangsUp), /ended the connection before .* a node without a key/)
+      const greets = yield* server(() =>
+        net.createServer((socket) => void socket.on("error", () => {}).end("220 ready\r\n"))
+      )
+      assert.match(yield* dialled(greets), /speaks no TLS: it is a node without a key/)
+      const hangsUp = yield* server(() => net.createServer((socket) => void socket.destroy()))
+      assert.match(yield* dialled(hangsUp), /ended the connection before .* a node without a key/)
 
-    const { dial, listen } = yield* plain
-    const keyless = yield* listen(anyPort)
-    yield* Effect.forkScoped(keyless.run((connection) => Effect.ignore(connection.receive)))
-    assert.match(yield* dialled(keyless.address), /a node without a key/)
+      const { dial, listen } = yield* plain
+      const keyless = yield* listen(anyPort)
+      yield* Effect.forkScoped(keyless.run((connection) => Effect.ignore(connection.receive)))
+      assert.match(yield* dialled(keyless.address), /a node without a key/)
 
-    // The other way round: the node has a key, and the caller has none.
-    const { address } = yield* node()
-    const connection = yield* dial(address)
-    yield* connection.send(crypto.randomBytes(300).fill(0, 0, 1))
-    const lost = yield* Effect.flip(connection.receive)
-    assert.match(
-      lost.message,
-      /encrypted connections only; .* set DISTRI_KEY: .* a client a key of its own/
-    )
-  })
+      // The other way round: the node has a key, and the caller has none.
+      const { address } = yield* node()
+      const connection = yield* dial(address)
+      yield* connection.send(crypto.randomBytes(300).fill(0, 0, 1))
+      const lost = yield* Effect.flip(connection.receive)
+      assert.match(
+        lost.message,
+        /encrypted connections only; .* set DISTRI_KEY: .* a client a key of its own/
+      )
+    })
 )
 
 it.effect("a cloud key is replaced line by line while nodes and clients go on connecting", () =>

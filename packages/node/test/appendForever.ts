@@ -1,4 +1,6 @@
-/** A process for NodeDisk.test.ts: appends to the log in a folder, and tells each index when it is kept. */
+/**
+ * A process for NodeDisk.test.ts: appends to the log in a folder, and reports each index once it is durable.
+ */
 import { LogId } from "@distri/core/log/ReplicatedLog"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as SecureRandom from "effect/crypto/SecureRandom"

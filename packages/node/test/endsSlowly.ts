@@ -1,4 +1,4 @@
-/** A process for Ending.test.ts: it would take a minute to end in good order, and says what it does. */
+/** A process for Shutdown.test.ts: its graceful shutdown would take a minute, and it reports each step. */
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import { DistriNode } from "../src/index.ts"

@@ -1,4 +1,4 @@
-/** A machine that knows only the names of a test. */
+/** A fake DNS resolver for tests. */
 import * as Layer from "effect/Layer"
 import type { lookup, LookupAddress } from "node:dns"
 import * as net from "node:net"
@@ -6,7 +6,7 @@ import { Lookup } from "../src/internal/machine.ts"
 
 type Done = (error: Error | null, found: ReadonlyArray<LookupAddress>) => void
 
-/** Where each name leads. One without addresses is never answered. */
+/** The addresses of each name. The lookup of a name without addresses never completes. */
 export const knowing = (names: Readonly<Record<string, ReadonlyArray<string>>>) => {
   const find = (host: string, _: object, done: Done) => {
     const found = net.isIP(host) === 0 ? names[host] : [host]

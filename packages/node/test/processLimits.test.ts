@@ -11,9 +11,12 @@ it.each([
   ["--max-old-space-size=512 --max_old_space_size=128", 320, 128],
   ["--max-old-space-size-percentage=25", 448, 256],
   ["--max-semi-space-size=64", 704, 512]
-])("[LI5] with the flags '%s' and a heap of %i MiB, %i hold what stays", (flags, total, old) => {
-  assert.closeTo(oldHeapBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
-})
+])(
+  "[LI5] with the flags '%s' and a heap of %i MiB, the old generation has %i",
+  (flags, total, old) => {
+    assert.closeTo(oldHeapBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
+  }
+)
 
 it.effect(
   "[LI5] a container bounds the heap, and all memory of the process counts against it",

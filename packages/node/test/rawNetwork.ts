@@ -5,7 +5,7 @@ import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
 import { RawNetwork } from "../../core/test/transport/contract/harness.ts"
 
-/** Sockets of Node.js that say what no connection would. `cut` lets one go without a word. */
+/** Raw Node.js sockets, for sending invalid bytes. `cut` drops a socket without a clean close. */
 export const rawNetworkBy = <S extends net.Socket>(
   connect: (address: Address) => Effect.Effect<S, never, Scope.Scope>,
   cut: (socket: S) => void

@@ -67,7 +67,7 @@ it.effect("a node finds itself in the list by its addresses or its name", () =>
     )
     assert.deepStrictEqual(yield* on(named)(Settings.ofClient), { seeds: ["a:1", "b:2", "c:3"] })
 
-    // Its own name counts also where no name is known yet, as in a pod that has just begun.
+    // The host name matches even before DNS resolves it, as in a pod that has just started.
     const pods = { DISTRI_NODES: "distri-0.distri:7400,distri-1.distri:7400" }
     const pod = { hostname: "distri-1", addresses: ["127.0.0.1", "10.0.0.9"] }
     assert.strictEqual((yield* on(pods, pod)(Settings.ofNode)).name, "distri-1.distri:7400")
@@ -87,7 +87,7 @@ it.effect("a node with IPv6 listens on both kinds of addresses", () =>
   })
 )
 
-it.effect("DISTRI_SELF says which node it is, in the list or beside it", () =>
+it.effect("DISTRI_SELF sets the node's address, whether or not it is in the list", () =>
   Effect.gen(function* () {
     const local = "127.0.0.1:1,127.0.0.1:2"
     assert.deepStrictEqual(
@@ -101,7 +101,7 @@ it.effect("DISTRI_SELF says which node it is, in the list or beside it", () =>
   })
 )
 
-it.effect("a value that cannot be used is refused with its variable and the cure", () =>
+it.effect("the error for an invalid value names the variable and the fix", () =>
   Effect.gen(function* () {
     const cases: ReadonlyArray<readonly [Record<string, string>, RegExp]> = [
       [{ DISTRI_NODES: "" }, /^DISTRI_NODES: .*write it like/],

@@ -1,4 +1,4 @@
-/** Runs what docs/deploying.md says, each machine in a network namespace of its own. */
+/** Runs the steps of docs/deploying.md, with one network namespace per machine. */
 import { assert, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"

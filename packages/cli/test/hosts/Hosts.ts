@@ -32,7 +32,7 @@ const whyNot = (what: string, ...command: ReadonlyArray<string>): string | undef
   }
 }
 
-/** Why there can be no machines here; undefined: there can. */
+/** Why network namespaces are unavailable, or `undefined`. */
 export const unavailable = whyNot(
   "network namespaces",
   "ip",
@@ -67,13 +67,13 @@ export interface Host {
   readonly behind: (subnet: string) => Pick<Host, "node">
   /** Gives the machine another address, in the place of the one it has. */
   readonly move: (address: string) => void
-  /** Pulls its cable, or puts it back. */
+  /** Disconnects or reconnects the machine's network. */
   readonly link: (state: "up" | "down") => void
 }
 
 export interface Network {
   readonly hosts: ReadonlyArray<Host>
-  /** What all of them know by name from now on. */
+  /** Sets the host names that all machines resolve. */
   readonly name: (names: Readonly<Record<string, string>>) => void
 }
 

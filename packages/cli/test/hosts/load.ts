@@ -1,6 +1,6 @@
 /**
- * A client under test: writes and calls all the time, until its stdin ends. Then it looks for all that was
- * acknowledged. Its last line is what came of it, as JSON.
+ * A client under test: writes and calls until its stdin closes, then verifies all acknowledged writes. Its
+ * last output line is the result, as JSON.
  */
 import { Client, Collection, Service } from "@distri/core"
 import { DistriNode } from "@distri/node"

@@ -1,4 +1,4 @@
-/** Does to a cloud on several machines what happens to machines: `pnpm check-hosts`. See `--help`. */
+/** Injects machine-level faults into a cloud on several machines: `pnpm check-hosts`. See `--help`. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { randomBytes } from "node:crypto"
@@ -93,7 +93,7 @@ class Cloud {
     }
   }
 
-  /** The machine gets another address, and all hear of it. */
+  /** Changes the machine's address, and updates the host names on all machines. */
   move(at: number): void {
     const next = `10.0.0.${10 + this.#moves++}`
     this.host(at).move(next)
@@ -122,7 +122,7 @@ class Load {
     this.running = running
   }
 
-  /** Ends it. Undefined: it had ended before its time. */
+  /** Stops the client. Returns `undefined` if it had exited early. */
   async outcome(): Promise<Outcome | undefined> {
     this.running.process.stdin!.end()
     const { stderr, stdout } = await this.running.ended
@@ -132,7 +132,7 @@ class Load {
     return undefined
   }
 
-  /** Ends it. Returns whether all was right. */
+  /** Stops the client. Returns whether all checks passed. */
   async end(calls?: "calls may fail"): Promise<boolean> {
     const outcome = await this.outcome()
     if (outcome === undefined) return false
@@ -151,7 +151,7 @@ const steps = {
     for (const at of names.keys()) {
       cloud.move(at)
       await cloud.ready()
-      // So long a client may take to give up its connection to the old address (CL26).
+      // A client may take this long to drop its connection to the old address (CL26).
       await sleep(16_000)
       say(`  ${names[at]} has another address`)
     }

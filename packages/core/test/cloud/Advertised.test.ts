@@ -1,4 +1,4 @@
-/** A node that clients reach at another address than the one that it tells. */
+/** A node that clients reach at a different address than the one it advertises. */
 import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -21,7 +21,7 @@ simulated("collectStats has one entry for each node, under the address that answ
   Effect.gen(function* () {
     yield* startNode(7401, [], elsewhere)
     const { collectStats, nodes } = yield* startClient([7401])
-    // From here on it knows both addresses.
+    // From here on the client knows both addresses.
     yield* Stream.runDrain(Stream.takeUntil(nodes, ({ size }) => size > 0))
     const stats = yield* collectStats
     assert.deepStrictEqual([...stats.keys()], [address(7401)])
@@ -29,7 +29,7 @@ simulated("collectStats has one entry for each node, under the address that answ
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("[CL17] a client leaves a node that stops, whatever address it was told", () =>
+simulated("[CL17] a client leaves a stopping node, whichever address it used as seed", () =>
   Effect.gen(function* () {
     const own = yield* Scope.make()
     yield* Scope.provide(startNode(7401, [], elsewhere), own)

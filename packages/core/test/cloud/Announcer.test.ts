@@ -10,7 +10,7 @@ import * as Wire from "../../src/rpc/Wire.ts"
 import type { Connection } from "../../src/transport/Transport.ts"
 import { nodeId, reportOf } from "./support.ts"
 
-/** A client that hears everything. */
+/** A client that records every frame it receives. */
 const listener = (hears: (message: Wire.Message) => void = () => {}) => {
   const heard: Array<string> = []
   const connection: Connection = {
@@ -33,7 +33,7 @@ const listener = (hears: (message: Wire.Message) => void = () => {}) => {
 const Table = NodeTable.layer.pipe(Layer.provideMerge(Halt.layer))
 
 describe("Announcer", () => {
-  it.effect("tells of a new node at once, of known ones only the own report, now and then", () =>
+  it.effect("announces a new node immediately, and periodically resends only its own report", () =>
     Effect.gen(function* () {
       const table = yield* NodeTable
       const announce = yield* Announcer.make(nodeId("own"))
@@ -54,7 +54,7 @@ describe("Announcer", () => {
       }
       const own = Array.from({ length: 17 }, (_, at) => `node-own ${at + 1}`)
       assert.deepStrictEqual(old.heard.slice(2), own)
-      // With version 3 there is something to say, and then nothing for 30 s.
+      // Version 3 changes the report; after that it is unchanged for 30 s.
       const heard = Array.from(own, () => "Alive").with(2, own[2]!)
       assert.deepStrictEqual(client.heard.slice(2), heard)
       yield* table.report(reportOf("own", { seq: 18, version: 3 }))
@@ -82,32 +82,34 @@ describe("Announcer", () => {
     }).pipe(Effect.provide(Table))
   )
 
-  it.effect("tells who was slow the newest, and cuts off who does not read for 30 s", () =>
-    Effect.gen(function* () {
-      const table = yield* NodeTable
-      const announce = yield* Announcer.make(nodeId("own"))
-      const { connection, heard } = listener()
-      const reads = Latch.makeUnsafe(false)
-      let isClosed = false
-      const slow = {
-        ...connection,
-        send: (head, body) => Effect.andThen(reads.await, connection.send(head, body)),
-        close: Effect.sync(() => (isClosed = true))
-      } as Connection
-      yield* table.report(reportOf("own"))
-      yield* Effect.forkScoped(announce(slow, 2))
-      yield* TestClock.adjust("1 millis")
-      for (let seq = 1; seq < 10; seq++) {
-        yield* table.report(reportOf("own", { seq, version: seq }))
-        yield* TestClock.adjust("2 seconds")
-      }
-      yield* reads.open
-      yield* TestClock.adjust("1 millis")
-      assert.deepStrictEqual(heard, ["node-own 0", "node-own 9"])
-      assert.isFalse(isClosed)
-      yield* reads.close
-      yield* TestClock.adjust("33 seconds")
-      assert.isTrue(isClosed)
-    }).pipe(Effect.provide(Table))
+  it.effect(
+    "sends a slow client only the latest report, and disconnects one that does not read for 30 s",
+    () =>
+      Effect.gen(function* () {
+        const table = yield* NodeTable
+        const announce = yield* Announcer.make(nodeId("own"))
+        const { connection, heard } = listener()
+        const reads = Latch.makeUnsafe(false)
+        let isClosed = false
+        const slow = {
+          ...connection,
+          send: (head, body) => Effect.andThen(reads.await, connection.send(head, body)),
+          close: Effect.sync(() => (isClosed = true))
+        } as Connection
+        yield* table.report(reportOf("own"))
+        yield* Effect.forkScoped(announce(slow, 2))
+        yield* TestClock.adjust("1 millis")
+        for (let seq = 1; seq < 10; seq++) {
+          yield* table.report(reportOf("own", { seq, version: seq }))
+          yield* TestClock.adjust("2 seconds")
+        }
+        yield* reads.open
+        yield* TestClock.adjust("1 millis")
+        assert.deepStrictEqual(heard, ["node-own 0", "node-own 9"])
+        assert.isFalse(isClosed)
+        yield* reads.close
+        yield* TestClock.adjust("33 seconds")
+        assert.isTrue(isClosed)
+      }).pipe(Effect.provide(Table))
   )
 })

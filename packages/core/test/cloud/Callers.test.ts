@@ -1,4 +1,4 @@
-/** Who may call what, in a cloud with a key and in one without. */
+/** Access control for services, with and without a cloud key. */
 import { assert, describe } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -51,7 +51,7 @@ class Throws extends Service.make("Throws", {
     throw new Error("a secret")
   }
 }) {}
-/** What a program without types may write. */
+/** A mistake that only untyped JavaScript can make. */
 class Promises extends Service.make("Promises", {
   callers: (async () => undefined) as never
 }) {}
@@ -109,7 +109,7 @@ const questions = {
   database: { service: "GetDocument", params: ["a", "1", "local"] }
 } satisfies Record<string, Question>
 
-/** The reports that it has heard, once they are so many. */
+/** Waits for the given number of reports, and returns them. */
 const told = (client: Client["Service"], size: number) =>
   client.nodes.pipe(
     Stream.filter((views) => views.size >= size),
@@ -119,7 +119,7 @@ const told = (client: Client["Service"], size: number) =>
 
 const nameIn = (text: string) => (JSON.parse(JSON.parse(text)) as { name?: string }).name ?? ""
 
-/** Whether a node tells this caller how long the calls of `Usual` take: with an answer, and when it is asked. */
+/** Whether the node reveals the handler time of `Usual` to this caller: in a reply, and on request. */
 const times = Effect.fnUntraced(function* (proof: Proof) {
   const connection = yield* connect({ proof })
   const { head } = yield* ClientConnection.ask(connection, {
@@ -166,7 +166,7 @@ describe("callers", () => {
     ["nodes", no, no, no, yes],
     ["anyone", yes, yes, yes, yes],
     [forShop, no, no, yes, no]
-  ] as const)("[SE2] the database is for %s, as the node says", ([database, ...expected]) =>
+  ] as const)("[SE2] restricts the database to %s, as configured", ([database, ...expected]) =>
     Effect.gen(function* () {
       yield* start({ database })
       const asking = ["no certificate", "holder of the cloud key", "client shop", "node"] as const
@@ -196,7 +196,7 @@ describe("callers", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE2] a rule that throws, or answers anything but a text, refuses", () =>
+  simulated("[SE2] an access rule that throws or returns an invalid value rejects the call", () =>
     Effect.gen(function* () {
       const lines: Array<string> = []
       const logger = Logger.make(({ message }) => void lines.push(String(message)))
@@ -211,7 +211,7 @@ describe("callers", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE2] who may not call a service does not hear how long its calls take", () =>
+  simulated("[SE2] hides a service's timings from callers that may not call it", () =>
     Effect.gen(function* () {
       yield* start()
       assert.deepStrictEqual(yield* times(keyOf("shop")), [true, true])
@@ -237,7 +237,7 @@ describe("callers", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE3] what only nodes send ends the connection of anybody else", () =>
+  simulated("[SE3] disconnects a caller that is not a node and sends a node-only frame", () =>
     Effect.gen(function* () {
       yield* start()
       const info = reportOf("other")
@@ -263,36 +263,38 @@ describe("callers", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE2] who has shown no key hears of one node, and of what it may call there", () =>
-    Effect.gen(function* () {
-      const nodes = yield* Effect.forEach(
-        [7401, 7402],
-        (port) => start({ listen: address(port), seeds: [address(7401), address(7402)] }),
-        { concurrency: 2 }
-      )
-      const client = yield* clientAs(keyOf("shop"))
-      assert.lengthOf(yield* told(client, 2), 2)
-      const stranger = yield* clientAs(nothing)
-      // What a node tells a client that has just come arrives before its answers.
-      yield* stranger.call(Open, undefined)
-      const [info, ...others] = yield* told(stranger, 1)
-      assert.deepStrictEqual(others, [])
-      assert.deepStrictEqual(
-        info!.services.map(({ name }) => name),
-        ["Open", "WhoAmI"]
-      )
-      assert.isUndefined(info!.collections)
+  simulated(
+    "[SE2] an unauthenticated caller sees one node, and only the services it may call",
+    () =>
+      Effect.gen(function* () {
+        const nodes = yield* Effect.forEach(
+          [7401, 7402],
+          (port) => start({ listen: address(port), seeds: [address(7401), address(7402)] }),
+          { concurrency: 2 }
+        )
+        const client = yield* clientAs(keyOf("shop"))
+        assert.lengthOf(yield* told(client, 2), 2)
+        const stranger = yield* clientAs(nothing)
+        // The initial reports reach a new client before any reply.
+        yield* stranger.call(Open, undefined)
+        const [info, ...others] = yield* told(stranger, 1)
+        assert.deepStrictEqual(others, [])
+        assert.deepStrictEqual(
+          info!.services.map(({ name }) => name),
+          ["Open", "WhoAmI"]
+        )
+        assert.isUndefined(info!.collections)
 
-      // Asked once, and not at one node after the other.
-      for (const [caller, service] of [
-        [yield* clientAs(nothing, [7401, 7402]), Usual],
-        [client, ForCloud]
-      ] as const)
-        assert.strictEqual((yield* Effect.flip(caller.call(service, undefined)))._tag, no)
-      const refused = yield* Effect.forEach(nodes, ({ stats }) =>
-        Effect.map(stats, ({ refused }) => refused.NotAuthorized ?? 0)
-      )
-      assert.strictEqual(refused[0]! + refused[1]!, 2)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        // Asked once, and not at one node after the other.
+        for (const [caller, service] of [
+          [yield* clientAs(nothing, [7401, 7402]), Usual],
+          [client, ForCloud]
+        ] as const)
+          assert.strictEqual((yield* Effect.flip(caller.call(service, undefined)))._tag, no)
+        const refused = yield* Effect.forEach(nodes, ({ stats }) =>
+          Effect.map(stats, ({ refused }) => refused.NotAuthorized ?? 0)
+        )
+        assert.strictEqual(refused[0]! + refused[1]!, 2)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })

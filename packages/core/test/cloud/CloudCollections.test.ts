@@ -44,27 +44,32 @@ const offered = <A, E>(self: Effect.Effect<A, E>) =>
   Effect.retry(self, Schedule.spaced("10 millis"))
 
 describe("typed collections of a cloud", () => {
-  simulated("[DB21] nodes create what they offer, and clients of any node share it", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const first = (yield* startClient([7501])).collection(Users)
-      const last = (yield* startClient([7503])).collection(Users)
-      assert.strictEqual(yield* offered(first.count()), 0)
-      assert.strictEqual(yield* first.addAll(Array.from({ length: 250 }, (_, at) => user(at))), 250)
-      assert.strictEqual(yield* last.count(), 250)
-      assert.strictEqual(yield* last.count({ age: { $gte: 45 } }), 25)
-      const explained = yield* last.explain({ filter: { age: 7 } })
-      assert.deepInclude(explained, { _tag: "Index", index: "age", scanned: 5, matched: 5 })
+  simulated(
+    "[DB21] nodes create their declared collections, which clients of all nodes share",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const first = (yield* startClient([7501])).collection(Users)
+        const last = (yield* startClient([7503])).collection(Users)
+        assert.strictEqual(yield* offered(first.count()), 0)
+        assert.strictEqual(
+          yield* first.addAll(Array.from({ length: 250 }, (_, at) => user(at))),
+          250
+        )
+        assert.strictEqual(yield* last.count(), 250)
+        assert.strictEqual(yield* last.count({ age: { $gte: 45 } }), 25)
+        const explained = yield* last.explain({ filter: { age: 7 } })
+        assert.deepInclude(explained, { _tag: "Index", index: "age", scanned: 5, matched: 5 })
 
-      const photo = Uint8Array.of(0, 255, 7)
-      const { id } = yield* last.add({ name: "Ada", age: 36, joined, photo })
-      const found = Option.getOrThrow(yield* first.get(id))
-      assert.deepStrictEqual(found.document, { _id: id, name: "Ada", age: 36, joined, photo })
-      yield* first.update(id, { inc: { age: 1 } }, { ifRev: found.rev })
-      const stale = yield* Effect.flip(last.update(id, { inc: { age: 1 } }, { ifRev: found.rev }))
-      assert.strictEqual(stale._tag, "RevisionMismatch")
-      assert.strictEqual(Option.getOrThrow(yield* last.get(id)).document.age, 37)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        const photo = Uint8Array.of(0, 255, 7)
+        const { id } = yield* last.add({ name: "Ada", age: 36, joined, photo })
+        const found = Option.getOrThrow(yield* first.get(id))
+        assert.deepStrictEqual(found.document, { _id: id, name: "Ada", age: 36, joined, photo })
+        yield* first.update(id, { inc: { age: 1 } }, { ifRev: found.rev })
+        const stale = yield* Effect.flip(last.update(id, { inc: { age: 1 } }, { ifRev: found.rev }))
+        assert.strictEqual(stale._tag, "RevisionMismatch")
+        assert.strictEqual(Option.getOrThrow(yield* last.get(id)).document.age, 37)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("[DB19][LI17] the pages of a snapshot come from the node that keeps it", () =>
@@ -116,7 +121,7 @@ describe("typed collections of a cloud", () => {
       for (let at = 0; at < 10; at += 1)
         yield* writer.update(user(at)._id, { set: { name: "first" } })
       yield* Fiber.join(watching)
-      // While nobody watches.
+      // No watch is open at this point.
       for (let at = 5; at < 15; at += 1) yield* writer.delete(user(at)._id)
       yield* follow(tokens.at(-1)!, 10)
       const { found } = yield* writer.read()
@@ -128,43 +133,45 @@ describe("typed collections of a cloud", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[DB11] what would be lost on the way is refused as a node refuses it", () =>
-    Effect.gen(function* () {
-      yield* startNode(7501)
-      const { call, documents } = yield* startClient([7501])
-      yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
-      for (const n of [1, 2, 3])
-        yield* documents.execute({ _tag: "AddDocument", collection: "a", document: { n } })
-      const cyclic: Record<string, unknown> = {}
-      cyclic["self"] = cyclic
-      const filters: ReadonlyArray<unknown> = [
-        { n: undefined },
-        { n: 0 / 0 },
-        { n: () => 1 },
-        { n: { $in: [undefined] } },
-        { n: 1n },
-        { n: new Map() },
-        cyclic
-      ]
-      for (const filter of filters as ReadonlyArray<Fields>) {
-        const operation = { _tag: "DeleteDocuments", collection: "a", filter } as const
-        const deleting = documents.execute(operation)
-        assert.strictEqual((yield* Effect.flip(deleting))._tag, "FilterError")
-        const reading = documents.read({ collection: "a", filter })
-        assert.strictEqual((yield* Effect.flip(reading))._tag, "FilterError")
-        const counting = documents.count("a", filter)
-        assert.strictEqual((yield* Effect.flip(counting))._tag, "FilterError")
-        const direct = call(DeleteDocument, { collection: "a", filter })
-        assert.strictEqual((yield* Effect.flip(direct))._tag, "InvalidPayload")
-      }
-      for (const value of [NaN, Infinity, new Map(), [undefined], 1n, cyclic, () => 1]) {
-        const document = { _id: "x", value } as never
-        const adding = documents.execute({ _tag: "AddDocument", collection: "a", document })
-        assert.strictEqual((yield* Effect.flip(adding))._tag, "InvalidDocument")
-        const direct = call(AddDocument, { collection: "a", document })
-        assert.strictEqual((yield* Effect.flip(direct))._tag, "InvalidPayload")
-      }
-      assert.strictEqual(yield* documents.count("a"), 3)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "[DB11] the client rejects values that encoding would lose, with the same error as a node",
+    () =>
+      Effect.gen(function* () {
+        yield* startNode(7501)
+        const { call, documents } = yield* startClient([7501])
+        yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
+        for (const n of [1, 2, 3])
+          yield* documents.execute({ _tag: "AddDocument", collection: "a", document: { n } })
+        const cyclic: Record<string, unknown> = {}
+        cyclic["self"] = cyclic
+        const filters: ReadonlyArray<unknown> = [
+          { n: undefined },
+          { n: 0 / 0 },
+          { n: () => 1 },
+          { n: { $in: [undefined] } },
+          { n: 1n },
+          { n: new Map() },
+          cyclic
+        ]
+        for (const filter of filters as ReadonlyArray<Fields>) {
+          const operation = { _tag: "DeleteDocuments", collection: "a", filter } as const
+          const deleting = documents.execute(operation)
+          assert.strictEqual((yield* Effect.flip(deleting))._tag, "FilterError")
+          const reading = documents.read({ collection: "a", filter })
+          assert.strictEqual((yield* Effect.flip(reading))._tag, "FilterError")
+          const counting = documents.count("a", filter)
+          assert.strictEqual((yield* Effect.flip(counting))._tag, "FilterError")
+          const direct = call(DeleteDocument, { collection: "a", filter })
+          assert.strictEqual((yield* Effect.flip(direct))._tag, "InvalidPayload")
+        }
+        for (const value of [NaN, Infinity, new Map(), [undefined], 1n, cyclic, () => 1]) {
+          const document = { _id: "x", value } as never
+          const adding = documents.execute({ _tag: "AddDocument", collection: "a", document })
+          assert.strictEqual((yield* Effect.flip(adding))._tag, "InvalidDocument")
+          const direct = call(AddDocument, { collection: "a", document })
+          assert.strictEqual((yield* Effect.flip(direct))._tag, "InvalidPayload")
+        }
+        assert.strictEqual(yield* documents.count("a"), 3)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })

@@ -22,7 +22,7 @@ const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)
 const json = (reply: Uint8Array) => JSON.parse(new TextDecoder().decode(reply)) as never
 
 describe("a cloud's database", () => {
-  simulated("who wrote at one node reads it at every other", () =>
+  simulated("a client reads its own write on every other node", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -47,7 +47,7 @@ describe("a cloud's database", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("takes and gives JSON by bytes, with the collection as a parameter", () =>
+  simulated("sendData takes and returns JSON, with the collection as a parameter", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -101,7 +101,7 @@ describe("a cloud's database", () => {
         (n) => client.call(AddDocument, { collection: "catalog", document: { n } }),
         { concurrency: 20 }
       )
-      // Each read waits until its node has what the writes above came to.
+      // Each read waits until its node has applied the writes above.
       for (const port of ports) {
         yield* client.call(
           ReadCollection,
@@ -116,7 +116,7 @@ describe("a cloud's database", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("a client that saw a cloud's last life reads from its next one", () =>
+  simulated("a client can still read after the cloud has restarted empty", () =>
     Effect.gen(function* () {
       const scope = yield* Scope.make()
       yield* Scope.provide(startNode(7401), scope)
@@ -136,7 +136,7 @@ describe("a cloud's database", () => {
   )
 
   simulated(
-    "without a leader, reads of what was seen go on, and everything else says why not",
+    "without a leader, session reads continue, and other operations fail with a reason",
     () =>
       Effect.gen(function* () {
         const scope = yield* Scope.make()
@@ -154,7 +154,7 @@ describe("a cloud's database", () => {
         const read = client.call(ReadCollection, { query, consistency: "session" }, here)
         yield* read
         yield* Scope.close(scope, Exit.void)
-        // The one that is left may have been handed the lead, and then notices only later that it is alone.
+        // The remaining node may have become leader, and then takes a while to notice that it has no quorum.
         yield* Effect.repeat(client.call(StatsService, undefined, here), {
           until: ({ leader }) => leader === undefined,
           schedule: Schedule.spaced("20 millis")

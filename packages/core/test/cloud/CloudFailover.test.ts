@@ -1,4 +1,4 @@
-/** What clients notice of nodes that end or are cut off: nothing, as long as a majority is there. */
+/** Clients do not notice stopped or partitioned nodes, as long as a majority remains. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { AddDocument, GetDocument, ReadCollection } from "../../src/database/DatabaseServices.ts"
@@ -33,7 +33,7 @@ describe("a cloud of three", () => {
   simulated("[LM10] a leader that stops hands over first, and no call fails", () =>
     Effect.gen(function* () {
       const { startAll } = yield* makeNetwork
-      // With such ticks nobody would miss the leader before the test is over.
+      // With ticks this long, no election timeout fires during the test.
       const nodes = yield* startAll(ports, { log: { tick: "10 seconds" } })
       const load = yield* countUp(yield* startClient(ports, 3), 8)
       yield* load.goesOn(50)
@@ -60,7 +60,7 @@ describe("a cloud of three", () => {
           port,
           ports.filter((other) => other !== port)
         )
-        // It is ready, so it votes again, and the next one may go.
+        // The node is ready and votes again, so the next one may stop.
         const { role, state } = yield* again.node.stats
         assert.strictEqual(state, "ready")
         assert.include(["voter", "leader"], role)
@@ -105,7 +105,7 @@ describe("a cloud of three", () => {
       const there = { node: address(other!.port) } as const
       yield* client.call(AddDocument, { ...documents, document: { _id: "others" } }, there)
       yield* block(() => false)
-      // It catches up, and what it had proposed is gone for good or done once.
+      // The node catches up, and each of its proposals is either discarded or applied once.
       const again = { node: address(alone.port) } as const
       yield* client.call(GetDocument, { ...documents, id: "others" }, again)
       const all = yield* Effect.forEach(ports, (port) =>

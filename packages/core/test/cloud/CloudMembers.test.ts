@@ -1,4 +1,4 @@
-/** Clouds that begin, grow, shrink, and take in who is far behind. */
+/** Clouds that start, grow, shrink, and admit nodes that are far behind. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -11,14 +11,14 @@ const three = [7401, 7402, 7403]
 const others = (port: number) => three.filter((other) => other !== port)
 const create = { _tag: "CreateCollection", collection: "a" } as const
 
-describe("a cloud that begins", () => {
-  simulated("[LM1] is founded once all are there, and then all of them vote for one leader", () =>
+describe("a starting cloud", () => {
+  simulated("[LM1] is founded once all nodes are up, and elects one leader", () =>
     Effect.gen(function* () {
       const { start } = yield* makeNetwork
       const early = yield* Effect.forkChild(
         Effect.forEach([7401, 7402], (port) => start(port, others(port)), { concurrency: 2 })
       )
-      // A client is answered, and by a node without a log.
+      // A node answers clients even without a log.
       const client = yield* startClient([7401])
       const local = { collection: "a", id: "1", consistency: "local" } as const
       const error = yield* Effect.flip(
@@ -37,7 +37,7 @@ describe("a cloud that begins", () => {
   )
 
   simulated(
-    "[LM2] a node that was told of a cloud of one joins it, though its address is first",
+    "[LM2] a node joins a single-node cloud in its seeds, even if its own address sorts first",
     () =>
       Effect.gen(function* () {
         yield* startNode(7402)
@@ -53,21 +53,19 @@ describe("a cloud that begins", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
-    "[LM3] [LM4] of one that grows by one node after the other, three vote in the end",
-    () =>
-      Effect.gen(function* () {
-        const { start } = yield* makeNetwork
-        const first = yield* start(7401, [])
-        const load = yield* countUp(yield* startClient(three, 3), 4)
-        yield* start(7402, [7401])
-        yield* load.goesOn(20)
-        yield* start(7403, [7401])
-        yield* until(first, ({ voters }) => voters.length === 3)
-        yield* load.goesOn(20)
-        const { acknowledged, there } = yield* load.finish
-        assert.deepStrictEqual(there, acknowledged)
-      }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated("[LM3] [LM4] ends up with three voters when nodes join one by one", () =>
+    Effect.gen(function* () {
+      const { start } = yield* makeNetwork
+      const first = yield* start(7401, [])
+      const load = yield* countUp(yield* startClient(three, 3), 4)
+      yield* start(7402, [7401])
+      yield* load.goesOn(20)
+      yield* start(7403, [7401])
+      yield* until(first, ({ voters }) => voters.length === 3)
+      yield* load.goesOn(20)
+      const { acknowledged, there } = yield* load.finish
+      assert.deepStrictEqual(there, acknowledged)
+    }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })
 
@@ -87,7 +85,7 @@ describe("a cloud under load", () => {
           yield* load.goesOn(30)
         }
         const left = added.slice(1)
-        // One that ran out of time while it left is taken out by the leader a little later.
+        // If a node times out while leaving, the leader removes it a little later.
         const stay: ReadonlyArray<string> = [7405, 7406, 7407].map(address)
         yield* until(
           yield* leaderOf(left),
@@ -117,24 +115,26 @@ describe("a cloud under load", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[LM8] a node that was told to leave serves on, and the others need it no more", () =>
-    Effect.gen(function* () {
-      const { startAll } = yield* makeNetwork
-      const nodes = yield* startAll([7401, 7402, 7403, 7404], { leaveOnStop: false })
-      const load = yield* countUp(yield* startClient(three, 3), 4)
-      const leaver = yield* leaderOf(nodes)
-      yield* leaver.node.leave
-      const others = nodes.filter((node) => node !== leaver)
-      const leader = yield* leaderOf(others)
-      const { voters } = yield* until(leader, (stats) => stats.voters.length === 3)
-      assert.notInclude(voters, address(leaver.port))
-      assert.strictEqual((yield* leaver.node.stats).role, "replica")
-      yield* load.goesOn(30)
-      yield* leaver.crash
-      yield* load.goesOn(30)
-      const { acknowledged, there } = yield* load.finish
-      assert.deepStrictEqual(there, acknowledged)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "[LM8] a node that has left the log keeps serving, and no longer counts for the quorum",
+    () =>
+      Effect.gen(function* () {
+        const { startAll } = yield* makeNetwork
+        const nodes = yield* startAll([7401, 7402, 7403, 7404], { leaveOnStop: false })
+        const load = yield* countUp(yield* startClient(three, 3), 4)
+        const leaver = yield* leaderOf(nodes)
+        yield* leaver.node.leave
+        const others = nodes.filter((node) => node !== leaver)
+        const leader = yield* leaderOf(others)
+        const { voters } = yield* until(leader, (stats) => stats.voters.length === 3)
+        assert.notInclude(voters, address(leaver.port))
+        assert.strictEqual((yield* leaver.node.stats).role, "replica")
+        yield* load.goesOn(30)
+        yield* leaver.crash
+        yield* load.goesOn(30)
+        const { acknowledged, there } = yield* load.finish
+        assert.deepStrictEqual(there, acknowledged)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated(
@@ -142,7 +142,7 @@ describe("a cloud under load", () => {
     () =>
       Effect.gen(function* () {
         const { block, startAll } = yield* makeNetwork
-        // So small that what was written meanwhile is not kept for anybody.
+        // Small enough that the entries written meanwhile are compacted.
         const nodes = yield* startAll(three, { log: { retainedMaxBytes: 64 * 1024 } })
         const leader = yield* leaderOf(nodes)
         const away = nodes.find((node) => node !== leader)!

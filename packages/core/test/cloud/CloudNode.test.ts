@@ -37,7 +37,7 @@ const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const bytes = (value: string) => new TextEncoder().encode(value)
 const tagOf = <A, E extends { readonly _tag: string }>(self: Effect.Effect<A, E, never>) =>
   Effect.map(Effect.flip(self), ({ _tag }) => _tag)
-/** Lets fibers and sockets in memory do what they can do now. */
+/** Runs fibers and in-memory sockets until they are idle. */
 const settle = Effect.gen(function* () {
   for (let i = 0; i < 200; i++) yield* Effect.yieldNow
 })
@@ -97,7 +97,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("refuses what is no Uint8Array, and says how to make one", () =>
+  simulated("rejects data that is not a Uint8Array, and explains the conversion", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -129,14 +129,14 @@ describe("CloudNode", () => {
           client.sendDataWithParams(data, "Echo", [long])
         ]
         for (const call of calls) assert.strictEqual(yield* tagOf(call), "InvalidPayload")
-        // What a node answers repeats parts of the request, and must fit as well.
+        // A reply quotes parts of the request, and must still fit the size limit.
         const odd = bytes(JSON.stringify({ text: { ["é".repeat(200_000)]: 1 } }))
         assert.strictEqual(yield* tagOf(client.sendData(odd, "Length")), "InvalidPayload")
         assert.strictEqual(text(yield* client.sendData(data, "Echo")), "1")
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("a handler that breaks fails its own call only, and tells no internals", () =>
+  simulated("a handler's defect fails only its own call, and leaks no internals", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -150,14 +150,14 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[CL8] a handler that interrupts itself is answered like one that breaks", () =>
+  simulated("[CL8] a handler that interrupts itself is treated as a defect", () =>
     Effect.gen(function* () {
       const said: Array<string> = []
       const logger = Logger.make(({ message }) => void said.push(String(message)))
       yield* Effect.provide(startNode(7401), Logger.layer([logger]))
       const client = yield* startClient([7401])
       const failed = yield* Effect.flip(client.call(Interrupted, undefined))
-      // The caller is sent to the log of the node.
+      // The error refers the caller to the node's log output.
       if (failed._tag !== "ServiceFailed") throw new Error(failed._tag)
       assert.isTrue(said.some((line) => line.includes(`Interrupted failed (${failed.reference})`)))
     }).pipe(Effect.scoped, Effect.provide(Base))
@@ -236,7 +236,7 @@ describe("CloudNode", () => {
       yield* startNode(7401)
       const client = yield* startClient([7401])
       const gate = yield* Gate
-      // The node is found, so that the time goes to the handler.
+      // Connects first, so that the deadline is spent in the handler.
       yield* client.call(Length, { text: "" }).pipe(Effect.flip)
       const error = yield* Effect.flip(client.call(Held, undefined, { timeout: 50 }))
       assert.strictEqual(error._tag, "DeadlineExceeded")
@@ -257,7 +257,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("a full node refuses, and the client comes back until it has room", () =>
+  simulated("a full node rejects a call, and the client retries until it is accepted", () =>
     Effect.gen(function* () {
       const node = yield* startNode(7401, [], { limits: { queueMax: 2 } })
       const client = yield* startClient([7401])
@@ -278,7 +278,7 @@ describe("CloudNode", () => {
   )
 
   simulated(
-    "[CL17] [CL18] a draining node finishes what runs, hands back what waits, and callers notice nothing",
+    "[CL17] [CL18] a draining node finishes running requests and redirects queued ones, without failing a call",
     () =>
       Effect.gen(function* () {
         const gate = yield* Gate
@@ -325,7 +325,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("garbage and half a frame end their own connection, and nobody else's", () =>
+  simulated("garbage or a truncated frame closes only its own connection", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])

@@ -56,7 +56,7 @@ const watched = Effect.fnUntraced(function* (client: Service, spec: WatchSpec) {
 const isReady = ({ kind }: ChangeEvent) => kind === "ready"
 const of = (id: string) => (event: ChangeEvent) => "id" in event && event.id === id
 
-/** How many rounds wait at the node at `port`. */
+/** The number of long polls waiting on the node at `port`. */
 const waiting = (client: Service, port: number) =>
   Effect.map(client.collectStats, (all) => {
     const stats = all.get(address(port))
@@ -65,7 +65,7 @@ const waiting = (client: Service, port: number) =>
     return { running, inFlight: load.inFlight }
   })
 
-describe("a watch from afar", () => {
+describe("a client's watch", () => {
   simulated(
     "[ST16] shows the documents as they are, and then what anyone changes at any node",
     () =>
@@ -75,7 +75,7 @@ describe("a watch from afar", () => {
         yield* writer.documents.execute(create)
         for (const id of ["1", "2", "3"]) yield* writer.documents.execute(put(id, 1))
         const filter = { n: { $lt: 10 } }
-        // The reader asks as new as it can be, so that it sees what another client wrote.
+        // The reader requests the latest version, so that it sees another client's write.
         yield* reader.documents.read({ collection: "a" })
         const { events, until } = yield* watched(reader, { collection: "a", filter, from: "start" })
         yield* until(isReady)
@@ -120,7 +120,7 @@ describe("a watch from afar", () => {
             (n) => Effect.andThen(writer.documents.execute(put("1", n)), Effect.sleep(2))
           )
         )
-        // The followers, one after the other. Nobody waits for a round that waits for changes.
+        // The followers, one after the other. Draining does not wait for long polls.
         for (const [port, scope] of scopes.filter(([port]) => port !== 7401)) {
           const stopped = yield* Effect.timeoutOption(Scope.close(scope, Exit.void), "15 seconds")
           assert.isTrue(Option.isSome(stopped), `${port} stopped in time`)
@@ -139,7 +139,7 @@ describe("a watch from afar", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("a round that waits is no load, and ends with whoever asked", () =>
+  simulated("a waiting long poll does not count as load, and ends with its caller", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -160,7 +160,7 @@ describe("a watch from afar", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[ST22] ends with its collection, and a filter that is wrong is told", () =>
+  simulated("[ST22] ends with its collection, and rejects an invalid filter", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -176,7 +176,7 @@ describe("a watch from afar", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("rounds that wait leave room for calls, also by bytes", () =>
+  simulated("waiting long polls leave room for other calls, also with sendData", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { connectionMax: 2 } })
       const client = yield* startClient([7401])
@@ -194,7 +194,7 @@ describe("a watch from afar", () => {
   )
 
   simulated(
-    "by bytes: JSON of what happened after the version of a read, and a token to go on",
+    "with sendData, returns the changes after a read's version as JSON, and a resume token",
     () =>
       Effect.gen(function* () {
         yield* startThree

@@ -5,7 +5,7 @@ import { databaseVersion } from "../../src/cloud/internal/databaseVersion.ts"
 import { Database } from "../../src/database/Database.ts"
 import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 
-it.effect("[LM20] a node names the log that it follows now, and none that it gave up", () =>
+it.effect("[LM20] a node reports the log that it follows now, not one that it abandoned", () =>
   Effect.gen(function* () {
     let isRunning = true
     let followed: string | undefined

@@ -1,4 +1,6 @@
-/** The keys under which handlers write: that of the request, which is its caller's, and those of the program. */
+/**
+ * The idempotency keys of a handler's writes: the request's key, scoped to its caller, and application keys.
+ */
 import { createHash } from "node:crypto"
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -22,7 +24,7 @@ class Note extends Service.make("Note", {
   callers: "anyone"
 }) {}
 
-/** Writes under a key that it makes of the order. */
+/** Writes under a key derived from the order. */
 class Pay extends Service.make("Pay", {
   payload: Schema.String,
   success: Schema.String,

@@ -10,7 +10,7 @@ describe("50 equal nodes at load 0.8", () => {
     [0.1, 1, 5, 20, 33].map((reportEvery) => [routers, reportEvery] as const)
   )
   it.each(cases)(
-    "[CL2] with %d routers and reports every %d service times, nobody waits long",
+    "[CL2] with %d routers and reports every %d service times, waiting times stay short",
     (routers, reportEvery) => {
       const { mean, p99 } = measure({ capacities: equal(50), routers, reportEvery, jobs: 8_000 })
       assert.isBelow(mean, 3.5)

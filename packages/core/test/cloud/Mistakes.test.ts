@@ -1,4 +1,4 @@
-/** What a program hears that was written without types, or against them. */
+/** The error messages for API misuse that TypeScript would have caught. */
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -58,7 +58,7 @@ for (const [what, handler, cure] of handlers) {
   )
 }
 
-/** Starts a node as a program without types may do it, and gives what it says. */
+/** Starts a node with unchecked arguments, and returns the error message. */
 const said = (group: unknown, options?: unknown) =>
   Effect.gen(function* () {
     const lines: Array<string> = []
@@ -94,7 +94,7 @@ simulated.each<readonly [what: string, group: unknown, options: unknown, cure: s
   ["no duration", none, { listen, drainTimeout: "3 sec" }, 'write it like "3 seconds"'],
   ["no handler", RpcGroup.make(Shout), { listen }, "provide Shout.toLayer("],
   ["names as collections", none, { listen, collections: ["notes"] }, "has a name and a schema"]
-])("a node with %s says what to do", ([, group, options, cure]) =>
+])("a node with %s explains the fix", ([, group, options, cure]) =>
   Effect.map(said(group, options), (text) => assert.include(text, cure))
 )
 
@@ -122,7 +122,7 @@ simulated("a collection that is not in a list is created too", () =>
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-/** What programs without types ask of a client. */
+/** Invalid client calls from untyped programs. */
 const asked: ReadonlyArray<
   readonly [what: string, ask: (client: any) => Effect.Effect<unknown, unknown>, cure: string]
 > = [
@@ -161,7 +161,7 @@ simulated.each(asked)("a client that is asked for %s says what to do", ([, ask, 
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("a result of which JSON keeps a part only is sent, and the log says so once", () =>
+simulated("a result that JSON encodes only in part is sent, and logged once", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))
@@ -205,7 +205,7 @@ it.each([
   ["HTTP/1.1 400", "is a web server"],
   ["SSH-2.0", 'its answer begins with "SSH-"'],
   ["\0\0\x01\0", "announced a frame of 256 bytes"]
-])("a server that answers %j is called what it is", (answer, expected) => {
+])("the error identifies a foreign server that answers %j", (answer, expected) => {
   const bytes = new DataView(new TextEncoder().encode(answer).buffer).getUint32(0)
   const { message } = new FrameTooLarge({ remote: "127.0.0.1:80", bytes, maxBytes: 1 })
   assert.include(message, expected)

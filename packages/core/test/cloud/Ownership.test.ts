@@ -1,4 +1,4 @@
-/** What callers may touch of each other's, and of the cloud's, in the database. */
+/** Isolation in the database: between callers, and between callers and the cloud's own collections. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
@@ -45,7 +45,7 @@ describe("ownership", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE5] nobody writes in the session of another caller", () =>
+  simulated("[SE5] a caller cannot write in another caller's session", () =>
     Effect.gen(function* () {
       yield* start
       const web = yield* connect({ proof: keyOf("web") })
@@ -79,7 +79,7 @@ describe("ownership", () => {
         { _tag: "Batch", operations: [put("1", 1) as never, remove as never] }
       ]
       for (const operation of operations)
-        // With a key it travels by itself, without one together with others.
+        // A write with a key is sent alone; one without a key is batched.
         for (const options of [{}, { idempotencyKey: "1" }]) {
           const error = yield* Effect.flip(documents.execute(operation, options))
           assert.strictEqual(error._tag, "InvalidCommand")

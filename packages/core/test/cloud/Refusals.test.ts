@@ -1,4 +1,4 @@
-/** Names that a cloud refuses, and what becomes of their connections, calls and votes. */
+/** The effect of refusing a name on its connections, calls and vote. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -52,7 +52,7 @@ describe("a refused client", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE4] cannot keep that from happening: not with collections, nor with load", () =>
+  simulated("[SE4] cannot prevent its refusal by exhausting collections or by overload", () =>
     Effect.gen(function* () {
       const isProven = Effect.map(Transport, (transport) =>
         Transport.of({ ...transport, isProven: true })
@@ -91,7 +91,7 @@ describe("a refused client", () => {
   )
 })
 
-it("[SE4] a name that nobody can have is not refused: it would only look so", () => {
+it("[SE4] refusing an invalid name fails, because it would have no effect", () => {
   const names = ["client/web", "client/a-1", "node/b", "node/[::1]:7400", `node/${"b".repeat(123)}`]
   assert.deepStrictEqual(names.filter(Schema.is(RefusableName)), names)
   const none = [

@@ -1,4 +1,4 @@
-/** A node that votes no longer, and goes on to serve. */
+/** A node that has lost its vote and keeps serving. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -12,7 +12,7 @@ const isReplica = ({ stats }: CloudNode["Service"]) =>
   Effect.map(stats, ({ role }) => role === "replica")
 const othersThan = (port: number) => ports.filter((other) => other !== port)
 
-simulated("[LM8] a node that gives up its vote, and goes on to serve, follows the log on", () =>
+simulated("[LM8] a node that gives up its vote and keeps serving still follows the log", () =>
   Effect.gen(function* () {
     const [, , third] = yield* Effect.forEach(ports, (port) => startNode(port, othersThan(port)), {
       concurrency: 3

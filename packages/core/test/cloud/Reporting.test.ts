@@ -11,7 +11,7 @@ import { Halt } from "../../src/Halt.ts"
 import type { ClientConnection } from "../../src/rpc/ClientConnection.ts"
 import { nodeId, reportOf } from "./support.ts"
 
-it.effect("[CL24] reports what is new, and each second between that the last report holds", () =>
+it.effect("[CL24] sends a report on a change, and otherwise a heartbeat every second", () =>
   Effect.gen(function* () {
     const { connect, heard, own } = yield* start
     connect("new", 2)
@@ -24,7 +24,7 @@ it.effect("[CL24] reports what is new, and each second between that the last rep
     yield* TestClock.adjust("10 seconds")
     const later = ["report 1", ...Array.from({ length: 9 }, () => "alive"), "report 2"]
     assert.deepStrictEqual(heard.get("new"), [...news, ...later])
-    // It never seems silent to itself either.
+    // The heartbeat also refreshes the node's own table entry.
     const views = yield* SubscriptionRef.get((yield* NodeTable).nodes)
     assert.strictEqual(views.get(nodeId("own"))?.status, "up")
   }).pipe(Effect.provide(Table))
@@ -55,7 +55,7 @@ it.effect("[CL28] a node of the first release gets a whole report each second", 
 
 const Table = NodeTable.layer.pipe(Layer.provideMerge(Halt.layer))
 
-/** A node that begins to report, and what others hear of it. */
+/** Starts a reporting node, and records what other nodes receive. */
 const start = Effect.gen(function* () {
   const heard = new Map<string, Array<string>>()
   const connected = new Map<string, Partial<ClientConnection>>()

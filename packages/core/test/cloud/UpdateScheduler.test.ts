@@ -21,7 +21,7 @@ describe("UpdateScheduler", () => {
     )
   )
 
-  it.effect("[CL24] makes one report of many signals, at least 50 ms after the last", () =>
+  it.effect("[CL24] coalesces signals into one report, at least 50 ms after the last", () =>
     withScheduler(({ scheduler, sent }) =>
       Effect.gen(function* () {
         for (let i = 0; i < 100; i++) {
@@ -34,7 +34,7 @@ describe("UpdateScheduler", () => {
     )
   )
 
-  it.effect("[CL24] a load that moves by more than a tenth is worth a report", () =>
+  it.effect("[CL24] a load change of more than a tenth triggers a report", () =>
     withScheduler(({ node, scheduler, sent }) =>
       Effect.gen(function* () {
         node.load = load(100)
@@ -79,7 +79,7 @@ describe("UpdateScheduler", () => {
     )
   )
 
-  it.effect("[CL24] names the collections only when one of them changed", () =>
+  it.effect("[CL24] includes the collections only when one of them changed", () =>
     withScheduler(({ node, sent }) =>
       Effect.gen(function* () {
         node.collections = users(1)
@@ -96,7 +96,7 @@ describe("UpdateScheduler", () => {
     )
   )
 
-  it.effect("[CL24] names them again after a report that nobody may have got", () =>
+  it.effect("[CL24] includes the collections again after an interrupted broadcast", () =>
     withScheduler(({ node, sent }) =>
       Effect.gen(function* () {
         node.collections = users(1)
@@ -117,7 +117,7 @@ describe("UpdateScheduler", () => {
     )
   )
 
-  it.effect("[CL24] takes back collections that only some may have heard of", () =>
+  it.effect("[CL24] retracts collections that only some nodes may have received", () =>
     withScheduler(({ node, sent }) =>
       Effect.gen(function* () {
         node.collections = users(1)

@@ -12,7 +12,7 @@ const problemOf = (...names: ReadonlyArray<string>) => {
 }
 const many = (count: number) => Array.from({ length: count }, (_, at) => `orders.item${at}`)
 
-it("names that a node cannot serve are refused before it starts", () => {
+it("rejects invalid service names before the node starts", () => {
   assert.isUndefined(problemOf("Shout", "orders.cancel"))
   assert.include(problemOf(""), "1 to 128 characters")
   assert.include(problemOf("x".repeat(129)), "this one has 129")
@@ -33,7 +33,7 @@ it.each<readonly [options: object, problem: string | undefined]>([
   else assert.include(told, problem)
 })
 
-it("so are more services than a report holds", () => {
+it("rejects more services than fit in a report", () => {
   assert.isUndefined(problemOf(...many(600)))
   assert.include(problemOf(...many(1000)), "these 1000 services are more")
 })

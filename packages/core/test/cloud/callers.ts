@@ -1,4 +1,4 @@
-/** Callers of every kind, for tests: what is proved of them, and what their hello says. */
+/** Test callers of every kind, each with its authenticated identity and its handshake. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -50,7 +50,7 @@ const send = (
     remainingMs: 10_000
   })
 
-/** What the node says to it: `answered`, or the tag of its refusal. */
+/** The outcome of a call: `answered`, or the tag of the rejection. */
 export const ask = (connection: ClientConnection.ClientConnection, question: Question) =>
   send(connection, question).pipe(
     Effect.map(({ head }) => head.refusal?._tag ?? "answered"),

@@ -34,7 +34,7 @@ export class Length extends Service.make("Length", {
 
 export class Broken extends Service.make("Broken", { repeat: "pure" }) {}
 
-/** Runs until the test lets it go. `once`: an unknown outcome is not repeated. */
+/** Runs until the test releases it. With `once`, a call with an unknown outcome is not retried. */
 export class Held extends Service.make("Held", { success: Schema.String, concurrency: 2 }) {}
 export class HeldPure extends Service.make("HeldPure", {
   success: Schema.String,
@@ -120,7 +120,7 @@ export const startNode = Effect.fnUntraced(function* (
 
 const nodesOf = new WeakMap<Scope.Scope, Array<Scope.Closeable>>()
 
-/** All nodes of a scope end at once: the last of several would wait for one that might start again. */
+/** Stops all nodes of a scope together. Stopped in turn, the last would wait for another to restart. */
 const scopeOfNode = Effect.gen(function* () {
   const scope = yield* Effect.scope
   const known = nodesOf.get(scope)

@@ -1,4 +1,4 @@
-/** A cloud whose nodes can be cut off from each other, and end as a process does that is killed. */
+/** A test cloud whose nodes can be partitioned and killed. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -18,7 +18,7 @@ export interface Running {
   readonly node: CloudNode["Service"]
   /** As on SIGTERM. */
   readonly stop: Effect.Effect<void>
-  /** As on SIGKILL: from one moment to the next it says nothing any more, to anybody. */
+  /** As on SIGKILL: the node immediately stops sending. */
   readonly crash: Effect.Effect<void>
 }
 
@@ -36,7 +36,7 @@ const nobody: Blocked = () => false
 /** A short tick makes elections short, and with them the load that runs meanwhile. */
 const tick = "20 millis"
 
-/** Starts nodes on a network where the ways between them can be blocked. Clients reach all. */
+/** Starts nodes on a network that can be partitioned. Clients reach all nodes. */
 export const makeNetwork = Effect.gen(function* () {
   const transport = yield* Transport
   const network = yield* MemoryNetwork
@@ -44,7 +44,7 @@ export const makeNetwork = Effect.gen(function* () {
   const running = new Set<Scope.Closeable>()
   const end = (own: Scope.Closeable) =>
     Effect.suspend(() => (running.delete(own) ? Scope.close(own, Exit.void) : Effect.void))
-  // All at once: the last of several would wait for one that might start again.
+  // Stops all nodes together. Stopped in turn, the last would wait for another to restart.
   yield* Effect.addFinalizer(() =>
     Effect.forEach([...running], end, { concurrency: "unbounded", discard: true })
   )
@@ -89,7 +89,7 @@ export const makeNetwork = Effect.gen(function* () {
     const stop = end(own)
     const crash = Effect.gen(function* () {
       const before = isBlocked
-      // What it says from here on reaches nobody.
+      // From here on, the node's messages are dropped.
       isBlocked = (from, to) => from === port || to === port || before(from, to)
       const there = new Set([port, ...Array.from(ways, ({ to }) => to)])
       yield* Effect.forEach(there, (at) => network.cut(address(at)), { discard: true })
@@ -99,7 +99,7 @@ export const makeNetwork = Effect.gen(function* () {
     return { port, node, stop, crash } satisfies Running
   })
 
-  /** Nodes that are told of each other from the start. */
+  /** Starts nodes that have each other as seeds. */
   const startAll = (ports: ReadonlyArray<number>, options?: Partial<CloudNodeOptions>) =>
     Effect.forEach(
       ports,
@@ -117,11 +117,11 @@ export const makeNetwork = Effect.gen(function* () {
   return { block, start, startAll }
 })
 
-/** What `holds` of the reports of `node`, sooner or later. */
+/** Waits until the Stats of `node` satisfy `holds`. */
 export const until = ({ node }: Running, holds: (stats: Stats) => boolean) =>
   Effect.repeat(node.stats, { until: holds, schedule: Schedule.spaced("10 millis") })
 
-/** The one that leads, as soon as one does and knows so. */
+/** Waits for a node that reports itself as leader. */
 export const leaderOf = (nodes: ReadonlyArray<Running>) =>
   Effect.forEach(nodes, ({ node }) => node.stats).pipe(
     Effect.map((all) => nodes[all.findIndex(({ role }) => role === "leader")]),
@@ -162,7 +162,7 @@ export const countUp = Effect.fnUntraced(function* (client: Client["Service"], c
 
   const total = () => [...done.values()].reduce((sum, n) => sum + n, 0)
   return {
-    /** Waits until so many more increments were acknowledged. */
+    /** Waits until the given number of further increments is acknowledged. */
     goesOn: (more: number) =>
       Effect.suspend(() => {
         const from = total()
@@ -172,7 +172,7 @@ export const countUp = Effect.fnUntraced(function* (client: Client["Service"], c
         })
         return Effect.raceFirst(Effect.asVoid(waited), Fiber.join(fiber))
       }),
-    /** What was acknowledged, and what is there. */
+    /** The acknowledged counts and the stored counts. */
     finish: Effect.gen(function* () {
       yield* Deferred.succeed(isOver, undefined)
       yield* Fiber.join(fiber)

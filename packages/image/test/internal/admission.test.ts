@@ -8,7 +8,7 @@ import { tagOf } from "../support.ts"
 const limits = { concurrency: 2, waitingMax: 3, memoryMaxBytes: 1000 }
 
 describe("admission", () => {
-  it.effect("[IM8] runs two, lets three wait, and refuses the next with a time to come back", () =>
+  it.effect("[IM8] runs two jobs, queues three, and rejects the next with a retry delay", () =>
     Effect.gen(function* () {
       const admission = Admission.make(limits)
       const gate = yield* Deferred.make<void>()
@@ -39,7 +39,7 @@ describe("admission", () => {
   )
 
   it.effect(
-    "[IM8] refuses memory that others hold, and more than there is with another error",
+    "[IM8] distinguishes memory that is in use from a job that exceeds the whole budget",
     () =>
       Effect.gen(function* () {
         const admission = Admission.make(limits)
@@ -61,7 +61,7 @@ describe("admission", () => {
       })
   )
 
-  it.effect("[IM8] gives everything back when a job fails, dies or is interrupted", () =>
+  it.effect("[IM8] releases everything when a job fails, dies or is interrupted", () =>
     Effect.gen(function* () {
       const admission = Admission.make(limits)
       yield* Effect.exit(admission.run(1, () => Effect.fail("no")))

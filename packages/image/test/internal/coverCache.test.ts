@@ -4,7 +4,7 @@ import * as CoverCache from "../../src/internal/coverCache.ts"
 const cover = (bytes: number) => ({ width: bytes / 3, height: 1, samples: new Uint8Array(bytes) })
 
 describe("decoded covers", () => {
-  it("[IM8] are at most so many bytes, and the one used longest ago goes first", () => {
+  it("[IM8] stay within the byte limit by evicting the least recently used", () => {
     const cache = CoverCache.make(90)
     for (const name of ["a", "b", "c"]) cache.set(name, cover(30))
     assert.isDefined(cache.get("a"))

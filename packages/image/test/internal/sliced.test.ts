@@ -24,13 +24,13 @@ describe("work in slices", () => {
     ["embedding", () => LowBits.embed(samples, 0, new Uint8Array(samples.length / 4), 2)],
     ["extracting", () => LowBits.extract(samples, 0, samples.length / 4, 2)],
     ["writing", () => storedPng(samples, size)]
-  ])("[IM8] %s lets others have a turn for every megabyte", ([, work]) =>
+  ])("[IM8] %s yields after every megabyte", ([, work]) =>
     Effect.gen(function* () {
       assert.isAtLeast(yield* turnsDuring(work()), megabytes - 1)
     })
   )
 
-  it.effect("[IM8] ends at the next slice when its caller has gone", () =>
+  it.effect("[IM8] stops at the next slice when interrupted", () =>
     Effect.gen(function* () {
       let slices = 0
       function* long(): Generator<void, void> {

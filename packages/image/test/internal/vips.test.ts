@@ -7,7 +7,7 @@ import * as Vips from "../../src/internal/vips.ts"
 import { tagOf } from "../support.ts"
 
 describe("a libvips call", () => {
-  it.effect("[IM8] holds its permit until it has ended, also when its caller has gone", () =>
+  it.effect("[IM8] holds its permit until it has ended, even when interrupted", () =>
     Effect.gen(function* () {
       const admission = Admission.make({ concurrency: 1, waitingMax: 0, memoryMaxBytes: 100 })
       const gate = yield* Deferred.make<void>()

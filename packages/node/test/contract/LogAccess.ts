@@ -1,6 +1,6 @@
 /**
- * A node's `ReplicatedLog` as services, so that another process can put it to the test: each member
- * of the contract is one of them. What is endless comes in pages.
+ * Exposes each method of a node's `ReplicatedLog` as a service, so that another process can run the contract
+ * tests. Streams are paged.
  */
 import { LogMember } from "@distri/core/log/LogMember"
 import { LogRole } from "@distri/core/rpc/UpdateInfo"
@@ -82,7 +82,7 @@ export class WriteSnapshot extends Service.make("WriteSnapshot", {
   access: "internal"
 }) {}
 
-/** Without `data`: there is no more. */
+/** Omitting `data` ends the upload. */
 export class GivePiece extends Service.make("GivePiece", {
   payload: Schema.Struct({ upload: Schema.String, data: Schema.optionalKey(Schema.Uint8Array) }),
   access: "internal"
@@ -115,7 +115,7 @@ export class LogAccess extends RpcGroup.make(
       const { status } = yield* LogMember
       const uploads = new Map<string, Queue.Queue<Uint8Array, Cause.Done>>()
 
-      /** Whoever comes first makes it: the two kinds of requests do not wait for each other. */
+      /** Created by whichever request arrives first, because the two kinds may arrive in any order. */
       const piecesOf = Effect.fnUntraced(function* (upload: string) {
         const pieces = uploads.get(upload) ?? (yield* Queue.unbounded<Uint8Array, Cause.Done>())
         uploads.set(upload, pieces)

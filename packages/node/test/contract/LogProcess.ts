@@ -1,4 +1,4 @@
-/** A process of its own in which nodes of a log run, one after the other: `logNode.ts`. */
+/** Controls a child process (`logNode.ts`) that runs log nodes, one after the other. */
 import { ClusterId } from "@distri/core/log/ReplicatedLog"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
@@ -21,11 +21,11 @@ export interface Place {
 export type Order = Place | "begin" | "close"
 
 export interface LogProcess {
-  /** Listens for a node, after the end of the one before. Dies with a process that cannot. */
+  /** Listens for the next node, once the previous one has stopped. Dies if the process cannot listen. */
   readonly listen: (place: Place) => Effect.Effect<void>
-  /** Begins that node. Once all others listen they find each other at once. */
+  /** Starts that node. If all nodes are listening already, they find each other immediately. */
   readonly begin: Effect.Effect<void>
-  /** Ends its log; what waits for that is answered. Nothing happens where all has ended. */
+  /** Closes the node's log, which answers pending calls. Does nothing if it is closed already. */
   readonly close: Effect.Effect<void>
   /** As `kill -9` does. Waits until it is gone. */
   readonly kill: Effect.Effect<void>
@@ -56,7 +56,7 @@ const make = (child: childProcess.ChildProcess): LogProcess => {
   })
   const order = (order: Order) =>
     Effect.suspend(() => {
-      // Its end may come first.
+      // The process may exit first.
       if (child.connected) child.send(order, () => {})
       return Effect.raceFirst(Effect.as(done, true), Effect.as(ended, false))
     })

@@ -11,7 +11,7 @@ const engines = [
   ["on disks", engine("disk")]
 ] as const
 
-layer(Processes.layer, { excludeTestServices: true, timeout })("laws of RaftLog", (it) => {
+layer(Processes.layer, { excludeTestServices: true, timeout })("the contract of RaftLog", (it) => {
   for (const [where, subject] of engines)
     describe(`three processes, ${where}`, { timeout }, () => {
       for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))

@@ -2,9 +2,9 @@
  * Nodes of a replicated log, one after the other, with nothing else around them: no database, so the
  * log may hold any bytes.
  *
- * Whoever started this process sends orders: a `Place` to listen there for the next node, `begin` to
- * begin it, `close` to end its log. It hears `done` after each. The process ends when its starter is
- * gone, or a rule of the node is broken.
+ * The parent process sends commands: a `Place` to listen for the next node, `begin` to start that node, and
+ * `close` to close its log. Each is acknowledged with `done`. The process exits when its parent does, or when
+ * an invariant is violated.
  */
 import { ConnectionPool } from "@distri/core/nodes/ConnectionPool"
 import { NodeTable } from "@distri/core/nodes/NodeTable"
@@ -41,7 +41,7 @@ const storageOf = ({ data, listen }: Place) =>
     ? MemoryStorage.layer()
     : DiskStorage.layer({ directory: data, node: listen, cluster, segmentBytes: 256 * 1024 })
 
-/** Begins a node, which runs until the scope closes. Its log ends with the scope `ofLog`, before. */
+/** Runs a node until the scope closes. Its log closes earlier, with the scope `ofLog`. */
 const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofLog: Scope.Scope) {
   const { listen, retainedMaxBytes, seeds } = place
   const node = NodeId.make(listen)
@@ -84,7 +84,7 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
   return stopped
 })
 
-/** Who dials waits until a node has said who it is. */
+/** A dialling node waits for the handshake. */
 const announcing = Effect.fnUntraced(function* (address: Address) {
   const report = new UpdateInfo({
     node: NodeId.make(address),
@@ -113,7 +113,7 @@ const program = Effect.gen(function* () {
   })
   const done = Effect.sync(() => process.send?.("done"))
 
-  /** One node: until there is another one to begin. */
+  /** Runs one node, until the parent asks for the next. */
   const one = Effect.fnUntraced(function* (place: Place) {
     const transport = yield* Transport
     const listener = yield* transport.listen(place.listen)
@@ -138,7 +138,7 @@ const program = Effect.gen(function* () {
     while (typeof order !== "string") order = yield* one(order)
   })
   yield* Effect.raceFirst(all, starterGone)
-  // Who listens to its starter does not end by itself.
+  // An open IPC channel keeps the process alive.
   if (process.connected) process.disconnect()
 })
 
@@ -146,7 +146,7 @@ const program = Effect.gen(function* () {
 flushCompileCache()
 
 program.pipe(
-  // What is no surprise nobody wants to read.
+  // Expected messages are not logged.
   Effect.provideService(References.MinimumLogLevel, "Warn"),
   Effect.provide(DistriNode.layer),
   DistriNode.runMain

@@ -27,11 +27,11 @@ import * as RemoteLog from "./remoteLog.ts"
 
 const count = 3
 
-/** Processes that outlive a law: to start one takes longer than most of the laws. */
+/** Processes are reused, because starting one takes longer than most contract tests. */
 export class Processes extends Context.Service<
   Processes,
   {
-    /** Those that run, and new ones for those that do not. */
+    /** Returns the running processes, and replaces those that have exited. */
     readonly all: Effect.Effect<ReadonlyArray<LogProcess.LogProcess>>
   }
 >()("@distri/node/test/Processes") {
@@ -69,7 +69,7 @@ export const engine = (durability: Durability): Engine<Processes> => {
       const { all } = yield* Processes
       yield* each(yield* all, ({ kill }) => kill)
       const subject = yield* start(places, durability)
-      // To a law another log is as good, and says nothing about what was on the disks.
+      // A new log would also pass the contract tests, without proving anything about the data on disk.
       const isSame = (yield* Effect.orDie(subject.leader.identity)) === log
       if (isSame !== (durability === "disk"))
         return yield* Effect.die(`it is ${isSame ? "the same" : "another"} log`)
@@ -131,7 +131,7 @@ const start = Effect.fnUntraced(function* (
   return { leader: logAt(leader), other: logAt(other.listen) } satisfies Subject
 })
 
-/** To the nodes this process is another one: of strangers they take no large bodies. */
+/** Connects as a node, because nodes reject large bodies from unauthenticated callers. */
 const hello = { cluster: LogProcess.cluster, node: NodeId.make("laws") }
 
 const Network = ConnectionPool.layer({ seeds: [], hello }).pipe(
@@ -140,7 +140,7 @@ const Network = ConnectionPool.layer({ seeds: [], hello }).pipe(
   Layer.provide(TcpTransport.layer)
 )
 
-/** The one that leads, once all know it. */
+/** Waits until all nodes agree on the leader. */
 const leaderOf = (links: ConnectionPool["Service"], addresses: ReadonlyArray<Address>) =>
   Effect.forEach(addresses, (address) => callNode(links.to(address))(Standing, undefined), {
     concurrency: "unbounded"

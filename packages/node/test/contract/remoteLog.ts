@@ -28,7 +28,7 @@ type Log = ReplicatedLog["Service"]
 export interface Options {
   readonly info: Log["info"]
   readonly call: Caller
-  /** The log in the other process is closed, and nobody is there to say so any more. */
+  /** The remote log is closed, and its process can no longer report that. */
   readonly isClosed: () => boolean
 }
 
@@ -36,7 +36,7 @@ export const make = ({ call, info, isClosed }: Options): Log => {
   const unless = <A, E>(ask: () => Effect.Effect<A, E>) =>
     Effect.suspend((): Effect.Effect<A, E | Unavailable> => (isClosed() ? stopping : ask()))
 
-  /** The answer, where it does no harm to have asked. */
+  /** For calls that have no side effects. */
   const answer = <A, E>(
     ask: () => Effect.Effect<A, E | LinkFailed>
   ): Effect.Effect<A, E | Unavailable> =>
@@ -88,7 +88,7 @@ export const make = ({ call, info, isClosed }: Options): Log => {
         })
     },
     trim: (through) => answer(() => call(Trim, through)),
-    // No law asks for these.
+    // No contract test uses these.
     full: Effect.never,
     members: Stream.never,
     leads: Effect.orDie(

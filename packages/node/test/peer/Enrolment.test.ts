@@ -73,7 +73,7 @@ it.live("a peer that the cloud refuses takes no more views", () =>
 )
 
 it.live(
-  "[PE15] peers and grants outlast a stepwise change of the cloud key, and only peers a sudden one",
+  "[PE15] peers and grants survive a gradual key rotation; only peers survive an abrupt one",
   () =>
     Effect.gen(function* () {
       const root = yield* newFolder

@@ -27,7 +27,7 @@ const withoutRelay = Effect.provideService(startCloud(), PeerLimits, {
 it.live.each([
   ["direct", true],
   ["relayed", false]
-] as const)("16 MiB arrive as they were: %s", ([way, direct]) =>
+] as const)("16 MiB arrive intact: %s", ([way, direct]) =>
   Effect.gen(function* () {
     const { join } = yield* direct ? withoutRelay : startCloud()
     const [ana, ben] = [yield* join("ana", { direct }), yield* join("ben")]
@@ -67,7 +67,7 @@ it.live(
     }).pipe(Random.withSeed(1))
 )
 
-it.live("[PE10] all that a node has opens no resource, and the viewer's key is what it lacks", () =>
+it.live("[PE10] a node's data cannot decrypt a resource without the viewer's key", () =>
   Effect.gen(function* () {
     const { data, home, join, key, services } = yield* startCloud()
     const [ana, ben] = [yield* join("ana", { direct: false }), yield* join("ben")]
@@ -136,7 +136,10 @@ const contains = (all: Buffer, bytes: Uint8Array) =>
     )
   })
 
-/** Leads from a port of 127.0.0.1 to the same of 127.0.0.2. Cuts each connection after the next of `cuts`, in bytes from the server. */
+/**
+ * A proxy from a port of 127.0.0.1 to the same port of 127.0.0.2. Cuts each connection once the server has
+ * sent the next byte count in `cuts`.
+ */
 const cuttingProxy = Effect.fnUntraced(function* (cuts: Array<number>) {
   const server = net.createServer((client) => {
     const upstream = net.connect(client.localPort!, "127.0.0.2")

@@ -23,7 +23,7 @@ export const newFolder = Effect.acquireRelease(
 /** The relay cuts a download of 16 MiB several times. */
 const limits = { relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }
 
-/** All folders lie in `root`: with the same one, it is the same cloud with the same peers. */
+/** All folders are under `root`. Reusing `root` restores the same cloud and peers. */
 export const startCloud = Effect.fnUntraced(function* (given?: string, secret = newSecret()) {
   const root = given ?? (yield* newFolder)
   const data = path.join(root, "node")

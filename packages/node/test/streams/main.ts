@@ -73,7 +73,7 @@ const long = Effect.gen(function* () {
     const signal = { 3: "SIGKILL", 6: "SIGTERM" }[at / (to / 10)]
     if (signal === undefined) return Console.log(line)
     process.kill(pid, signal)
-    // Or the stream would come to its end within the second that a drain gives it.
+    // Otherwise the stream would finish within the one second that a drain allows it.
     return Effect.andThen(Console.log(`${line}, ${signal}`), Effect.sleep("1500 millis"))
   })
   assert.deepEqual([last, reasons], [to, ["Lost", "Draining"]])

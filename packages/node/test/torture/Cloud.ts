@@ -1,4 +1,4 @@
-/** The nodes of a tortured cloud, by name, and how they are at the moment. */
+/** Starts, stops and inspects the nodes of a torture run, by name. */
 import type { Client } from "@distri/core/client/Client"
 import type { Stats } from "@distri/core/cloud/Stats"
 import { StatsService } from "@distri/core/cloud/PublicServices"
@@ -18,30 +18,30 @@ export interface Member {
 
 export interface Cloud {
   readonly members: ReadonlyArray<Member>
-  /** Those that run, as far as this process knows; stopped ones too. */
+  /** The nodes believed to be running, including paused ones. */
   readonly running: () => ReadonlyArray<Member>
   readonly pidOf: (name: string) => number | undefined
   /** Starts it, unless it runs. Does not wait until it is ready. */
   readonly start: (name: string) => Effect.Effect<void>
-  /** Ends when it is ready, or has ended. */
+  /** Completes when the node is ready or has exited. */
   readonly ready: (name: string) => Effect.Effect<void>
-  /** Ends it by the signal, and waits until it is gone. */
+  /** Sends the signal, and waits until the node has exited. */
   readonly end: (name: string, how: "SIGKILL" | "SIGTERM" | "leave") => Effect.Effect<void>
   readonly signal: (name: string, signal: "SIGSTOP" | "SIGCONT") => Effect.Effect<void>
-  /** Forgets what it had on its disk. Only while it does not run. */
+  /** Wipes the node's disk. The node must not be running. */
   readonly wipe: (name: string) => Effect.Effect<void>
-  /** What each node says that runs and answers in time. Not through the relays. */
+  /** The Stats of each running node that answers in time. Bypasses the relays. */
   readonly stats: Effect.Effect<ReadonlyMap<string, Stats>>
   /** The name of the node that leads in the highest term. */
   readonly leader: Effect.Effect<string | undefined>
-  /** All that run are ready, and the next loss of one costs nothing. */
+  /** All running nodes are ready, and the cloud can survive the loss of one. */
   readonly isWhole: Effect.Effect<boolean>
 }
 
 interface Life {
   readonly process: NodeProcess.NodeProcess
   readonly scope: Scope.Closeable
-  /** It is meant to end. */
+  /** The exit is expected. */
   isEnding: boolean
   isReady: boolean
 }
@@ -50,7 +50,7 @@ export interface Options {
   readonly members: ReadonlyArray<Member>
   /** Connected directly. */
   readonly client: Client["Service"]
-  /** A node ended, and nobody ended it. */
+  /** A node exited unexpectedly. */
   readonly onSurprise: (member: Member, how: string) => Effect.Effect<void>
 }
 
@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function* ({ client, members, onSurprise }
     const before = lives.get(name)
     if (before !== undefined) {
       if (!before.isEnding) return
-      // Who told it to end did not wait until it had.
+      // The caller that stopped the node did not wait for its exit.
       yield* before.process.ended
       forget(name, before)
     }

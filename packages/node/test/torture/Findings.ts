@@ -1,8 +1,8 @@
-/** What was promised and did not hold, in the order in which it was found. */
+/** Collects violated guarantees, in the order in which they were found. */
 
 export interface Finding {
   readonly atSeconds: number
-  /** What kind of promise. */
+  /** The kind of guarantee. */
   readonly kind: string
   readonly what: string
 }

@@ -1,6 +1,6 @@
 /**
- * Finds loopback addresses that nobody listens on, below the ports that systems give to who dials: else
- * another connection could take the port of a node that is away for a moment.
+ * Finds free loopback ports below the ephemeral range. Otherwise an outgoing connection could take the port
+ * of a restarting node.
  */
 import { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"

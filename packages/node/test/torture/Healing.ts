@@ -1,4 +1,4 @@
-/** Checks that a cloud is well again once nothing goes wrong any more. */
+/** Checks that a cloud recovers after all faults have ended. */
 import type { Client } from "@distri/core/client/Client"
 import { GetDocument } from "@distri/core/database/DatabaseServices"
 import * as Effect from "effect/Effect"
@@ -12,7 +12,7 @@ import type { Window } from "./workload/Window.ts"
 
 export interface Options {
   readonly cloud: Cloud
-  /** Those that should be there. */
+  /** The nodes that should be running. */
   readonly nodes: ReadonlyArray<Member>
   /** Connected directly. */
   readonly client: Client["Service"]
@@ -21,9 +21,9 @@ export interface Options {
   readonly clocks: ReadonlyMap<string, WallClock>
 }
 
-/** To start the process of a node, on a busy machine, and to copy what it has not. */
+/** The time for a node to start and catch up on a busy machine. */
 const startMax = "90 seconds"
-/** From then on, until all serve; and until all have the same. */
+/** The further time for all nodes to serve, and to converge. */
 const healMax = "20 seconds"
 
 const within = <A>(
@@ -37,7 +37,7 @@ const within = <A>(
     orElse: () => Effect.sync(() => findings.add("heal", `${what} within ${duration}`))
   })
 
-/** Starts what is away, and waits until every node serves. Returns how long that took, in ms. */
+/** Starts the stopped nodes, and waits until every node serves. Returns how long that took, in ms. */
 export const heal = Effect.fnUntraced(function* (options: Options) {
   const { client, clocks, cloud, nodes, tell } = options
   yield* Effect.forEach(clocks.values(), (clock) => clock.set(0), { discard: true })
@@ -75,7 +75,7 @@ export const heal = Effect.fnUntraced(function* (options: Options) {
   return healedMs
 })
 
-/** All nodes come to have the same, and what was acknowledged is among it. */
+/** Checks that all nodes converge on a state that includes every acknowledged write. */
 export const agree = Effect.fnUntraced(function* (
   options: Options & { readonly auditor: Auditor; readonly windows: ReadonlyArray<Window> }
 ) {

@@ -1,4 +1,4 @@
-/** Starts one node as a process, and does to it what happens to processes. */
+/** Starts one node as a child process, and sends it signals. */
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -13,7 +13,7 @@ export interface Place {
   /** Where it keeps its part of the log. None: in memory. */
   readonly data?: string | undefined
   readonly routes?: Routes
-  /** What it says goes to the end of this file. None: nowhere. */
+  /** The node's output is appended to this file. Default: discarded. */
   readonly logFile?: string | undefined
   readonly environment?: Readonly<Record<string, string>>
 }
@@ -26,7 +26,7 @@ export interface NodeProcess {
   readonly ended: Effect.Effect<string>
   readonly hasEnded: () => boolean
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
-  /** Tells it to give up its vote for good, and to end. */
+  /** Makes the node give up its vote permanently and exit. */
   readonly leave: Effect.Effect<void>
 }
 

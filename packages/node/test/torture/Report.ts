@@ -1,4 +1,4 @@
-/** What a run came to, for people and as JSON. */
+/** Formats the result of a run as text and as JSON. */
 import type { Finding } from "./Findings.ts"
 import type { Grown } from "./Vitals.ts"
 import type { Counts } from "./workload/Tally.ts"
@@ -21,7 +21,7 @@ export interface Report {
   readonly healedMs: number
   readonly vitals: ReadonlyArray<Grown>
   readonly findings: ReadonlyArray<Finding>
-  /** Kept: logs and data of the nodes, and histories that cannot be. */
+  /** Kept: the nodes' logs and data, and the histories that are not linearizable. */
   readonly folder?: string
 }
 

@@ -1,5 +1,5 @@
 /**
- * Runs a cloud of real processes, does to it what may happen to a cloud, and judges what clients saw.
+ * Runs a cloud of real processes, injects faults, and checks the clients' histories.
  *
  * Every connection goes through a relay of this process (`relay/Network.ts`). Seed and options decide
  * which faults are drawn, not what comes of them: real time is not repeatable.

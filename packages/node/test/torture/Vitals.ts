@@ -1,9 +1,8 @@
 /**
- * Looks at the memory and the open files of the nodes, and whether they grow.
+ * Samples the memory and open files of the nodes, to detect leaks.
  *
- * A line is laid through what was seen after the first third of the run, when caches are full, and of
- * each process after its first half minute. What the line gains until the end is growth. A run that is
- * short says nothing about that.
+ * Growth is the rise of a line fitted to the samples. The first third of the run and the first 30 s of each
+ * process are skipped, because caches are still filling. Short runs are not checked.
  */
 import * as fs from "node:fs"
 
@@ -22,9 +21,9 @@ export interface Grown {
   readonly filesGrowth: number
 }
 
-/** What a node may gain in the last two thirds of a run. */
+/** The growth allowed in the last two thirds of a run. */
 export const growthMax = { residentMiB: 96, files: 32 } as const
-/** What it may have at any time. */
+/** The absolute limit. */
 export const max = { residentMiB: 768, files: 512 } as const
 /** Shorter runs are not judged. */
 export const judgedMs = 5 * 60_000
@@ -32,7 +31,7 @@ export const judgedMs = 5 * 60_000
 /** A process that is younger has not filled its heap yet. */
 const coldMs = 30_000
 
-/** Why nothing can be seen here; undefined: it can. */
+/** Why sampling is unavailable on this machine, or `undefined`. */
 export const unavailable = fs.existsSync("/proc/self/status")
   ? undefined
   : "this system has no /proc"
@@ -54,7 +53,7 @@ export class Vitals {
       samples.push({ atMs, isWarm: atMs - bornMs >= coldMs, residentMiB, files })
       this.samples.set(node, samples)
     } catch {
-      // It ended meanwhile.
+      // The process has exited meanwhile.
     }
   }
 
@@ -74,7 +73,7 @@ export class Vitals {
     })
   }
 
-  /** What is out of bounds, in words. */
+  /** Describes each exceeded limit. */
   problems(ranMs: number): ReadonlyArray<string> {
     return this.grown.flatMap((grown) => {
       const { filesGrowth, filesMax, node, residentGrowthMiB, residentMaxMiB } = grown
@@ -91,7 +90,7 @@ export class Vitals {
   }
 }
 
-/** What the line of least squares gains from the first sample to the last. */
+/** The rise of the least-squares line from the first sample to the last. */
 const gain = (samples: ReadonlyArray<Sample>, of: (sample: Sample) => number): number => {
   const count = samples.length
   if (count < 2) return 0

@@ -11,7 +11,7 @@ import * as path from "node:path"
 
 export interface Volume {
   readonly path: string
-  /** Takes all the room there is left, until the scope closes. */
+  /** Fills all free space, until the scope closes. */
   readonly full: Effect.Effect<void, never, Scope.Scope>
   readonly isFull: () => boolean
 }
@@ -22,7 +22,7 @@ const bytes = "768M"
 const run = (command: string, ...args: ReadonlyArray<string>) =>
   void childProcess.execFileSync(command, args, { stdio: ["ignore", "ignore", "pipe"] })
 
-/** Why no volumes can be made here, in `folder`; undefined: they can. */
+/** Why volumes cannot be created in `folder`, or `undefined`. */
 export const unavailable = (folder: string): Effect.Effect<string | undefined> =>
   Effect.scoped(make(folder, "trial")).pipe(
     Effect.match({ onSuccess: () => undefined, onFailure: (problem) => problem }),
@@ -56,7 +56,7 @@ export const make = (folder: string, name: string): Effect.Effect<Volume, string
     (volume) => Effect.ignore(Effect.try(() => run("umount", "-l", volume.path)))
   )
 
-/** Room is taken without writing to it; what is left after that is less than a page of the log. */
+/** Allocates space without writing it. Less than one page of the log stays free. */
 const ballast = (file: string) =>
   Effect.acquireRelease(
     Effect.callback<void>((resume) => {

@@ -1,13 +1,13 @@
 /**
- * The wall clock of one node, which can be set: by `libfaketime`, loaded into its process. What counts
- * elapsed time stays as it is.
+ * Skews the wall clock of one node, by loading `libfaketime` into its process. The monotonic clock is
+ * unaffected.
  */
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 
 export interface WallClock {
   readonly environment: Readonly<Record<string, string>>
-  /** So many seconds off. */
+  /** Sets the offset, in seconds. */
   readonly set: (seconds: number) => Effect.Effect<void>
 }
 
@@ -18,10 +18,10 @@ const library = [
   "/usr/lib64/faketime/libfaketime.so.1"
 ].find((file) => fs.existsSync(file))
 
-/** Why no clock can be set here; undefined: it can. */
+/** Why clocks cannot be set on this machine, or `undefined`. */
 export const unavailable = library === undefined ? "libfaketime is not installed" : undefined
 
-/** `file`: where the process looks it up, once a second. */
+/** The process reads its offset from `file` once a second. */
 export const make = (file: string): WallClock => {
   const set = (seconds: number) => fs.writeFileSync(file, `${seconds < 0 ? "" : "+"}${seconds}\n`)
   set(0)

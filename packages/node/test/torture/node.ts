@@ -1,8 +1,8 @@
 /**
  * One node of a tortured cloud, a process of its own.
  *
- * It says `ready` to who started it, gives up its vote for good when it is told to `leave`, and stops
- * on SIGTERM or when its starter is gone. `--route FROM=TO`: dial TO where FROM is meant.
+ * The node sends `ready` to its parent, gives up its vote on the message `leave`, and stops on SIGTERM or
+ * when its parent exits. `--route FROM=TO` makes it dial TO instead of FROM.
  */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import * as Effect from "effect/Effect"
@@ -39,7 +39,7 @@ const serving = Effect.gen(function* () {
   const left = Effect.orDie(Effect.retry(leave, Schedule.spaced("500 millis")))
   const leaving = Effect.andThen(toldToLeave, left)
   yield* Effect.raceFirst(halted, Effect.raceFirst(leaving, starterGone))
-  // Who listens to its starter does not end by itself.
+  // An open IPC channel keeps the process alive.
   if (process.connected) process.disconnect()
 })
 

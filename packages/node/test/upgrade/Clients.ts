@@ -11,7 +11,7 @@ import type { Tally } from "./Tally.ts"
 export interface Options {
   readonly addresses: ReadonlyArray<Address>
   readonly folder: string
-  /** The time of a call, in seconds. */
+  /** The timeout of a call, in seconds. */
   readonly timeout: number
   readonly releases: ReadonlyArray<Release.Release>
   readonly tally: Tally
@@ -52,7 +52,7 @@ const start = Effect.fnUntraced(function* (
   }
 })
 
-/** Ends when each client makes its calls, which it does until the scope closes. */
+/** Completes once every client is making calls. The clients run until the scope closes. */
 export const make = Effect.fnUntraced(function* (options: Options) {
   const clients = yield* Effect.forEach(options.releases, (release) => start(options, release), {
     concurrency: "unbounded"

@@ -26,7 +26,7 @@ interface Life {
   readonly process: ProgramProcess.ProgramProcess
   readonly scope: Scope.Closeable
   isEnding: boolean
-  /** What the node said of itself last. */
+  /** The node's latest Stats. */
   stats: Stats | undefined
 }
 
@@ -39,11 +39,11 @@ export class NotWhole extends Schema.TaggedError<NotWhole>()("NotWhole", {}) {}
 
 /** Longer than draining may take. */
 const endMax = "40 seconds"
-/** A node that finds no vote serves after a minute, and says so in its log. */
+/** A node that gets no vote serves after a minute, and logs a warning. */
 const wholeMax = "2 minutes"
-/** Twice as long as a node waits before it says the next Stats. */
+/** Twice the interval at which a node sends its Stats. */
 const statsEvery = "400 millis"
-/** From then on it is said again and again what is waited for. */
+/** After this long, the awaited condition is printed periodically. */
 const patience = "15 seconds"
 
 export const make = Effect.fnUntraced(function* (options: Options) {
@@ -54,34 +54,38 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const logOf = (name: string) => path.join(folder, `${name}.log`)
   const booked = new Set<string>()
   /** The state of the database at each version that a node reported. */
-  const digests = new Map<number, { readonly digest: string; readonly who: string }>()
+  const digests = new Map<number, { readonly digest: string; readonly reporter: string }>()
 
-  const compare = (who: string, { digest, version }: Stats) => {
+  const compare = (reporter: string, { digest, version }: Stats) => {
     const other = digests.get(version)
-    if (other === undefined) digests.set(version, { digest, who })
+    if (other === undefined) digests.set(version, { digest, reporter })
     else if (other.digest !== digest) {
-      tally.failed(who, "database", `has another state than ${other.who} at version ${version}`)
+      tally.failed(
+        reporter,
+        "database",
+        `has another state than ${other.reporter} at version ${version}`
+      )
     }
   }
 
-  const hear = (who: string, life: () => Life | undefined) => (message: unknown) => {
+  const hear = (reporter: string, life: () => Life | undefined) => (message: unknown) => {
     const heard = message as Message
     if (heard._tag === "Booked") {
       if (booked.has(heard.ticket)) {
-        tally.failed(who, "call that runs once", `${heard.ticket} ran twice`)
+        tally.failed(reporter, "call that runs once", `${heard.ticket} ran twice`)
       }
       booked.add(heard.ticket)
       return
     }
     const to = life()
     if (to !== undefined) to.stats = heard.stats
-    compare(who, heard.stats)
+    compare(reporter, heard.stats)
   }
 
   /** Starts the node, which is not running. Does not wait until it is ready. */
   const start = Effect.fnUntraced(function* (name: string, release: Release.Release) {
     const address = addresses[names.indexOf(name)]!
-    const who = `${release.side} node ${name}`
+    const reporter = `${release.side} node ${name}`
     const scope = yield* Scope.fork(whole)
     let life: Life | undefined
     const process = yield* Scope.provide(
@@ -95,7 +99,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         ],
         logFile: logOf(name),
         environment: Release.environment(folder),
-        onMessage: hear(who, () => life)
+        onMessage: hear(reporter, () => life)
       }),
       scope
     )
@@ -103,20 +107,21 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     lives.set(name, life)
     const surprise = Effect.map(process.ended, (how) => {
       if (life.isEnding) return
-      tally.failed(who, "process", `ended by itself (${how}): ${lastWords(logOf(name), 3)}`)
+      tally.failed(reporter, "process", `ended by itself (${how}): ${logTail(logOf(name), 3)}`)
     })
     yield* Effect.forkIn(surprise, scope)
   })
 
-  /** Stops the node in good order. */
+  /** Stops the node gracefully. */
   const stop = Effect.fnUntraced(function* (name: string) {
     const life = lives.get(name)!
-    const who = `${life.release.side} node ${name}`
+    const reporter = `${life.release.side} node ${name}`
     life.isEnding = true
     yield* life.process.signal("SIGTERM")
     const how = yield* Effect.timeoutOption(life.process.ended, endMax)
-    if (how._tag === "None") tally.failed(who, "process", `did not end within ${endMax} of SIGTERM`)
-    else if (how.value !== "status 0") tally.failed(who, "process", `ended with ${how.value}`)
+    if (how._tag === "None")
+      tally.failed(reporter, "process", `did not end within ${endMax} of SIGTERM`)
+    else if (how.value !== "status 0") tally.failed(reporter, "process", `ended with ${how.value}`)
     lives.delete(name)
     yield* Scope.close(life.scope, Exit.void)
   })
@@ -129,7 +134,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         const at = `${name} (${life?.release.side ?? "away"})`
         if (life === undefined || life.process.hasEnded()) return `${at} does not run`
         return state === undefined
-          ? `${at} is not ready; end of its log: ${lastWords(logOf(name), 1)}`
+          ? `${at} is not ready; end of its log: ${logTail(logOf(name), 1)}`
           : `${at} is ${state}, ${role}, led by ${leader ?? "no node"}, with ${voters.length} voters`
       })
       .join("; ")
@@ -171,19 +176,19 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     start,
     stop,
     whole: until("all nodes are ready, and as many vote as should", isWhole),
-    /** Ends when all nodes have the same documents. While nobody writes. */
+    /** Waits until all nodes have the same documents. Writes must be paused. */
     same: Effect.delay(
       until(
         "all nodes have the same version",
         () => new Set(names.map((name) => lives.get(name)?.stats?.version)).size === 1
       ),
-      // What nodes said before may be old.
+      // Earlier Stats may be stale.
       statsEvery
     )
   }
 })
 
 /** The end of what a process printed. */
-const lastWords = (logFile: string, lines: number) =>
+const logTail = (logFile: string, lines: number) =>
   fs.readFileSync(logFile, "utf8").trim().split("\n").slice(-lines).join(" | ").slice(-600) ||
   "nothing"

@@ -1,4 +1,4 @@
-/** What an upgrade came to, for people. */
+/** Formats the result of an upgrade as text. */
 import type { Failure, Row } from "./Tally.ts"
 
 export interface Report {
@@ -10,7 +10,8 @@ export interface Report {
   readonly folder?: string
 }
 
-export const describe = ({ cause, what, who }: Failure): string => `${who}, ${what}: ${cause}`
+export const describe = ({ cause, what, reporter }: Failure): string =>
+  `${reporter}, ${what}: ${cause}`
 
 export const render = ({ endedIn, failures, folder, rows }: Report): string => {
   const sum = (of: "calls" | "failed") => rows.reduce((total, row) => total + row[of], 0)

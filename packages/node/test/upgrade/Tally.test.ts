@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Failure, Tally } from "./Tally.ts"
 
 describe("Tally", () => {
-  it("tells of a cause once in each step, however its numbers vary", () => {
+  it("reports a cause once per step, even if the numbers in its message vary", () => {
     const told: Array<Failure> = []
     const tally = new Tally((failure) => told.push(failure))
     tally.step = "n1 becomes new"
@@ -12,7 +12,7 @@ describe("Tally", () => {
     tally.step = "n2 becomes new"
     tally.called("old", "typed call", 10, "Draining: 127.0.0.1:7401 is shutting down")
     assert.deepStrictEqual(
-      told.map(({ step, who }) => [step, who]),
+      told.map(({ step, reporter }) => [step, reporter]),
       [
         ["n1 becomes new", "old client"],
         ["n2 becomes new", "old client"]

@@ -12,8 +12,8 @@ export interface Row {
 /** Failures of one cause in one step. */
 export interface Failure {
   readonly step: string
-  /** Who saw it: `new client`, `old node n1`. */
-  readonly who: string
+  /** The process that saw the failure: `new client`, `old node n1`. */
+  readonly reporter: string
   /** What failed: a kind of call, or a part of the upgrade. */
   readonly what: string
   readonly cause: string
@@ -27,12 +27,12 @@ export class Tally {
   private isClosed = false
   step = "start"
 
-  /** `onNew` is told of the first failure of each cause. */
+  /** `onNew` is called for the first failure of each cause. */
   constructor(onNew: (failure: Failure) => void) {
     this.onNew = onNew
   }
 
-  /** Takes nothing more. */
+  /** Stops counting. */
   close(): void {
     this.isClosed = true
   }
@@ -49,13 +49,13 @@ export class Tally {
     this.failed(`${side} client`, kind, cause)
   }
 
-  failed(who: string, what: string, cause: string): void {
+  failed(reporter: string, what: string, cause: string): void {
     if (this.isClosed) return
     // Numbers vary from call to call.
-    const key = [this.step, who, what, cause.replaceAll(/\d+/g, "#")].join("\n")
+    const key = [this.step, reporter, what, cause.replaceAll(/\d+/g, "#")].join("\n")
     const known = this.byCause.get(key)
     if (known !== undefined) return void (known.times += 1)
-    const failure = { step: this.step, who, what, cause, times: 1 }
+    const failure = { step: this.step, reporter, what, cause, times: 1 }
     this.byCause.set(key, failure)
     this.onNew(failure)
   }

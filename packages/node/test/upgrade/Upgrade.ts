@@ -2,9 +2,9 @@
  * Upgrades a cloud from an earlier release to this checkout, node by node, and back again, while clients of
  * both releases call it. Without an earlier release the nodes are restarted.
  *
- * Judged is what users are promised, whichever release a process runs: a node that stops in good order fails
- * no call (CL17), an acknowledged write is not lost (RL2), a command takes effect once (ST7), a watch has no
- * gap (ST16), and all nodes have the same state (RA5).
+ * These guarantees are checked for both releases: a graceful stop fails no call (CL17), an acknowledged write
+ * is not lost (RL2), a command takes effect once (ST7), a watch has no gap (ST16), and all nodes have the
+ * same state (RA5).
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -26,7 +26,7 @@ export interface Options {
   readonly rounds: number
   /** How long the load goes on before the first replacement, and after each. */
   readonly seconds: number
-  /** The time of a call, in seconds. */
+  /** The timeout of a call, in seconds. */
   readonly timeout: number
   /** Nodes keep their data on disk. */
   readonly hasData: boolean
@@ -70,7 +70,7 @@ export const run = Effect.fnUntraced(function* (options: Options) {
   const isOver = yield* upgrade({ ...options, say, folder, earlier, later, tally }).pipe(
     Effect.as(true),
     Effect.catchTag("NotWhole", () => Effect.succeed(false)),
-    // What fails from now on fails since processes are ended.
+    // Later failures are caused by stopping the processes.
     Effect.ensuring(Effect.sync(() => tally.close())),
     Effect.scoped,
     Effect.raceFirst(
@@ -101,7 +101,7 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
   const addresses = yield* FreePorts.find(stage.nodes)
   const nodes = yield* Nodes.make({ ...stage, addresses })
 
-  /** Says what was done, and what clients saw meanwhile. */
+  /** Prints the step, and the clients' results during it. */
   const done = (what: string, before: Tally["total"]) => {
     const { calls, failed } = tally.total
     say(`${tally.step}: ${what}; ${calls - before.calls} calls, ${failed - before.failed} failed`)

@@ -1,4 +1,4 @@
-/** What may go wrong with a cloud. */
+/** The interface of an injectable fault. */
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
@@ -7,7 +7,7 @@ import type { Network } from "../relay/Network.ts"
 import type { Volume } from "../Volume.ts"
 import type { WallClock } from "../WallClock.ts"
 
-/** What faults are done to. */
+/** The target of the faults. */
 export interface Victim {
   readonly cloud: Cloud
   readonly network: Network
@@ -19,26 +19,26 @@ export interface Victim {
   readonly clocks: ReadonlyMap<string, WallClock>
 }
 
-/** One fault, drawn. */
+/** One randomly chosen fault. */
 export interface Drawn {
-  /** For people. */
+  /** A description for the output. */
   readonly what: string
   /** No other fault touches these meanwhile. */
   readonly nodes: ReadonlyArray<string>
-  /** Begins, lasts, and ends. */
+  /** Injects the fault, waits, and removes it. */
   readonly run: Effect.Effect<void, never, Scope.Scope>
 }
 
 export interface Fault {
   readonly kind: string
-  /** Drawn so often, compared with the others. */
+  /** The relative probability of this kind. */
   readonly weight: number
   /**
-   * Begins only when the cloud is whole and nothing else is wrong, and nothing else begins until the
-   * cloud is whole again: a copy of the data is lost for good.
+   * For faults that destroy a copy of the data. Such a fault starts only in a healthy cloud, and no other
+   * fault starts until the cloud has recovered.
    */
   readonly isAlone: boolean
-  /** Draws one for some of the `free` nodes; undefined: it does not fit now. */
+  /** Chooses a fault for some of the `free` nodes, or `undefined` if none applies now. */
   readonly draw: (
     victim: Victim,
     random: Random,

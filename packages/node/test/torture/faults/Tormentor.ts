@@ -1,4 +1,4 @@
-/** Draws faults and lets them happen, one after the other or some at once, until it is interrupted. */
+/** Injects random faults, in sequence or concurrently, until it is interrupted. */
 import * as Effect from "effect/Effect"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Findings } from "../Findings.ts"
@@ -15,13 +15,13 @@ export interface Options {
 }
 
 export interface Tormentor {
-  /** Never ends by itself. What goes on when it is interrupted ends too. */
+  /** Runs until interrupted. Interruption also ends the active faults. */
   readonly run: Effect.Effect<never>
   /** How often each kind happened. */
   readonly counts: ReadonlyMap<string, number>
 }
 
-/** So many faults at once, where a cloud may lose more than one node. */
+/** The limit on concurrent faults, if the cloud may lose more than one node. */
 const overlapMax = 3
 
 /** As long as the start of a few nodes takes on a busy machine, and the copy of their data. */

@@ -1,4 +1,4 @@
-/** All faults there are, and those that this machine cannot have. */
+/** Lists all kinds of faults, and those that this machine does not support. */
 import * as WallClock from "../WallClock.ts"
 import type { Fault } from "./Fault.ts"
 import { clockStep, fullDisk } from "./machines.ts"

@@ -19,7 +19,7 @@ export const fullDisk: Fault = {
   }
 }
 
-/** Less than what sessions live, all together. */
+/** In total, less than the lifetime of a session. */
 const offMaxSeconds = 20 * 60
 
 /** It stays wrong until it is set again. */

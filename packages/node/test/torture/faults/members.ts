@@ -1,4 +1,4 @@
-/** Nodes that come to the cloud, and leave it for good. */
+/** Faults that add nodes and remove them permanently. */
 import * as Effect from "effect/Effect"
 import { type Fault, seconds } from "./Fault.ts"
 

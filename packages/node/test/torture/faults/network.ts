@@ -90,7 +90,7 @@ const split = imposed("split", 2, (victim, random) =>
   })
 )
 
-/** Nobody reaches one other node, yet all are up. */
+/** No node can reach any other, although all are running. */
 const chain = imposed("cut a pair", 1, (victim, random) =>
   Effect.sync(() => {
     const [one, other] = random.some(names(victim), 2)

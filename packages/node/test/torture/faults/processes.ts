@@ -1,11 +1,11 @@
-/** Processes that are killed, told to stop, or stand still. */
+/** Faults that kill, stop or pause processes. */
 import * as Effect from "effect/Effect"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import { type Drawn, type Fault, list, seconds, type Victim } from "./Fault.ts"
 
 const majority = (count: number) => Math.floor(count / 2) + 1
 
-/** Ends them at once, and starts them again, each when its time has come. */
+/** Stops the nodes together, and restarts each after its own delay. */
 const restart = (
   { cloud }: Victim,
   random: Random,

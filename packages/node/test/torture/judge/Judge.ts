@@ -1,4 +1,4 @@
-/** Judges histories in a thread of its own, so that the clients and relays of this one go on. */
+/** Checks histories in a worker thread, so that the clients and relays in the main thread keep running. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Worker } from "node:worker_threads"
@@ -9,7 +9,7 @@ export interface Judgement {
   readonly steps: number
   /** For people. */
   readonly text: string
-  /** The operations of the partition that is not, if one is not. */
+  /** The operations of the partition that is not linearizable, if any. */
   readonly partition?: ReadonlyArray<Recorded>
 }
 

@@ -2,17 +2,17 @@ import { assert, it } from "@effect/vitest"
 import type { Recorded } from "../workload/model.ts"
 import { problemsOf } from "./sums.ts"
 
-it("a window whose documents hold what was acknowledged, and some of what is in doubt, is well", () => {
+it("accepts a window with all acknowledged writes and some of unknown outcome", () => {
   assert.deepStrictEqual(problems([["c", 3]], [increment(), increment(), increment(false)]), [])
   assert.deepStrictEqual(problems([["c", 2]], [increment(), increment(), increment(false)]), [])
   assert.deepStrictEqual(problems([["t", ["a", "b"]]], [add("a"), add("b", false)]), [])
   assert.deepStrictEqual(problems([["t", ["a"]]], [add("a"), add("b", false)]), [])
 })
 
-it("what is lost, comes twice, or comes from nowhere is told", () => {
+it("reports lost, duplicated and unexplained writes", () => {
   assert.deepStrictEqual(problems([["t", []]], [add("a")]), ["t has lost a"])
   assert.deepStrictEqual(problems([["t", ["a", "a"]]], [add("a")]), ["t has a twice"])
-  assert.deepStrictEqual(problems([["t", ["b"]]], []), ["t has b, which nobody added"])
+  assert.deepStrictEqual(problems([["t", ["b"]]], []), ["t has b, which no client added"])
   const told = "c is 1, of 2 acknowledged and 0 in doubt"
   assert.deepStrictEqual(problems([["c", 1]], [increment(), increment()]), [told])
   assert.deepStrictEqual(problems([["c", 2]], [increment()]).length, 1)

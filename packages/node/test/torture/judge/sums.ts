@@ -9,7 +9,7 @@ export type Found = ReadonlyMap<string, number | ReadonlyArray<string>>
 
 const none: ReadonlySet<string> = new Set()
 
-/** What is wrong, in words. */
+/** Describes each mismatch. */
 export const problemsOf = (
   operations: ReadonlyArray<Recorded>,
   found: Found
@@ -43,7 +43,7 @@ export const problemsOf = (
     for (const token of value) {
       if (seen.has(token)) problems.push(`${key} has ${token} twice`)
       else if (!acknowledged.has(token) && !doubt.has(token)) {
-        problems.push(`${key} has ${token}, which nobody added`)
+        problems.push(`${key} has ${token}, which no client added`)
       }
       seen.add(token)
     }

@@ -1,10 +1,10 @@
-/** One direction between two places: what becomes of the bytes on the way. */
+/** The network conditions in one direction between two endpoints. */
 export class Link {
   private cut = false
   private delay = 0
   private readonly waiting = new Set<() => void>()
 
-  /** Nothing arrives, and nothing is lost: it waits, as it would for TCP to send it again. */
+  /** Bytes are held back but not lost, as with TCP retransmission. */
   get isCut(): boolean {
     return this.cut
   }
@@ -19,7 +19,7 @@ export class Link {
     for (const changed of this.waiting) changed()
   }
 
-  /** Calls `changed` after every change. What is returned ends that. */
+  /** Calls `changed` after every change. Returns a function that unsubscribes. */
   onChange(changed: () => void): () => void {
     this.waiting.add(changed)
     return () => this.waiting.delete(changed)

@@ -6,7 +6,7 @@ import * as Exit from "effect/Exit"
 import * as net from "node:net"
 import * as Network from "./Network.ts"
 
-it.live("what is not cut arrives, there and back, and the end of it too", () =>
+it.live("an open link carries data and the end of the stream in both directions", () =>
   Effect.gen(function* () {
     const { dial } = yield* setUp
     const there = yield* dial
@@ -17,7 +17,7 @@ it.live("what is not cut arrives, there and back, and the end of it too", () =>
   })
 )
 
-it.live("what is cut one way is held, and arrives when the cut is over", () =>
+it.live("a one-way partition holds data back until it heals", () =>
   Effect.gen(function* () {
     const { dial, network, says, server } = yield* setUp
     const there = yield* dial
@@ -37,7 +37,7 @@ it.live("what is cut one way is held, and arrives when the cut is over", () =>
   })
 )
 
-it.live("who dials while it is cut waits, and who dials slowly waits as long as that takes", () =>
+it.live("a dial waits during a partition, and is delayed on a slow link", () =>
   Effect.gen(function* () {
     const { dial, network, server } = yield* setUp
     const cut = yield* Scope.make()
@@ -71,7 +71,7 @@ it.live("connections that are reset are gone on both sides", () =>
 const until = (holds: () => boolean) =>
   Effect.repeat(Effect.delay(Effect.sync(holds), "5 millis"), { until: (held) => held })
 
-/** A node that says again what it hears, and the way of a client to it. */
+/** An echo server, and a client's route to it. */
 const setUp = Effect.gen(function* () {
   const server = { heard: "", open: 0 }
   const sockets = new Set<net.Socket>()

@@ -1,11 +1,10 @@
 /**
  * The network of a tortured cloud: a relay for every pair of places, in this process.
  *
- * Nodes are known by the addresses that they listen on, and a node that dials does not bind its own, so
- * packet filters could not tell who talks to whom; and they need rights that few machines give. So a
- * node is told to dial a relay instead, which works everywhere, and cuts both directions or one.
+ * Packet filters are not an option: they need privileges, and cannot identify the dialling node by its source
+ * address. So each node dials a relay instead, which can block one direction or both.
  *
- * **Gotcha**: what is cut waits and arrives later, as TCP would have it. `reset` breaks connections.
+ * **Gotcha**: blocked data arrives later, as with TCP retransmission. `reset` breaks connections.
  */
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
@@ -14,7 +13,7 @@ import { Link } from "./Link.ts"
 import * as Relay from "./Relay.ts"
 import type { Routes } from "./RelayedTransport.ts"
 
-/** What is wrong between some places, for as long as it is imposed. */
+/** A network fault between some endpoints. */
 export interface Condition {
   readonly covers: (from: string, to: string) => boolean
   readonly isCut?: boolean

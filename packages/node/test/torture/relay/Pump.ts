@@ -2,7 +2,7 @@
  * Carries what one socket receives to another, through a link: bytes, the end, and a reset.
  *
  * While the link is cut all of it waits, the end and the reset too: a real cut hides them as well.
- * What waits is bounded; then nothing more is read, and the sender feels it.
+ * The buffer is bounded. When it is full, reading stops and the sender sees backpressure.
  */
 import type { Socket } from "node:net"
 import type { Link } from "./Link.ts"

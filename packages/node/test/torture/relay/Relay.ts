@@ -1,4 +1,4 @@
-/** Where one place dials another: a port, and a link for each direction. */
+/** A TCP proxy from one endpoint to another, with a link for each direction. */
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -9,7 +9,7 @@ import * as Pump from "./Pump.ts"
 export interface Relay {
   /** What is dialled. */
   readonly address: Address.Address
-  /** Breaks the connections that there are. */
+  /** Resets all open connections. */
   readonly reset: () => void
 }
 

@@ -7,7 +7,7 @@ import { Transport } from "@distri/core/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 
-/** What is dialled instead. An address that is not in it is dialled itself. */
+/** Maps node addresses to relay addresses. Other addresses are dialled directly. */
 export type Routes = ReadonlyMap<Address, Address>
 
 export const layer = (routes: Routes): Layer.Layer<Transport, never, Transport> =>

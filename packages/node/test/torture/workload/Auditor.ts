@@ -22,7 +22,7 @@ export interface Options {
   readonly client: Client["Service"]
   readonly judge: Judge
   readonly findings: Findings
-  /** Where histories are written that cannot be. */
+  /** The folder for histories that are not linearizable. */
   readonly folder: string
 }
 
@@ -37,7 +37,7 @@ const valueOf = (on: Input["on"], document: Document): Output => {
   return tokensIn((document?.["times"] ?? {}) as Record<string, number>)
 }
 
-/** At most so many problems of one window are told. */
+/** The limit on reported problems per window. */
 const toldMax = 5
 
 export const make = ({ client, findings, folder, judge }: Options) => {
@@ -99,7 +99,7 @@ export const make = ({ client, findings, folder, judge }: Options) => {
 
   return {
     audit,
-    /** What is acknowledged is on the node, once. Once the node has caught up. */
+    /** Checks that the node has each acknowledged write exactly once, after it has caught up. */
     auditNode: (window: Window, name: string, node: Address) =>
       Effect.map(contents(window, node), (found) =>
         tell(name, problemsOf(window.operations, found))

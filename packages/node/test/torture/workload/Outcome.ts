@@ -5,7 +5,7 @@ export interface Tagged {
   readonly message?: string
 }
 
-/** `refused`: it did nothing and never will. `unknown`: nobody knows. `unexpected`: somebody's bug. */
+/** `refused`: the operation had no effect. `unknown`: it may have had one. `unexpected`: a bug. */
 export type Outcome = "refused" | "unknown" | "unexpected"
 
 const refused = ["Unavailable", "Overloaded", "Draining", "NotReady", "CloudUnreachable"]

@@ -1,4 +1,4 @@
-/** Counts what became of operations, and how long writes stood still, by what went wrong meanwhile. */
+/** Counts the outcomes of operations, and measures write stalls by the kind of active fault. */
 
 export type Ending = "ok" | "refused" | "unknown"
 
@@ -22,7 +22,7 @@ export class Tally {
     if (how === "ok" && !kind.endsWith("read")) this.wrote()
   }
 
-  /** A fault of this kind is at work, until what is returned is called. */
+  /** Marks a fault of this kind as active, until the returned function is called. */
   suffer(kind: string): () => void {
     this.active.set(kind, (this.active.get(kind) ?? 0) + 1)
     this.since.add(kind)
@@ -67,7 +67,7 @@ export class Tally {
     return this.stallMs
   }
 
-  /** How long writes have stood still by now. */
+  /** The length of the current write stall. */
   get stallingMs(): number {
     return performance.now() - this.lastMs
   }

@@ -15,7 +15,7 @@ export class Window {
   private underWay = 0
   private isOver = false
   private onClosed = () => {}
-  /** Ends when all operations in it have. */
+  /** Completes when all operations of the window have ended. */
   readonly closed: Promise<void>
   /** What was refused, and so is in no history. */
   readonly refusals: Array<{ readonly input: Input; readonly why: string }> = []
@@ -35,13 +35,13 @@ export class Window {
     return Array.from({ length: documents[on] }, (_, at) => this.key(on, at))
   }
 
-  /** Calls of those who come to an end afterwards, `ended` included, keep the window open. */
+  /** Records the start of a call in the window's history. */
   call(client: string, input: Input) {
     this.calls += 1
     return this.history.call(client, input)
   }
 
-  /** A client is busy in it, until what is returned is called. */
+  /** Keeps the window open until the returned function is called. */
   enter(): () => void {
     this.underWay += 1
     return () => {
@@ -50,7 +50,7 @@ export class Window {
     }
   }
 
-  /** Nobody enters any more. */
+  /** Admits no more operations. */
   end(): void {
     this.isOver = true
     if (this.underWay === 0) this.onClosed()

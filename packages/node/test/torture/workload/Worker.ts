@@ -29,7 +29,7 @@ const againAfter = "500 millis"
 
 const padMax = 8192
 
-/** Goes on until it is over. */
+/** Runs until the workload ends. */
 export const run = Effect.fnUntraced(function* (options: Options) {
   const { findings, isOver, name, random, tally, window, thinkMs } = options
   const client = yield* Client
@@ -37,11 +37,11 @@ export const run = Effect.fnUntraced(function* (options: Options) {
   const counters = client.collection(Counters)
   const tokens = client.collection(Tokens)
   let numbers = 0
-  /** Unique in the whole run, so that a value says who wrote it. */
+  /** Unique in the whole run, so that a value identifies its writer. */
   const fresh = () => numbers++ * 100 + Number(name.slice(1))
   const timeout = () => random.pick(["2 seconds", "5 seconds", "10 seconds"] as const)
 
-  /** `again`: sends it under its key until somebody knows what became of it. */
+  /** `again`: retries under the same idempotency key until the outcome is known. */
   const record = (into: Window, input: Input, attempt: Attempt, again = false) =>
     Effect.suspend(() => {
       const kind = `${input.on} ${input.kind}`
@@ -63,7 +63,7 @@ export const run = Effect.fnUntraced(function* (options: Options) {
             if (outcome === "unexpected") {
               findings.add("error", `${kind} failed with ${error._tag}: ${error.message ?? ""}`)
             }
-            // What was refused after an attempt in doubt is in doubt.
+            // After an attempt with an unknown outcome, a rejected retry leaves the outcome unknown.
             isInDoubt ||= outcome !== "refused"
             if (again && left > 0) return Effect.andThen(Effect.sleep(againAfter), send(left - 1))
             if (isInDoubt) call.lost()
@@ -145,7 +145,7 @@ export const run = Effect.fnUntraced(function* (options: Options) {
       { inc },
       { upsert: true, timeout: timeout(), idempotencyKey: token }
     )
-    // Also after it was answered: it counts once.
+    // Even a retry of an acknowledged write must count only once.
     const twice = random.chance(0.2) ? Effect.andThen(send, Effect.ignore(send)) : send
     return record(
       into,

@@ -1,4 +1,4 @@
-/** The clients of a tortured cloud, and the judges of what they saw. */
+/** Runs the clients of a torture run, and checks their histories. */
 import { Client } from "@distri/core/client/Client"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
@@ -30,9 +30,9 @@ export interface Options {
 }
 
 const windowMs = 20_000
-/** Or so many operations. */
+/** A window also closes after this many operations. */
 const callsMax = 5_000
-/** So many windows that are over are still in the database. */
+/** The number of closed windows that stay in the database. */
 const keptMax = 3
 
 /** Creates what clients need, once there is a cloud. */

@@ -15,7 +15,7 @@ export class Counters extends Collection.make("counters", {
   document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
 }) {}
 
-/** How often each token was added: once, or a promise is broken. */
+/** How often each token was added. More than once violates a guarantee. */
 export class Tokens extends Collection.make("tokens", {
   document: Schema.Struct({ _id: Schema.String, times: Schema.Record(Schema.String, Schema.Int) })
 }) {}

@@ -2,8 +2,8 @@
  * One client of the upgrade check, a process of its own: it calls the cloud all the time, and checks each
  * answer.
  *
- * It tells its starter of every call that ended (`Called`), and does what it is told (`Order`), one order
- * after the other, each answered with `Done`.
+ * The client reports every finished call to its parent (`Called`). It runs the parent's commands (`Order`) in
+ * sequence, and acknowledges each with `Done`.
  */
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
@@ -41,7 +41,7 @@ const timeoutMs = Number(values.timeout) * 1000
 const told = (kind: string, ms: number, failure?: string) =>
   void process.send?.({ _tag: "Called", kind, ms, failure } satisfies Called)
 
-/** Makes the call, and tells the starter how it ended. Never fails. */
+/** Makes the call, and reports its outcome to the parent. Never fails. */
 const counted = <A>(kind: string, call: Effect.Effect<A, Load.Failure>) =>
   Effect.suspend(() => {
     const startMs = performance.now()

@@ -31,7 +31,7 @@ export interface Kind {
   readonly call: (number: number) => Effect.Effect<unknown, Failure>
 }
 
-/** The call was answered, and the answer is not what it has to be. */
+/** The call returned a wrong result. */
 export class WrongAnswer extends Schema.TaggedError<WrongAnswer>()("WrongAnswer", {
   issue: Schema.String
 }) {
@@ -85,7 +85,7 @@ const turn = (client: Client["Service"], number: number, options: CallOptions) =
     yield* mustBe("the parcel", plain(turned), wanted)
   })
 
-/** What a caller that names a node is told while that node is away, stops, starts or has no room. */
+/** The errors of a call to a named node that is down, stopping, starting or overloaded. */
 const away: ReadonlySet<string> = new Set([
   "CloudUnreachable",
   "DeadlineExceeded",
@@ -113,7 +113,7 @@ const untilItServes = <A>(maxMs: number, call: Effect.Effect<A, Failure>) =>
 export interface Options {
   readonly name: string
   readonly nodes: ReadonlyArray<string>
-  /** The time of a call. */
+  /** The timeout of a call. */
   readonly timeoutMs: number
 }
 

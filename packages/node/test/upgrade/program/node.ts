@@ -1,8 +1,8 @@
 /**
  * One node of the upgrade check, a process of its own.
  *
- * It sends its Stats to its starter five times a second, from the moment at which it is ready, and the
- * ticket of each `Book` that ran. It stops on SIGTERM, or when its starter is gone.
+ * Once ready, the node sends its parent its Stats five times a second, and the ticket of each `Book` that
+ * ran. It stops on SIGTERM, or when its parent exits.
  */
 import { CloudNode, Collection, CurrentRequest, Database, handBack } from "@distri/core"
 import { DistriNode } from "@distri/node"

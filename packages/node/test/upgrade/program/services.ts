@@ -18,14 +18,14 @@ export const Parcel = Schema.Struct({
   note: Schema.optionalKey(Schema.NullOr(Schema.String))
 })
 
-/** Returns the parcel with its text and its numbers the other way round. */
+/** Returns the parcel with its text and its numbers reversed. */
 export class Turn extends Service.make("Turn", {
   payload: Parcel,
   success: Parcel,
   repeat: "pure"
 }) {}
 
-/** Returns the bytes the other way round. */
+/** Returns the bytes reversed. */
 export class Reverse extends Service.make("Reverse", {
   payload: Schema.Uint8Array,
   success: Schema.Uint8Array,

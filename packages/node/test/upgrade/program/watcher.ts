@@ -18,7 +18,7 @@ export const make = Effect.fnUntraced(function* (tell: Tell, timeoutMs: number) 
     if (event.kind !== "initial") token = event.token
     if (event.kind === "ready") return
     const document = event.kind === "initial" ? event.document : event.after
-    if (document === undefined) return tell(0, `${event.id} is gone, and nobody deleted it`)
+    if (document === undefined) return tell(0, `${event.id} is gone, and no client deleted it`)
     const { at, client, number } = document
     const before = last.get(client) ?? -1
     last.set(client, number)
@@ -33,7 +33,7 @@ export const make = Effect.fnUntraced(function* (tell: Tell, timeoutMs: number) 
       Effect.sync(() => take(event))
     )
   )
-  // A watch ends only by failing, and an upgrade is no reason to.
+  // A watch ends only by failing, which an upgrade must not cause.
   const resumed = Effect.matchEffect(follow, {
     onSuccess: () => Effect.void,
     onFailure: ({ _tag, message }: Failure) => {
@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function* (tell: Tell, timeoutMs: number) 
   yield* Effect.forkScoped(Effect.forever(resumed))
 
   return {
-    /** Fails unless the watcher has seen each document that is stored. While nobody writes. */
+    /** Fails unless the watcher has seen every stored document. Writes must be paused. */
     isComplete: Effect.gen(function* () {
       const stored = yield* marks.count({}, { timeout: timeoutMs })
       yield* Effect.repeat(Effect.sleep("20 millis"), { while: () => seen < stored }).pipe(

@@ -13,14 +13,14 @@ const start = async () => {
   return child
 }
 
-it("a process whose output is not read ends in good order, and at once when asked twice", async () => {
+it("a process with closed output shuts down gracefully, and immediately on a second signal", async () => {
   const child = await start()
   try {
     child.stdout!.destroy()
     for (let said = 0; said < 50; said += 1) await once(child, "message")
     const ended = once(child, "exit")
     child.kill("SIGINT")
-    // Not `once`: it misses a message that comes in the same turn as the one before.
+    // `once` would miss a message that arrives in the same tick as the previous one.
     for await (const [word] of on(child, "message")) if (word === "ending") break
     while (child.exitCode === null) {
       child.kill("SIGINT")

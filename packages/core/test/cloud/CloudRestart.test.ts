@@ -1,4 +1,4 @@
-/** A cloud in memory that begins anew, or is not there yet. */
+/** An in-memory cloud that restarts empty, or has not been founded yet. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -23,9 +23,9 @@ const put = (id: string, n: number): UserOperation => ({
 })
 const session = { consistency: "session" } as const
 
-describe("a cloud in memory that begins anew", () => {
+describe("an in-memory cloud that restarts empty", () => {
   simulated(
-    "[DB10] [DB13] [ST16] nodes of its last life serve local reads, and no session or watch",
+    "[DB10] [DB13] [ST16] nodes of the old cloud serve local reads, but no session or watch",
     () =>
       Effect.gen(function* () {
         const scope = yield* Scope.make()
@@ -44,7 +44,7 @@ describe("a cloud in memory that begins anew", () => {
         const last = { node: address(7402) }
         yield* before.call(ReadCollection, { query: { collection: "a" }, ...session }, last)
         yield* Scope.close(scope, Exit.void)
-        // Told of 7402 it would look for what 7402 still has.
+        // With 7402 as a seed, the node would try to join the old log there.
         yield* startNode(7401)
 
         const client = yield* startClient([7401, 7402])
