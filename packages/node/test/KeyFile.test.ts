@@ -65,7 +65,7 @@ it.effect("[SE7] the error for an invalid key explains the fix and does not quot
       [`${one!.slice(0, 20)}`, "line 1 is not 32 bytes in base64"],
       [
         `-----BEGIN PRIVATE KEY-----\n${one}\n-----END PRIVATE KEY-----`,
-        "it begins like a client key, and is none"
+        "it begins like a client key, but is invalid"
       ]
     ]
     for (const [content, issue] of cases) {
@@ -120,7 +120,7 @@ it.effect("reads a client key back, even from a variable without line breaks", (
     const mixed = [...parts(text).slice(0, 2), ...parts(other).slice(2)].join("")
     const foreign = [...parts(other).slice(0, 1), ...parts(text).slice(1)].join("")
     for (const damaged of [mixed, foreign, text.slice(0, 400), text.replace("A", "B")])
-      assert.include((yield* Effect.flip(read(damaged))).message, "none or only a part")
+      assert.include((yield* Effect.flip(read(damaged))).message, "invalid or truncated")
   })
 )
 
@@ -129,7 +129,7 @@ it.effect("a client name must be a short word other than cloud", () =>
     const cloud = yield* cloudKey(one!)
     for (const name of ["", "Web", "-a", "a b", "a/b", "a".repeat(33), "web\n"]) {
       const error = yield* Effect.flip(KeyFile.makeClient(name, cloud))
-      assert.include(error.message, "take 1 to 32 lower-case letters, digits, - and _")
+      assert.include(error.message, "use 1 to 32 lower-case letters, digits, - and _")
     }
     const error = yield* Effect.flip(KeyFile.makeClient("cloud", cloud))
     assert.include(error.message, "the holder of the cloud key")

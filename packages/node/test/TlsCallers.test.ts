@@ -316,7 +316,7 @@ it.effect(
       )
       assert.match(yield* dialled(greets), /speaks no TLS: it is a node without a key/)
       const hangsUp = yield* server(() => net.createServer((socket) => void socket.destroy()))
-      assert.match(yield* dialled(hangsUp), /ended the connection before .* a node without a key/)
+      assert.match(yield* dialled(hangsUp), /ended the connection during .* a node without a key/)
 
       const { dial, listen } = yield* plain
       const keyless = yield* listen(anyPort)
