@@ -1,5 +1,6 @@
 /** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
 import type { Client } from "@distri/core/client/Client"
+import { OpenSession } from "@distri/core/database/DatabaseServices"
 import type { SingleOperation, UserOperation } from "@distri/store/command/Command"
 import * as Limits from "@distri/store/command/Limits"
 import type { Query } from "@distri/store/query/Query"
@@ -20,7 +21,7 @@ const longTimeout = { timeout: "5 minutes" } as const
 
 const times = <A>(length: number, make: (n: number) => A) =>
   Array.from({ length }, (_, n) => make(n))
-const each = (count: number, concurrency: number, run: (n: number) => Operation) =>
+const each = (count: number, concurrency: number | "unbounded", run: (n: number) => Operation) =>
   Effect.forEach(times(count, Number), run, { concurrency, discard: true })
 const fields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
   Object.fromEntries(times(count, (n) => [name(n), 1]))
@@ -68,7 +69,8 @@ const makeOperations = (
           Effect.delay(n / 2)
         )
       const written = Effect.andThen(opened.await, Effect.delay(write, "1 second"))
-      return Effect.all([each(count, count, one), written], { concurrency: 2 })
+      // At a numeric limit, Effect 4.2 interrupts recursively: one failed watch would overflow the stack.
+      return Effect.all([each(count, "unbounded", one), written], { concurrency: 2 })
     }
   }
 }
@@ -214,6 +216,10 @@ const keys: Scenario = (client) => {
   }
 }
 
+const sessions: Scenario = (client) => ({
+  "100,000 sessions": each(100_000, 100, () => client.call(OpenSession, undefined, longTimeout))
+})
+
 const watches: Scenario = (client, watchers) => {
   const { create, fill, update, watch } = makeOperations(client, watchers)
   const own = watch(
@@ -240,5 +246,6 @@ export const scenarios: Record<string, Scenario> = {
   million,
   expiry,
   keys,
+  sessions,
   watches
 }
