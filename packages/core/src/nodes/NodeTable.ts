@@ -49,7 +49,7 @@ export class NodeTable extends Context.Service<
     /** Records that the connection to `node` broke. The node is suspect until its next report or heartbeat. */
     readonly broke: (node: NodeId) => Effect.Effect<void>
   }
->()("@distri/core/nodes/NodeTable") {
+>()("@distri/core/cloud/NodeTable") {
   static readonly layer = Layer.effect(
     NodeTable,
     Effect.gen(function* () {

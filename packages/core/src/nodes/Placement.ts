@@ -112,7 +112,7 @@ export class Placement extends Context.Service<
       nowMs?: number
     ) => Ticket | undefined
   }
->()("@distri/core/nodes/Placement") {
+>()("@distri/core/cloud/Placement") {
   /** Draws two random nodes and picks the better one by load, latency and capacity. */
   static readonly layer = Layer.effect(
     Placement,

@@ -45,7 +45,7 @@ export class Load extends Context.Service<
     /** If absent, the node does not scale its limits to the available memory. */
     readonly memory?: Memory
   }
->()("@distri/core/rpc/Load") {
+>()("@distri/core/cloud/Load") {
   /** An idle machine with one core, for tests and for platforms that cannot measure load. */
   static readonly layerNoop = Layer.succeed(
     Load,

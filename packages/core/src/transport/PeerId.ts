@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
  */
 export const PeerId = Schema.String.check(
   Schema.isPattern(/^[\w-]{43}$/, { expected: "the id of a peer, which findPeer(name) gives" })
-).pipe(Schema.brand("@distri/core/transport/PeerId"))
+).pipe(Schema.brand("@distri/core/peer/PeerId"))
 
 /**
  * @category models
