@@ -9,7 +9,7 @@ export const getting = Effect.gen(function* () {
   const { document, rev } = Option.getOrThrow(yield* users.get("ada"))
   yield* Console.log(`${document.name} of ${document.address.city}, changed at version ${rev}`)
   assert.equal(DateTime.formatIso(document.joined), "2030-01-02T00:00:00.000Z")
-  assert.ok(Option.isNone(yield* users.get("nobody")))
+  assert.ok(Option.isNone(yield* users.get("unknown")))
 })
 
 export const filtering = Effect.gen(function* () {
