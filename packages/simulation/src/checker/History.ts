@@ -29,7 +29,7 @@ export interface Call<Output> {
   readonly lost: () => void
 }
 
-interface Recorded<Input, Output> extends Operation<Input, Output> {
+interface MutableOperation<Input, Output> extends Operation<Input, Output> {
   returned: number
   outcome: Outcome<Output> | undefined
 }
@@ -37,16 +37,16 @@ interface Recorded<Input, Output> extends Operation<Input, Output> {
 /**
  * Records what clients saw, for `Linearizability.check`.
  *
- * Real time is the order in which calls and returns are recorded, so two events never happen at once,
+ * Calls and returns are timestamped with a counter, so two events never happen at once,
  * however coarse the clock of the simulation is. Each client does one operation at a time.
  *
  * @category models
  * @since 0.1.0
  */
 export class History<Input, Output> {
-  private readonly recorded = new Set<Recorded<Input, Output>>()
-  private readonly busy = new Set<string>()
-  private events = 0
+  private readonly recorded = new Set<MutableOperation<Input, Output>>()
+  private readonly busyClients = new Set<string>()
+  private nextTimestamp = 0
 
   /** The operations recorded so far, in call order. Calls in progress have an unknown outcome. */
   get operations(): ReadonlyArray<Operation<Input, Output>> {
@@ -55,14 +55,14 @@ export class History<Input, Output> {
 
   /** Begins an operation. Throws `HistoryMisuse` if `client` already has one in progress. */
   call(client: string, input: Input): Call<Output> {
-    if (this.busy.has(client)) {
+    if (this.busyClients.has(client)) {
       throw new HistoryMisuse(`client ${client} calls before its last call has ended`)
     }
-    this.busy.add(client)
-    const operation: Recorded<Input, Output> = {
+    this.busyClients.add(client)
+    const operation: MutableOperation<Input, Output> = {
       client,
       input,
-      called: this.events++,
+      called: this.nextTimestamp++,
       returned: Infinity,
       outcome: undefined
     }
@@ -71,12 +71,12 @@ export class History<Input, Output> {
     const end = () => {
       if (ended) throw new HistoryMisuse(`a call of client ${client} ends twice`)
       ended = true
-      this.busy.delete(client)
+      this.busyClients.delete(client)
     }
     return {
       returned: (output) => {
         end()
-        operation.returned = this.events++
+        operation.returned = this.nextTimestamp++
         operation.outcome = { value: output }
       },
       refused: () => {

@@ -3,12 +3,13 @@
  * instant between its call and its return, and produced the observed results? (Herlihy and Wing,
  * "Linearizability", 1990)
  *
- * Each partition is searched separately (Horn and Kroening, "P-compositionality", 2015). All partitions get a
- * small step budget first, the undecided ones then get ten times as much, and so on. Otherwise one hard
- * partition would hide an easy violation in another.
+ * A partition is a group of operations that no other operation affects, such as those on one key. Each
+ * partition is searched separately (Horn and Kroening, "P-compositionality", 2015). All partitions get a
+ * small budget of `model.step` calls first, the undecided ones then get ten times as much, and so on.
+ * Otherwise one hard partition would hide an easy violation in another.
  *
- * The checker relies only on the model. It is designed for up to about 2,000 operations per partition and 10
- * concurrent clients.
+ * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
+ * operations per partition and 10 concurrent clients.
  */
 import { historyProblem } from "./historyProblem.ts"
 import { impossible, type Model } from "./Model.ts"
@@ -47,22 +48,22 @@ export const check = <State, Input, Output>(
   if (problem !== undefined) return { _tag: "Refused", problem }
   const partitions = partitionsOf(model, history)
   if (!Array.isArray(partitions)) return partitions
-  let open = partitions
+  let undecided = partitions
   let steps = 0
-  for (let budget = 10_000; open.length > 0; budget *= 10) {
-    const stillOpen: typeof open = []
-    for (const partition of open) {
+  for (let budget = 10_000; undecided.length > 0; budget *= 10) {
+    const stillUndecided: typeof undecided = []
+    for (const partition of undecided) {
       const report = checkPartition(model, partition, Math.min(budget, maxSteps))
       if (report._tag === "ModelFailed") return report
       steps += report.steps
       if (report._tag === "NotLinearizable") return { ...report, steps }
-      if (report._tag === "Unknown") stillOpen.push(partition)
+      if (report._tag === "Unknown") stillUndecided.push(partition)
     }
-    open = stillOpen
+    undecided = stillUndecided
     if (!(budget < maxSteps)) break
   }
-  if (open.length === 0) return { _tag: "Linearizable", steps }
-  return { _tag: "Unknown", steps, partitions: open.map(({ name }) => name) }
+  if (undecided.length === 0) return { _tag: "Linearizable", steps }
+  return { _tag: "Unknown", steps, partitions: undecided.map(({ name }) => name) }
 }
 
 interface Partition<Input, Output> {
@@ -115,7 +116,7 @@ const checkPartition = <State, Input, Output>(
     const prefix = replay(model, partition, operations, search.longest)
     const last = prefix.at(-1)
     const state = last === undefined ? model.initial(partition, operations) : last.state
-    const stuck = nextOf(operations, new Set(search.longest))
+    const stuck = nextCandidates(operations, new Set(search.longest))
     return { _tag: "NotLinearizable", steps, partition, operations, prefix, state, stuck }
   } catch (cause) {
     return {
@@ -145,8 +146,11 @@ const replay = <State, Input, Output>(
   })
 }
 
-/** The candidates for the next position: unplaced operations called before any unplaced operation returned. */
-const nextOf = <Input, Output>(
+/**
+ * The operations that could follow the order found so far, whose indexes are in `placed`: the remaining
+ * operations that were called before any of them returned.
+ */
+const nextCandidates = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,
   placed: ReadonlySet<number>
 ): Array<Operation<Input, Output>> => {

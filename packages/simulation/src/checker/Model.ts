@@ -25,16 +25,17 @@ export interface Outcome<Output> {
 export const impossible: unique symbol = Symbol("impossible")
 
 /**
- * One object, or many that are told apart by `partition`. All functions are pure and deterministic; states
- * are never changed in place.
+ * The specification of one object, or of many that are told apart by `partition`. All functions are pure and
+ * deterministic; states are never changed in place.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Model<State, Input, Output> {
   /**
-   * The state before the first operation. Called once per search, so it may hold data that all states share.
-   * A model may look ahead in `operations` to reject early a step that a later operation contradicts.
+   * The state before the first operation. Called when the checker begins to search a partition for a valid
+   * order, so it may hold data that all states share. A model may look ahead in `operations` to reject early
+   * a step that a later operation contradicts.
    */
   readonly initial: (
     partition: string,

@@ -5,10 +5,11 @@ import type { Outcome } from "./Model.ts"
  * One call of a client, as seen from outside. It took effect at one instant in [`called`, `returned`].
  *
  * An operation with the same session and sequence number that was sent several times is *one* operation,
- * from the first call to the last answer.
+ * from the first call to the last reply.
  *
- * **Gotchas**: operations that touch at one instant count as concurrent, also those of one client. Where
- * times are coarse, record with `History`, which numbers calls and returns instead.
+ * **Gotchas**: if one operation returns at the instant at which another is called, they count as concurrent,
+ * even if they belong to one client. Where times are coarse, record with `History`, which numbers calls and
+ * returns instead.
  *
  * @category models
  * @since 0.1.0

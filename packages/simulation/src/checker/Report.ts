@@ -3,7 +3,7 @@ import type { Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
 /**
- * An operation, and the state of the model after it.
+ * An operation in the order that the checker found, and the state of the model after it.
  *
  * @category models
  * @since 0.1.0
@@ -14,7 +14,8 @@ export interface Placed<State, Input, Output> {
 }
 
 /**
- * The result of checking a history. A test should fail on anything but `Linearizable`.
+ * The result of checking a history. A test should fail on anything but `Linearizable`. `steps` counts the
+ * calls of `Model.step`. A partition is a group of operations that is checked separately (`Model.partition`).
  *
  * - `NotLinearizable`: the model accepts no order of the `operations` of `partition`. `prefix` is the longest
  *   valid order found. One of `stuck` must come next, but none is possible in `state`.
@@ -51,13 +52,15 @@ export type Report<State, Input, Output> =
   | { readonly _tag: "Refused"; readonly problem: string }
 
 /** How many operations of `prefix` are shown, counted from the end, where the violation is. */
-const shownMax = 12
+const shownOperationsMax = 12
 
 /** How many characters are kept at each end of a long line. */
-const endMax = 120
+const lineEndChars = 120
 
-const short = (line: string): string =>
-  line.length <= 2 * endMax ? line : `${line.slice(0, endMax)} ... ${line.slice(-endMax)}`
+const shorten = (line: string): string =>
+  line.length <= 2 * lineEndChars
+    ? line
+    : `${line.slice(0, lineEndChars)} ... ${line.slice(-lineEndChars)}`
 
 /**
  * Formats a report: the verdict, and the operations and states that explain it.
@@ -69,12 +72,12 @@ export const describe = <State, Input, Output>(
   model: Model<State, Input, Output>,
   report: Report<State, Input, Output>
 ): string => {
-  const state = (of: State) => short(model.describeState?.(of) ?? show(of))
+  const state = (of: State) => shorten(model.describeState?.(of) ?? formatValue(of))
   const line = ({ client, input, outcome, called, returned }: Operation<Input, Output>) =>
     `[${called}, ${returned === Infinity ? "?" : returned}] client ${client}: ` +
-    short(
+    shorten(
       model.describe?.(input, outcome) ??
-        `${show(input)} -> ${outcome === undefined ? "?" : show(outcome.value)}`
+        `${formatValue(input)} -> ${outcome === undefined ? "?" : formatValue(outcome.value)}`
     )
   switch (report._tag) {
     case "Linearizable":
@@ -93,7 +96,7 @@ export const describe = <State, Input, Output>(
       ].join("\n")
     case "NotLinearizable": {
       const { prefix, stuck, operations, partition } = report
-      const hidden = Math.max(0, prefix.length - shownMax)
+      const hidden = Math.max(0, prefix.length - shownOperationsMax)
       return [
         `not linearizable: partition "${partition}", ${operations.length} operations, ${report.steps} steps`,
         `the longest order found has ${prefix.length} of them:`,
@@ -108,7 +111,7 @@ export const describe = <State, Input, Output>(
   }
 }
 
-const show = (value: unknown): string => {
+const formatValue = (value: unknown): string => {
   try {
     return JSON.stringify(value) ?? String(value)
   } catch {

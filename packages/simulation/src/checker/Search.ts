@@ -1,15 +1,16 @@
 /**
- * Searches for an order of one partition's operations that respects real time and that the model accepts. To
- * "place" an operation is to append it to the candidate order.
+ * Searches for an order of the operations of one partition (`Model.partition`) that respects real time and
+ * that the model accepts. To "place" an operation is to append it to the candidate order.
  *
  * The algorithm is Wing and Gong's. Scan calls and returns in time order, place the first called operation
  * that the model allows, and restart the scan. Reaching the return of an unplaced operation is a dead end:
- * undo the last placement and try the next call. `Visited` prunes positions that were already explored (Lowe,
- * "Testing for linearizability").
+ * undo the last placement and try the next call. `Visited` prunes an order if another has reached the same
+ * state with the same operations (Lowe, "Testing for linearizability").
  *
  * Two optimizations lose no solutions. A read that can come next is placed at once, because any valid order
  * stays valid with the read moved there. An operation that never returned is optional and is placed as late
- * as possible: only where omitting or postponing it would change the result of the next operation.
+ * as possible: only where omitting or postponing it would change the result of the next operation. All other
+ * operations are required.
  */
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -35,6 +36,7 @@ export class Search<State, Input, Output> {
   private readonly operations: ReadonlyArray<Operation<Input, Output>>
   private readonly timeline: Timeline
   private readonly visited: Visited
+  /** For each operation: its bit in `Visited`. */
   private readonly bits: Int32Array
   private readonly optional: Uint8Array
   private readonly onlyReads: Uint8Array
@@ -48,14 +50,14 @@ export class Search<State, Input, Output> {
   private readonly statesBefore: Array<State> = []
   private readonly stateIdsBefore: Array<number> = []
   /** The length of the common prefix of `longest` and `order`. */
-  private common = 0
+  private commonPrefixLength = 0
 
-  /** `operations` are in the order of their calls. `memory`: the limit of `Visited`. */
+  /** `operations` are in the order of their calls. `cacheLimit`: the size at which `Visited` is cleared. */
   constructor(
     model: Model<State, Input, Output>,
     partition: string,
     operations: ReadonlyArray<Operation<Input, Output>>,
-    memory?: number
+    cacheLimit?: number
   ) {
     this.model = model
     this.operations = operations
@@ -67,7 +69,7 @@ export class Search<State, Input, Output> {
     const optionals = this.optional.reduce((sum, flag) => sum + flag, 0)
     this.remaining = operations.length - optionals
     this.remainingOfLongest = this.remaining
-    this.visited = new Visited(this.remaining, optionals, memory)
+    this.visited = new Visited(this.remaining, optionals, cacheLimit)
     let required = 0
     let optional = 0
     this.bits = Int32Array.from(this.optional, (flag) =>
@@ -83,6 +85,7 @@ export class Search<State, Input, Output> {
     this.placeReads()
     let event = timeline.first
     while (this.remaining > 0) {
+      // In `Timeline`, event 2i is the call of operation i, and event 2i + 1 is its return.
       if ((event & 1) === 1) {
         this.keepLongest()
         const index = this.undo()
@@ -186,7 +189,7 @@ export class Search<State, Input, Output> {
         this.remaining++
       }
       this.timeline.relink(2 * index)
-      if (this.order.length < this.common) this.common = this.order.length
+      if (this.order.length < this.commonPrefixLength) this.commonPrefixLength = this.order.length
       if (this.onlyReads[index] === 0) return index
     }
   }
@@ -201,8 +204,8 @@ export class Search<State, Input, Output> {
     const { longest, order } = this
     let end = order.length
     while (end > 0 && this.optional[order[end - 1]!] === 1) end--
-    longest.length = Math.min(this.common, end)
+    longest.length = Math.min(this.commonPrefixLength, end)
     for (let at = longest.length; at < end; at++) longest.push(order[at]!)
-    this.common = end
+    this.commonPrefixLength = end
   }
 }

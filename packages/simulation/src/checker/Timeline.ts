@@ -1,4 +1,4 @@
-/** The list of unplaced calls and returns that the linearizability search scans. */
+/** The calls and returns of the operations that `Search.ts` has not yet placed in its candidate order. */
 import type { Operation } from "./Operation.ts"
 
 /**
@@ -14,24 +14,28 @@ export class Timeline {
   private readonly following: Int32Array
   private readonly preceding: Int32Array
 
-  /** `optional` operations never return, so they get no return event. */
+  /** Operations that satisfy `isOptional` never return, so they get no return event. */
   constructor(
     operations: ReadonlyArray<Operation<unknown, unknown>>,
-    optional: (operation: Operation<unknown, unknown>) => boolean
+    isOptional: (operation: Operation<unknown, unknown>) => boolean
   ) {
     this.head = 2 * operations.length
     this.following = new Int32Array(this.head + 1)
     this.preceding = new Int32Array(this.head + 1)
-    const at = (event: number): number => {
+    const timeOf = (event: number): number => {
       const operation = operations[event >> 1]!
       return (event & 1) === 0 ? operation.called : operation.returned
     }
     const events = Array.from({ length: this.head }, (_, event) => event)
-      .filter((event) => (event & 1) === 0 || !optional(operations[event >> 1]!))
+      .filter((event) => (event & 1) === 0 || !isOptional(operations[event >> 1]!))
       // No subtraction, because Infinity - Infinity is NaN. At equal times calls sort before returns, so that
       // the operations overlap.
       .toSorted((left, right) =>
-        at(left) < at(right) ? -1 : at(left) > at(right) ? 1 : (left & 1) - (right & 1)
+        timeOf(left) < timeOf(right)
+          ? -1
+          : timeOf(left) > timeOf(right)
+            ? 1
+            : (left & 1) - (right & 1)
       )
     let last = this.head
     for (const event of events) {

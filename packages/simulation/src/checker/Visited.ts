@@ -1,38 +1,40 @@
 /**
- * The cache of the linearizability search (Lowe): pairs of a set of placed operations and the resulting
- * state. If the search reaches a cached pair by another order, it backtracks.
+ * The cache of the linearizability search (`Search.ts`). Each entry is a pair: the set of operations placed
+ * in the candidate order, and the model's state after them. If the search reaches a cached pair by another
+ * order, it backtracks.
  *
- * The set is a bitset, encoded as a string key. Operations that returned are placed almost in call order, so
- * the key holds only their bits between the first gap and the last set bit: a few words, however long the
- * history is. Operations that never returned may be placed at any time, so the key holds all their bits.
+ * The set is a bitset, encoded as a string key. Operations that returned ("required") are placed almost in
+ * call order, so the key holds only their bits between the first gap and the last set bit: a few 16-bit
+ * words, however long the history is. Operations that never returned ("optional") may be placed at any time,
+ * so the key holds all their bits.
  *
  * A cache miss costs time but never correctness, so the whole cache is cleared when it exceeds its limit.
  */
 export class Visited {
   private readonly limit: number
   private readonly placed: Uint16Array
-  /** How many words of `placed` belong to operations that return. */
-  private readonly words: number
-  /** Invariant: the words below `low` are full, and those of `words` above `high` are empty. */
+  /** How many words of `placed` belong to required operations. */
+  private readonly requiredWords: number
+  /** Of the required words, those below `low` are all ones, and those above `high` are all zeros. */
   private low = 0
   private high = -1
   private readonly keyBuffer: Uint16Array
   private readonly seen = new Set<string>()
   private readonly stateIds = new Map<unknown, number>()
   private nextStateId = 0
-  private used = 0
+  private cacheSize = 0
 
   /** `limit`: the size at which the cache is cleared, in units of about two bytes. */
   constructor(required: number, optional: number, limit = 1 << 27) {
     this.limit = limit
-    this.words = (required + 15) >> 4
-    this.placed = new Uint16Array(this.words + ((optional + 15) >> 4))
+    this.requiredWords = (required + 15) >> 4
+    this.placed = new Uint16Array(this.requiredWords + ((optional + 15) >> 4))
     this.keyBuffer = new Uint16Array(this.placed.length + 4)
   }
 
   /** The bit of the n-th optional operation. The n-th required operation has bit n. */
   optionalBit(n: number): number {
-    return (this.words << 4) + n
+    return (this.requiredWords << 4) + n
   }
 
   /** Returns an id for a state key, stable until the cache is cleared. Ids are never reused. */
@@ -48,7 +50,7 @@ export class Visited {
   place(bit: number): void {
     const word = bit >> 4
     this.placed[word]! |= 1 << (bit & 15)
-    if (word >= this.words) return
+    if (word >= this.requiredWords) return
     if (word > this.high) this.high = word
     while (this.low <= this.high && this.placed[this.low] === 0xffff) this.low++
   }
@@ -56,7 +58,7 @@ export class Visited {
   undo(bit: number): void {
     const word = bit >> 4
     this.placed[word]! &= ~(1 << (bit & 15))
-    if (word >= this.words) return
+    if (word >= this.requiredWords) return
     if (word < this.low) this.low = word
     while (this.high >= 0 && this.placed[this.high] === 0) this.high--
   }
@@ -68,11 +70,11 @@ export class Visited {
     this.seen.add(key)
     if (this.seen.size === before) return false
     // The set entry, the string header and the entry in `stateIds` cost about 100 bytes.
-    this.used += key.length + 50
-    if (this.used > this.limit) {
+    this.cacheSize += key.length + 50
+    if (this.cacheSize > this.limit) {
       this.seen.clear()
       this.stateIds.clear()
-      this.used = 0
+      this.cacheSize = 0
     }
     return true
   }
@@ -85,7 +87,8 @@ export class Visited {
     keyBuffer[3] = this.low >>> 16
     let length = 4
     for (let word = this.low; word <= this.high; word++) keyBuffer[length++] = placed[word]!
-    for (let word = this.words; word < placed.length; word++) keyBuffer[length++] = placed[word]!
+    for (let word = this.requiredWords; word < placed.length; word++)
+      keyBuffer[length++] = placed[word]!
     let key = ""
     // Convert in chunks, because the number of arguments of a call is limited.
     for (let from = 0; from < length; from += 8192) {

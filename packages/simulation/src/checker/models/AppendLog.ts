@@ -1,4 +1,4 @@
-/** A model of an append-only list, for the linearizability checker. */
+/** A model of an append-only list (the log) of values (tokens), for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 import type { Operation } from "../Operation.ts"
 
@@ -30,13 +30,13 @@ export interface Log<Token> {
   readonly length: number
   readonly token: Token | undefined
   readonly before: Log<Token> | undefined
-  /** The longest list that any read in the history returned. Shared by all logs of a search. */
+  /** The longest list that any read in the history returned. Shared by all logs that extend one empty log. */
   readonly longest: ReadonlyArray<Token>
   /** A cache of the logs that extend this log by one token. */
   readonly longer: Map<Token, Log<Token>>
 }
 
-const tokens = <Token>(log: Log<Token>): Array<Token> => {
+const tokensOf = <Token>(log: Log<Token>): Array<Token> => {
   const list = Array.from<Token>({ length: log.length })
   for (let at = log; at.before !== undefined; at = at.before) list[at.length - 1] = at.token!
   return list
@@ -51,7 +51,7 @@ const append = <Token>(log: Log<Token>, token: Token): Log<Token> => {
   return longer
 }
 
-const holds = <Token>(log: Log<Token>, list: ReadonlyArray<Token>): boolean => {
+const equalsList = <Token>(log: Log<Token>, list: ReadonlyArray<Token>): boolean => {
   if (list.length !== log.length) return false
   for (let at = log; at.before !== undefined; at = at.before) {
     if (list[at.length - 1] !== at.token) return false
@@ -59,7 +59,7 @@ const holds = <Token>(log: Log<Token>, list: ReadonlyArray<Token>): boolean => {
   return true
 }
 
-const longestOf = <Token>(
+const longestRead = <Token>(
   operations: ReadonlyArray<Operation<Input<Token>, Output<Token>>>
 ): ReadonlyArray<Token> =>
   operations.reduce<ReadonlyArray<Token>>((longest, { input, outcome }) => {
@@ -72,8 +72,8 @@ const longestOf = <Token>(
  * Tokens are compared with `===`; give each append a unique token.
  *
  * Because the log only grows, the longest read fixes the position of each of its tokens, and appending a
- * different token at that position is impossible. The logs of a search form a tree, so an append is one
- * lookup and logs are compared by identity.
+ * different token at that position is impossible. The logs that the checker tries form a tree, so an append
+ * is one lookup and logs are compared by identity.
  *
  * @category constructors
  * @since 0.1.0
@@ -87,7 +87,7 @@ export const model = <Token extends string | number>(): Model<
     length: 0,
     token: undefined,
     before: undefined,
-    longest: longestOf(operations),
+    longest: longestRead(operations),
     longer: new Map()
   }),
   step: (log, input, outcome) => {
@@ -96,7 +96,7 @@ export const model = <Token extends string | number>(): Model<
       return isNext ? append(log, input.token) : impossible
     }
     if (outcome === undefined) return log
-    return holds(log, outcome.value ?? []) ? log : impossible
+    return equalsList(log, outcome.value ?? []) ? log : impossible
   },
   onlyReads: (input) => input.kind === "read",
   describe: (input, outcome) =>
@@ -105,7 +105,7 @@ export const model = <Token extends string | number>(): Model<
       : `read -> ${outcome === undefined ? "?" : JSON.stringify(outcome.value)}`,
   describeState: (log) => {
     const next = log.longest[log.length]
-    const list = JSON.stringify(tokens(log))
+    const list = JSON.stringify(tokensOf(log))
     return next === undefined ? list : `${list}, followed by ${next} in the longest read`
   }
 })

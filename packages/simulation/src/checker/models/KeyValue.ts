@@ -21,8 +21,8 @@ export type Input<Value extends Register.Primitive> = Register.Input<Value | und
 export type Output<Value extends Register.Primitive> = Register.Output<Value>
 
 /**
- * A register for every key, `undefined` at first. Each key is a partition, so a history may be long as long
- * as few operations share a key.
+ * A register for every key, `undefined` at first. Each key is checked separately, so a long history is cheap
+ * if few operations share a key.
  *
  * @category constructors
  * @since 0.1.0

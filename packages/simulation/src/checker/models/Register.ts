@@ -28,8 +28,8 @@ export type Input<Value extends Primitive> =
  */
 export type Output<Value extends Primitive> = Value | boolean | undefined
 
-/** The equality of `Map` keys, which the search also uses for states: NaN equals NaN, and 0 equals -0. */
-const same = (left: unknown, right: unknown): boolean =>
+/** The equality of `Map` keys, which the checker also uses for states: NaN equals NaN, and 0 equals -0. */
+const isSameValue = (left: unknown, right: unknown): boolean =>
   left === right || (Number.isNaN(left) && Number.isNaN(right))
 
 /**
@@ -47,25 +47,25 @@ export const model = <Value extends Primitive>(
       case "write":
         return input.value
       case "read":
-        return outcome === undefined || same(outcome.value, state) ? state : impossible
+        return outcome === undefined || isSameValue(outcome.value, state) ? state : impossible
       case "compareAndSet": {
-        const done = same(state, input.expected)
-        if (outcome !== undefined && outcome.value !== done) return impossible
-        return done ? input.value : state
+        const succeeds = isSameValue(state, input.expected)
+        if (outcome !== undefined && outcome.value !== succeeds) return impossible
+        return succeeds ? input.value : state
       }
     }
   },
   onlyReads: (input, outcome) =>
     input.kind === "read" || (input.kind === "compareAndSet" && outcome?.value === false),
   describe: (input, outcome) => {
-    const answer = outcome === undefined ? "?" : String(outcome.value)
+    const resultText = outcome === undefined ? "?" : String(outcome.value)
     switch (input.kind) {
       case "write":
         return `write ${String(input.value)}${outcome === undefined ? " -> ?" : ""}`
       case "read":
-        return `read -> ${answer}`
+        return `read -> ${resultText}`
       case "compareAndSet":
-        return `set ${String(input.value)} if ${String(input.expected)} -> ${answer}`
+        return `set ${String(input.value)} if ${String(input.expected)} -> ${resultText}`
     }
   },
   describeState: String

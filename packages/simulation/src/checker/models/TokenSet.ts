@@ -1,4 +1,4 @@
-/** A model of a set, for the linearizability checker. */
+/** A model of a set of strings or numbers (tokens), for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 
 /**
@@ -41,7 +41,7 @@ export const model = <Token extends string | number>(): Model<
     }
     return known
   }
-  const holds = (state: bigint, tokens: ReadonlyArray<Token>): boolean => {
+  const hasExactly = (state: bigint, tokens: ReadonlyArray<Token>): boolean => {
     let seen = 0n
     for (const token of tokens) {
       if ((seen & bit(token)) !== 0n) return false
@@ -63,7 +63,7 @@ export const model = <Token extends string | number>(): Model<
             : impossible
         case "read":
           return outcome === undefined ||
-            (Array.isArray(outcome.value) && holds(state, outcome.value))
+            (Array.isArray(outcome.value) && hasExactly(state, outcome.value))
             ? state
             : impossible
       }
