@@ -1,7 +1,7 @@
 /**
- * Deliberate bugs for mutation testing of the simulator. The flags here affect the simulated shell (the I/O
- * code around the Raft core); those of the core are in `RaftConfig.breaks`. If no seed detects a bug, the
- * simulator has a blind spot.
+ * Deliberate bugs ("breaks") for mutation testing of the simulator. The flags here affect the simulated shell
+ * (the I/O code around the Raft core); those of the core are in `RaftConfig.breaks`. If no seed detects a
+ * bug, the simulator has a blind spot.
  */
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 
@@ -13,9 +13,9 @@ export interface ShellBreaks {
   readonly forgetVoteOnRestart?: boolean
   /** RA4: a node that lost its disk comes back under its old id. */
   readonly memoryKeepsId?: boolean
-  /** RA11: sends the `afterPersist` messages before their batch is synced. */
+  /** RA11: sends messages before the disk write (`Batch`) that they depend on is synced. */
   readonly answerBeforeSync?: boolean
-  /** RA9: reports `Persisted` when the batch is written, not when it is synced. */
+  /** RA9: reports `Persisted` to the core when the batch is written, not when it is synced. */
   readonly persistedBeforeSync?: boolean
   /** RA18: ticks that a paused process missed are caught up all at once. */
   readonly catchUpMissedTicks?: boolean
@@ -27,7 +27,7 @@ export interface ShellBreaks {
   readonly acknowledgeBeforeCommit?: boolean
   /** RA14: a snapshot leaves out the sessions. */
   readonly snapshotWithoutSessions?: boolean
-  /** RA13: serves a read when its index is known, applied or not. */
+  /** RA12: serves a read without waiting until its read index is applied. */
   readonly readBeforeApplied?: boolean
 }
 

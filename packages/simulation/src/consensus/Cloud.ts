@@ -8,7 +8,7 @@ import type { Restored } from "@distri/raft/Restored"
 import { Random } from "../random/Random.ts"
 import type { Breaks } from "./Breaks.ts"
 import { EventHeap } from "./EventHeap.ts"
-import { founding } from "./bootstrap.ts"
+import { initialVoterState } from "./bootstrap.ts"
 import { History } from "./History.ts"
 import type { World, WorldEvent } from "./Invariant.ts"
 import { Network } from "./Network.ts"
@@ -19,7 +19,7 @@ import type { Journal } from "./Journal.ts"
 
 export interface CloudOptions {
   readonly seed: number
-  /** The number of initial voters, and of spare machines that may join later. */
+  /** The number of initial voters, and of spare nodes that may join later. */
   readonly founders: number
   readonly spares: number
   readonly profile: Profile
@@ -40,15 +40,16 @@ export class Cloud implements World {
   /** The initial disk contents of each initial voter. */
   readonly founding: Restored
   nowMs = 0
+  /** True until `Faults.heal` ends all faults. */
   isFaulty = true
-  /** The node whose Raft core ran last. An exception is attributed to this node. */
+  /** The node whose Raft core (`@distri/raft`) ran last. An exception is attributed to this node. */
   stepping: Process | undefined = undefined
   private readonly journal: Journal
   private readonly byId = new Map<IncarnationId, Process>()
   /** Random streams for snapshot transfers and for send failures, indexed by sender and receiver. */
-  private readonly transfers: ReadonlyArray<ReadonlyArray<Random>>
-  private readonly failures: ReadonlyArray<ReadonlyArray<Random>>
-  private tokens = 0
+  private readonly transferRandoms: ReadonlyArray<ReadonlyArray<Random>>
+  private readonly failureRandoms: ReadonlyArray<ReadonlyArray<Random>>
+  private lastToken = 0
 
   constructor(options: CloudOptions) {
     const { seed, founders, spares, profile } = options
@@ -57,17 +58,17 @@ export class Cloud implements World {
     this.config = options.config
     this.breaks = options.breaks
     this.journal = options.journal
-    this.founding = founding(founders, profile.foundedAt)
+    this.founding = initialVoterState(founders, profile.foundedAt)
     const numbers = Array.from({ length: founders + spares }, (_, number) => number)
     this.nodes = numbers.map(
       (number) => new Process(this, number, number < founders ? this.founding : undefined)
     )
     for (const node of this.nodes) this.byId.set(node.id, node)
     const names = this.nodes.map(({ name }) => name)
-    const streams = (concern: string) =>
-      names.map((from) => names.map((to) => new Random(seed, `${concern}/${from}>${to}`)))
-    this.transfers = streams("transfers")
-    this.failures = streams("failures")
+    const streams = (purpose: string) =>
+      names.map((from) => names.map((to) => new Random(seed, `${purpose}/${from}>${to}`)))
+    this.transferRandoms = streams("transfers")
+    this.failureRandoms = streams("failures")
     this.network = new Network(seed, names, profile, this.heap, (to, message) =>
       this.nodes[to]!.receive(message)
     )
@@ -87,8 +88,9 @@ export class Cloud implements World {
     this.byId.set(process.id, process)
   }
 
+  /** A unique number, by which Raft's output refers to a proposal or a read. */
   nextToken(): number {
-    return ++this.tokens
+    return ++this.lastToken
   }
 
   emit(event: WorldEvent): void {
@@ -105,37 +107,37 @@ export class Cloud implements World {
     if (message._tag === "Snap") return this.transfer(from, to, message)
     if (to === undefined) return
     this.network.send(this.nowMs, from.number, to.number, message)
-    const isNoticed = this.failures[from.number]![to.number]!.chance(0.05)
+    const isNoticed = this.failureRandoms[from.number]![to.number]!.chance(0.05)
     if (isNoticed && !this.network.isOpen(from.number, to.number)) {
       from.after(1, () => from.step({ _tag: "PeerUnreachable", peer: message.to }))
     }
   }
 
   /**
-   * Simulates an out-of-band snapshot transfer: the receiver's core gets the message after the data has
+   * Simulates an out-of-band snapshot transfer: the receiver's Raft core gets the message after the data has
    * arrived. Both nodes must be up and connected at that time. A successful transfer is sometimes reported to
    * the sender as failed.
    */
   private transfer(from: Process, to: Process | undefined, message: Snap): void {
     const { transferMinMs, transferMaxMs, transferFailRatio } = this.profile
     const peer = message.to
-    const random = this.transfers[from.number]![numberOf(peer)]!
+    const random = this.transferRandoms[from.number]![numberOf(peer)]!
     const ms = random.between(transferMinMs, transferMaxMs)
     const fails = random.chance(transferFailRatio) && this.isFaulty
     const isReported = random.chance(0.9) || !this.isFaulty
     const { index, reference } = message.snapshot
     from.after(ms, () => {
-      const image = from.disk.image(reference)
+      const contents = from.disk.image(reference)
       const arrives =
         to !== undefined &&
         to.id === peer &&
         to.isUp &&
-        image !== undefined &&
+        contents !== undefined &&
         this.network.isOpen(from.number, to.number) &&
         this.network.isOpen(to.number, from.number)
       if (arrives && !fails) {
         to.run(() => {
-          to.disk.store(message.snapshot, image)
+          to.disk.store(message.snapshot, contents)
           to.step({ _tag: "Received", message })
         })
       }
@@ -145,5 +147,5 @@ export class Cloud implements World {
   }
 }
 
-/** The zero-based machine number in an id: "n3/2", the second incarnation of n3, gives 2. */
+/** The zero-based node number in an id: "n3/2", which is n3 on its second disk, gives 2. */
 const numberOf = (id: IncarnationId): number => Number(id.slice(1, id.indexOf("/"))) - 1

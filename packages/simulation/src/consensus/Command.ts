@@ -1,9 +1,10 @@
 /**
  * Encodes the commands in the simulated log: six numbers, plus padding that varies the entry size. A `noise`
- * command only adds load: it changes no register, and no client waits for it.
+ * command only adds load: it changes no register of `StateMachine.ts`, and no client waits for it.
  */
 import type { Operation } from "./History.ts"
 
+/** `Operation` in `History.ts` explains the fields. */
 export interface Command {
   readonly kind: "write" | "compareAndSet" | "noise"
   readonly session: number
@@ -13,10 +14,10 @@ export interface Command {
   readonly expected: number
 }
 
-const headBytes = 24
+const headerBytes = 24
 
 export const encodeCommand = (operation: Operation, paddingBytes: number): Uint8Array => {
-  const numbers = new Uint32Array(headBytes / 4 + (paddingBytes >> 2))
+  const numbers = new Uint32Array(headerBytes / 4 + (paddingBytes >> 2))
   numbers[0] = operation.kind === "write" ? 1 : 2
   numbers[1] = operation.session
   numbers[2] = operation.seq
@@ -30,7 +31,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
   const [kind, session, seq, key, value, expected] = new Uint32Array(
     data.buffer,
     data.byteOffset,
-    headBytes / 4
+    headerBytes / 4
   )
   return {
     kind: kind === 1 ? "write" : kind === 2 ? "compareAndSet" : "noise",
@@ -44,7 +45,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
 
 /** Noise uses session 0, which no client has. `seq` must exceed that of all earlier noise. */
 export const encodeNoise = (seq: number): Uint8Array => {
-  const numbers = new Uint32Array(headBytes / 4)
+  const numbers = new Uint32Array(headerBytes / 4)
   numbers[0] = 3
   numbers[2] = seq
   return new Uint8Array(numbers.buffer)

@@ -1,9 +1,9 @@
 /**
  * The disk of a simulated Raft node: a write-ahead log of atomic batches. A crash keeps all synced batches, a
- * prefix of the unsynced ones whose length the fault determines (SIM4), and possibly part of the next batch.
- * Each batch records its length, so recovery detects and drops a torn batch.
+ * prefix of the unsynced ones whose length `CrashOutcome` determines (SIM4), and possibly part of the next
+ * batch. Each batch records its length, so recovery detects and drops a torn (partly written) batch.
  *
- * The `DiskImage` interface exposes only synced data.
+ * The `DiskView` interface exposes only synced data.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { HardState } from "@distri/raft/HardState"
@@ -12,7 +12,7 @@ import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { ShellBreaks } from "./Breaks.ts"
-import type { DiskImage } from "./Invariant.ts"
+import type { DiskView } from "./Invariant.ts"
 import type { StateMachineImage } from "./StateMachine.ts"
 
 /** How much of the unsynced data survives a crash. */
@@ -22,7 +22,7 @@ interface CrashOutcome {
 }
 
 /** A batch as found after a crash. It is complete if it has `length` entries and an end marker. */
-interface Written {
+interface SurvivingBatch {
   readonly batch: Batch
   readonly length: number
   readonly hasEnd: boolean
@@ -30,33 +30,35 @@ interface Written {
 
 const snapshotsKept = 20
 
-export class Disk implements DiskImage {
+export class Disk implements DiskView {
   hardState: HardState
   snapshot: SnapshotMeta
-  private before: LogIndex
+  private indexBeforeFirst: LogIndex
   private entries: Array<Entry> = []
   private unsynced: Array<Batch> = []
+  /** The contents of the stored snapshots, by `SnapshotMeta.reference`. */
   private readonly images = new Map<string, StateMachineImage>()
+  /** The deliberate bugs that are switched on. */
   private readonly breaks: ShellBreaks
 
   constructor(restored: Restored, image: StateMachineImage, breaks: ShellBreaks) {
     this.hardState = restored.hardState
     this.snapshot = restored.snapshot
-    this.before = restored.snapshot.index
+    this.indexBeforeFirst = restored.snapshot.index
     this.breaks = breaks
     this.store(restored.snapshot, image)
   }
 
   get firstIndex(): LogIndex {
-    return this.before + 1
+    return this.indexBeforeFirst + 1
   }
 
   get lastIndex(): LogIndex {
-    return this.before + this.entries.length
+    return this.indexBeforeFirst + this.entries.length
   }
 
   entry(index: LogIndex): Entry | undefined {
-    const at = index - this.before - 1
+    const at = index - this.indexBeforeFirst - 1
     return at >= 0 && at < this.entries.length ? this.entries[at] : undefined
   }
 
@@ -64,8 +66,8 @@ export class Disk implements DiskImage {
     return index === this.snapshot.index ? this.snapshot.term : this.entry(index)?.term
   }
 
-  /** Batches that are written and not synced. */
-  get waiting(): number {
+  /** The number of batches that are written and not synced. */
+  get unsyncedCount(): number {
     return this.unsynced.length
   }
 
@@ -103,12 +105,12 @@ export class Disk implements DiskImage {
     this.snapshot = snapshot
     if (keepFrom <= this.firstIndex) return
     this.entries = this.entries.slice(keepFrom - this.firstIndex)
-    this.before = keepFrom - 1
+    this.indexBeforeFirst = keepFrom - 1
   }
 
   crash({ keepRatio, isTorn }: CrashOutcome): void {
     const kept = Math.floor(keepRatio * (this.unsynced.length + 1))
-    const written: Array<Written> = []
+    const written: Array<SurvivingBatch> = []
     for (const [at, batch] of this.unsynced.entries()) {
       const { length } = batch.entries
       if (at < kept) written.push({ batch, length, hasEnd: true })
@@ -133,7 +135,7 @@ export class Disk implements DiskImage {
   }
 
   /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
-  private recover(written: ReadonlyArray<Written>): void {
+  private recover(written: ReadonlyArray<SurvivingBatch>): void {
     for (const { batch, length, hasEnd } of written) {
       const isWhole = hasEnd && batch.entries.length === length
       if (!isWhole && this.breaks.acceptTornBatch !== true) return
@@ -145,7 +147,7 @@ export class Disk implements DiskImage {
     this.hardState = batch.hardState
     if (batch.snapshot !== undefined) {
       this.snapshot = batch.snapshot
-      this.before = batch.snapshot.index
+      this.indexBeforeFirst = batch.snapshot.index
       this.entries = []
     } else if (batch.truncateFrom !== undefined && this.breaks.losesTruncation !== true) {
       this.entries.length = batch.truncateFrom - this.firstIndex

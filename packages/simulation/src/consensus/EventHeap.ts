@@ -8,9 +8,10 @@ export type Task = () => void
 
 export class EventHeap {
   private readonly times: Array<number> = []
+  /** For each task: how many tasks were inserted before it. */
   private readonly orders: Array<number> = []
   private readonly tasks: Array<Task> = []
-  private count = 0
+  private nextOrder = 0
 
   get size(): number {
     return this.tasks.length
@@ -22,13 +23,13 @@ export class EventHeap {
   }
 
   set(atMs: number, task: Task): void {
-    const order = this.count++
+    const order = this.nextOrder++
     const { times, orders, tasks } = this
     let position = tasks.length
     times.push(atMs)
     orders.push(order)
     tasks.push(task)
-    // A new task has the highest order of all, so only an earlier time moves it up.
+    // A new task was inserted last and loses every tie, so only an earlier time moves it up.
     while (position > 0) {
       const parent = (position - 1) >> 1
       if (times[parent]! <= atMs) break

@@ -9,23 +9,23 @@ import type { PartitionShape } from "../fault/isCut.ts"
  */
 export type CrashPoint =
   | "now"
-  /** Output was taken from the Raft core, but its batch is not written yet. */
+  /** Raft has produced output, but the output's batch (one atomic disk write) is not written yet. */
   | "beforeWrite"
-  /** Written, not synced. */
+  /** The batch is written, but not synced. */
   | "beforeSync"
-  /** Synced, but the messages that waited for the sync are not sent yet. */
+  /** The batch is synced, but the messages that waited for the sync are not sent yet. */
   | "afterSync"
   /** Some messages of an output are sent, the others are not. */
   | "betweenSends"
-  /** Applied, and the client is not answered. */
+  /** Entries are applied, but the replies to their clients are not sent yet. */
   | "beforeAnswer"
 
-interface At {
+interface Scheduled {
   /** Simulated milliseconds since the start. */
   readonly at: number
 }
 
-interface Lasting extends At {
+interface Lasting extends Scheduled {
   readonly forMs: number
 }
 
@@ -52,7 +52,7 @@ export interface SlowLink extends Lasting {
   readonly extraMs: number
 }
 
-export interface Crash extends At {
+export interface Crash extends Scheduled {
   readonly kind: "crash"
   /** If this node is already down, the next running node crashes instead. */
   readonly node: string
@@ -85,31 +85,32 @@ export interface SlowApply extends Lasting {
 }
 
 /** Injects one event into the Raft core of `node`, whether or not that node is the leader. */
-export interface InjectedEvent extends At {
+export interface InjectedEvent extends Scheduled {
   readonly kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"
   readonly node: string
-  /** The target of a `transfer`, or the node that is reported as `unreachable`. */
+  /** The target of a leadership `transfer`, or the node that is reported as `unreachable`. */
   readonly peer: string
 }
 
-export interface TakeSnapshot extends At {
+export interface TakeSnapshot extends Scheduled {
   readonly kind: "snapshot"
   readonly node: string
-  /** Entries before the snapshot that are kept in the log. */
+  /** How many of the entries that the snapshot covers stay in the log. */
   readonly keep: number
 }
 
 /** Proposes `entries` entries at once on every node in the leader role, including a deposed leader. */
-export interface Flood extends At {
+export interface Flood extends Scheduled {
   readonly kind: "flood"
   readonly entries: number
 }
 
 /**
- * A membership change that `Operator` carries out in several steps. `replace` removes `node` and makes `peer`
- * a voter. `jointReplace` does both in one joint change, and `jointDemote` also keeps `node` as a learner.
+ * A membership change that `Operator` carries out in several steps. `add` and `demote` make `node` a learner.
+ * `replace` removes `node` and makes another node, `peer`, a voter. `jointReplace` does both in one change by
+ * joint consensus, and `jointDemote` also keeps `node` as a learner.
  */
-export interface Membership extends At {
+export interface Membership extends Scheduled {
   readonly kind:
     | "add"
     | "promote"

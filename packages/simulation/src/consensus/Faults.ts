@@ -1,4 +1,7 @@
-/** Injects each fault at its scheduled time, and ends all faults when the liveness phase begins. */
+/**
+ * Injects each fault at its scheduled time, and ends all faults for the liveness phase, in which the nodes
+ * must recover.
+ */
 import type { Cloud } from "./Cloud.ts"
 import type { Fault, Flood, InjectedEvent } from "./Fault.ts"
 import { isNetworkFault, type NetworkFault } from "./Network.ts"
@@ -25,7 +28,7 @@ export class Faults {
     this.cloud.network.heal()
     this.operator.heal()
     for (const node of this.cloud.nodes) {
-      node.disarm()
+      node.cancelPendingCrash()
       if (node.isProvisioned) node.start()
     }
     this.cloud.emit({ _tag: "Healed" })
@@ -47,7 +50,7 @@ export class Faults {
   private injectAtNode(node: Process, fault: Exclude<Fault, NetworkFault | Flood>): void {
     switch (fault.kind) {
       case "crash":
-        return this.victim(node)?.arm(fault)
+        return this.nodeToCrash(node)?.scheduleCrash(fault)
       case "pause":
         return node.pause(fault)
       case "slowDisk":
@@ -69,7 +72,7 @@ export class Faults {
   }
 
   /** The node to crash: the given node or, if it is already down, the next running node. */
-  private victim({ number }: Process): Process | undefined {
+  private nodeToCrash({ number }: Process): Process | undefined {
     const { nodes } = this.cloud
     return [...nodes.slice(number), ...nodes.slice(0, number)].find(({ isUp }) => isUp)
   }

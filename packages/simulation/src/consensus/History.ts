@@ -5,8 +5,8 @@
 import type { LogIndex } from "@distri/raft/LogIndex"
 
 /**
- * `write` sets a register to `value`, `compareAndSet` does so if it holds `expected`, `read` asks for it.
- * Registers hold numbers and begin with 0.
+ * `write` sets register `key` to `value`, `compareAndSet` does so if the register holds `expected`, and
+ * `read` returns the register's value. Registers hold numbers and begin with 0.
  */
 export interface Operation {
   readonly client: number
@@ -19,7 +19,10 @@ export interface Operation {
   readonly expected: number
   /** A logical timestamp, unique among all calls and replies of the run. */
   readonly calledAt: number
-  /** Undefined: no answer yet, or never. The operation may then take effect at any time, or not at all. */
+  /**
+   * Undefined until a reply arrives. Without a reply, the operation may take effect at any time, or not at
+   * all.
+   */
   answeredAt: number | undefined
   /** For a read, the value. For a compareAndSet, 1 on success and 0 otherwise. For a write, 1. */
   result: number | undefined
@@ -30,8 +33,9 @@ export interface Operation {
 /** Records operations. Calls and replies are numbered consecutively, so no two are simultaneous. */
 export class History {
   readonly operations: Array<Operation> = []
+  /** The highest log index of a write whose client has received the reply. */
   acknowledged: LogIndex = 0
-  private moments = 0
+  private nextTimestamp = 0
 
   call(operation: Omit<Operation, "calledAt" | "answeredAt" | "result" | "index">): Operation {
     const { client, session, seq, kind, key, value, expected } = operation
@@ -43,7 +47,7 @@ export class History {
       key,
       value,
       expected,
-      calledAt: this.moments++,
+      calledAt: this.nextTimestamp++,
       answeredAt: undefined,
       result: undefined,
       index: undefined
@@ -52,8 +56,8 @@ export class History {
     return called
   }
 
-  answer(operation: Operation, result: number, index: LogIndex): void {
-    operation.answeredAt = this.moments++
+  recordReply(operation: Operation, result: number, index: LogIndex): void {
+    operation.answeredAt = this.nextTimestamp++
     operation.result = result
     operation.index = index
     if (operation.kind !== "read") this.acknowledged = Math.max(this.acknowledged, index)

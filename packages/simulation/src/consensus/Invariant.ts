@@ -19,7 +19,7 @@ import type { Fault } from "./Fault.ts"
 import type { Operation } from "./History.ts"
 
 /** The synced contents of a disk, which are guaranteed to survive a crash. */
-export interface DiskImage {
+export interface DiskView {
   readonly hardState: HardState
   /** Replaces the log up to its index. Initially the cluster's bootstrap snapshot. */
   readonly snapshot: SnapshotMeta
@@ -38,7 +38,7 @@ export interface StateMachineView {
   readonly digest: number
   /** Available for indexes since the process last started or installed a snapshot. */
   readonly digestAt: (index: LogIndex) => number | undefined
-  /** The sequence number of the session's last effective command, and the number of effective commands. */
+  /** The sequence number of the session's last command that took effect, and how many took effect. */
   readonly session: (id: number) => { readonly seq: number; readonly effects: number } | undefined
 }
 
@@ -50,16 +50,17 @@ export interface SimNode {
   readonly id: IncarnationId
   /** Undefined while the process is down. */
   readonly raft: RaftView | undefined
-  readonly disk: DiskImage
+  readonly disk: DiskView
   readonly machine: StateMachineView
   readonly limits: RaftConfig
-  /** The complete state of the Raft core, in its canonical encoding. */
+  /** The complete state of the Raft core (`@distri/raft`), in its canonical encoding. */
   readonly encoded: () => Uint8Array | undefined
 }
 
+/** The whole simulated cluster. */
 export interface World {
   readonly nowMs: number
-  /** All machines, up or down, spare ones too. */
+  /** All nodes, up or down, including the spares that may join later. */
   readonly nodes: ReadonlyArray<SimNode>
   /** The node that currently has this id; undefined if the disk of that id was lost. */
   readonly node: (id: IncarnationId) => SimNode | undefined
@@ -68,7 +69,7 @@ export interface World {
     /** The highest index of a write that was acknowledged to its client. */
     readonly acknowledged: LogIndex
   }
-  /** True until the liveness phase ends all faults. */
+  /** True until `Faults.heal` ends all faults. */
   readonly isFaulty: boolean
 }
 
@@ -83,8 +84,8 @@ export interface World {
  * - `SnapshotStored`: a snapshot that the node took is on disk.
  * - `SnapshotInstalled`: the state machine was restored from a received snapshot.
  * - `DiskLost`: the disk of `id` is lost permanently; `node` already has its new id.
- * - `ReadIndexed`: a read got its index. `acknowledged` is the highest acknowledged index when the read
- *   arrived.
+ * - `ReadIndexed`: Raft gave a read the index that must be applied before the read is served. `acknowledged`
+ *   is the highest acknowledged index when the read arrived.
  * - `Healed`: all faults have ended.
  * - `Ended`: the run has ended, and the final state can be checked.
  */
@@ -107,7 +108,7 @@ export type WorldEvent =
       readonly _tag: "DiskLost"
       readonly node: SimNode
       readonly id: IncarnationId
-      readonly disk: DiskImage
+      readonly disk: DiskView
     }
   | {
       readonly _tag: "ReadIndexed"

@@ -25,14 +25,16 @@ export class BudgetExceeded extends Error {
 }
 
 const keptEvents = 50
-const encodeEvery = 1_000
+/** A `Stepped` event whose number is a multiple of this also hashes the node's whole Raft state. */
+const hashStateEvery = 1_000
 
-const hexadecimal = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
-const none: ReadonlyArray<RuleCheck> = []
-const nothing = new Uint8Array()
+const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
+const noChecks: ReadonlyArray<RuleCheck> = []
+const noBytes = new Uint8Array()
 
 export class Journal {
   events = 0
+  /** The first violation. */
   broken: Broken | undefined = undefined
   readonly stats = {
     elections: 0,
@@ -53,6 +55,7 @@ export class Journal {
   private readonly checksByTag: Record<string, Array<RuleCheck>> = {}
   private readonly ring: Array<WorldEvent> = []
   private readonly ringMs: Array<number> = []
+  /** The two 32-bit halves of the hash. */
   private low = 0x811c9dc5
   private high = 0x9e3779b9
 
@@ -69,7 +72,7 @@ export class Journal {
   }
 
   get hash(): string {
-    return hexadecimal(this.high) + hexadecimal(this.low)
+    return toHex(this.high) + toHex(this.low)
   }
 
   /** The last events, oldest first. */
@@ -89,23 +92,23 @@ export class Journal {
     this.ringMs[position] = world.nowMs
     this.mix(Math.round(world.nowMs * 1_000))
     this.mix(worldTags[event._tag])
-    this.note(event)
+    this.countAndHash(event)
     if (event._tag === "Ended") for (const node of world.nodes) this.mixState(node)
-    const checksByTag = this.checksByTag[event._tag] ?? none
-    for (let at = 0; at < checksByTag.length; at++) {
-      const { rule, check } = checksByTag[at]!
+    const checks = this.checksByTag[event._tag] ?? noChecks
+    for (let at = 0; at < checks.length; at++) {
+      const { rule, check } = checks[at]!
       const detail = check(world, event)
-      if (detail !== undefined) return this.breakRule(rule, detail, world.nowMs)
+      if (detail !== undefined) return this.recordViolation(rule, detail, world.nowMs)
     }
     if (this.events > this.eventsMax) throw new BudgetExceeded(`${this.events} events`)
   }
 
   /** Records `problem`, if defined, as a liveness violation (RA18). */
   recordLiveness(problem: string | undefined, atMs: number): void {
-    if (problem !== undefined) this.breakRule("RA18", problem, atMs)
+    if (problem !== undefined) this.recordViolation("RA18", problem, atMs)
   }
 
-  breakRule(rule: string, detail: string, atMs: number): void {
+  recordViolation(rule: string, detail: string, atMs: number): void {
     this.broken ??= { rule, detail, atMs: Math.round(atMs) }
   }
 
@@ -114,13 +117,13 @@ export class Journal {
     this.high = Math.imul(this.high ^ bits ^ (this.low >>> 15), 0x85ebca6b)
   }
 
-  private note(event: WorldEvent): void {
+  private countAndHash(event: WorldEvent): void {
     const { stats } = this
     switch (event._tag) {
       case "Stepped": {
         const raft = event.node.raft!
         this.mix(event.node.number + (eventTags[event.event._tag] << 4))
-        if (this.events % encodeEvery === 0) this.mixState(event.node)
+        if (this.events % hashStateEvery === 0) this.mixState(event.node)
         this.mix(raft.term)
         this.mix(raft.log.lastIndex + (raft.log.commit << 16))
         return
@@ -196,7 +199,7 @@ export class Journal {
    * persist.
    */
   private mixState(node: SimNode): void {
-    const bytes = node.encoded() ?? nothing
+    const bytes = node.encoded() ?? noBytes
     for (let at = 0; at < bytes.length; at++) this.mix(bytes[at]!)
   }
 }

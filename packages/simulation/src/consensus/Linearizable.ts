@@ -1,6 +1,6 @@
 /**
- * Checks at the end of a run that the clients' operations on the registers are linearizable. It uses only
- * what the clients observed, and no node state.
+ * Checks at the end of a run that the clients' operations on the registers of `StateMachine.ts` are
+ * linearizable. It uses only what the clients observed, and no node state.
  */
 import { Linearizability, Register } from "../checker/index.ts"
 import type { Model } from "../checker/Model.ts"

@@ -34,6 +34,7 @@ export class Network<Message> {
   private lossRatio = 0
   private duplicateRatio = 0
   private extraMs = 0
+  /** The share of messages that are delayed by up to `Profile.stragglerMs`. */
   private stragglerRatio = 0
 
   constructor(
@@ -59,18 +60,19 @@ export class Network<Message> {
     )
   }
 
-  /** Draws the same count of random numbers for every message, even a dropped one. */
+  /** Draws the same count of random numbers for every message, so dropping one does not shift later draws. */
   send(nowMs: number, from: number, to: number, message: Message): void {
     const link = this.links[from]![to]!
     const { random } = link
     this.sent++
     const isLost = random.chance(this.lossRatio)
-    const delayMs = this.delay(link)
-    const isDoubled = random.chance(this.duplicateRatio)
-    const laterMs = this.delay(link)
-    if (isDoubled && link.cuts === 0) this.carry(nowMs + laterMs, to, message)
+    const delayMs = this.drawDelayMs(link)
+    const isDuplicated = random.chance(this.duplicateRatio)
+    const duplicateDelayMs = this.drawDelayMs(link)
+    if (isDuplicated && link.cuts === 0)
+      this.scheduleDelivery(nowMs + duplicateDelayMs, to, message)
     if (isLost || link.cuts > 0) this.dropped++
-    else this.carry(nowMs + delayMs, to, message)
+    else this.scheduleDelivery(nowMs + delayMs, to, message)
   }
 
   /** Whether no partition cuts the link from `from` to `to`. */
@@ -79,11 +81,11 @@ export class Network<Message> {
   }
 
   begin(fault: NetworkFault): void {
-    this.change(fault, 1)
+    this.applyFault(fault, 1)
   }
 
   end(fault: NetworkFault): void {
-    this.change(fault, -1)
+    this.applyFault(fault, -1)
   }
 
   /** Stops losing and duplicating messages (SIM5). Call it after all faults have ended. */
@@ -94,7 +96,8 @@ export class Network<Message> {
     this.extraMs = 0
   }
 
-  private change(fault: NetworkFault, sign: 1 | -1): void {
+  /** Adds the effect of a fault (`sign` 1), or removes it (-1). */
+  private applyFault(fault: NetworkFault, sign: 1 | -1): void {
     switch (fault.kind) {
       case "storm":
         this.lossRatio += sign * fault.lossRatio
@@ -116,14 +119,14 @@ export class Network<Message> {
     }
   }
 
-  private delay(link: Link): number {
+  private drawDelayMs(link: Link): number {
     const { delayMinMs, delayMaxMs, stragglerMs } = this.profile
     const isStraggler = link.random.chance(this.stragglerRatio)
     const maxMs = (isStraggler ? stragglerMs : delayMaxMs) + this.extraMs + link.extraMs
     return delayMinMs + link.random.next() * maxMs
   }
 
-  private carry(atMs: number, to: number, message: Message): void {
+  private scheduleDelivery(atMs: number, to: number, message: Message): void {
     this.heap.set(atMs, () => this.deliver(to, message))
   }
 }

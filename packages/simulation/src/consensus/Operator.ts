@@ -1,8 +1,8 @@
 /**
  * Simulates a human operator who changes the cluster's membership. It works on one plan at a time, proposing
  * steps to the current leader until the plan is complete or times out. Members that lost their disks are
- * replaced first. It skips changes that would leave no quorum of intact voters, because no protocol survives
- * that.
+ * replaced first. It skips changes that would leave no quorum of voters that still have their disks, because
+ * no protocol survives that.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChange, ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -15,20 +15,22 @@ import { hasQuorum, leaderOf } from "./quorums.ts"
 
 type Role = "voter" | "learner" | "none"
 
-/** The target role of one node, or of two nodes in a joint change, with a deadline. */
+/** The target role of one node, or of two nodes that change together by joint consensus, with a deadline. */
 interface Plan {
   readonly goals: ReadonlyArray<{ readonly node: Process; readonly role: Role }>
   readonly untilMs: number
 }
 
-const everyMs = 100
+const pollEveryMs = 100
 const planTimeoutMs = 8_000
 
 export class Operator {
   private readonly cloud: Cloud
   private readonly random: Random
   private plans: Array<Plan> = []
-  /** In the liveness phase no plan runs, but members that lost their disks are still removed. */
+  /**
+   * True once all faults have ended. Then no plan runs, but members that lost their disks are still removed.
+   */
   private isLivenessPhase = false
 
   constructor(cloud: Cloud) {
@@ -44,23 +46,23 @@ export class Operator {
     switch (fault.kind) {
       case "add":
       case "demote":
-        return this.plan([[node, "learner"]])
+        return this.addPlan([[node, "learner"]])
       case "promote":
-        this.plan([[node, "learner"]])
-        return this.plan([[node, "voter"]])
+        this.addPlan([[node, "learner"]])
+        return this.addPlan([[node, "voter"]])
       case "remove":
-        return this.plan([[node, "none"]])
+        return this.addPlan([[node, "none"]])
       case "replace":
-        this.plan([[peer, "learner"]])
-        this.plan([[node, "none"]])
-        return this.plan([[peer, "voter"]])
+        this.addPlan([[peer, "learner"]])
+        this.addPlan([[node, "none"]])
+        return this.addPlan([[peer, "voter"]])
       case "jointReplace":
-        return this.plan([
+        return this.addPlan([
           [node, "none"],
           [peer, "voter"]
         ])
       case "jointDemote":
-        return this.plan([
+        return this.addPlan([
           [node, "learner"],
           [peer, "voter"]
         ])
@@ -73,7 +75,7 @@ export class Operator {
     this.isLivenessPhase = true
   }
 
-  private plan(goals: ReadonlyArray<readonly [Process, Role]>): void {
+  private addPlan(goals: ReadonlyArray<readonly [Process, Role]>): void {
     this.plans.push({
       goals: goals.map(([node, role]) => ({ node, role })),
       untilMs: this.cloud.nowMs + planTimeoutMs * (this.plans.length + 1)
@@ -81,18 +83,18 @@ export class Operator {
   }
 
   private scheduleNext(): void {
-    this.cloud.heap.set(this.cloud.nowMs + everyMs, () => {
-      this.work()
+    this.cloud.heap.set(this.cloud.nowMs + pollEveryMs, () => {
+      this.proposeNextChange()
       this.scheduleNext()
     })
   }
 
-  private work(): void {
+  private proposeNextChange(): void {
     const leader = leaderOf(this.cloud)
     if (leader === undefined) return
     const { configuration } = leader.raft!
     if (configuration.votersOutgoing.length > 0) {
-      // Leave the joint configuration. With `autoLeave` the proposal is redundant, but is sometimes made
+      // Leave the joint configuration. With `autoLeave` the leader does so itself; sometimes propose it
       // anyway.
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
@@ -109,7 +111,7 @@ export class Operator {
   private proposeSteps(leader: Process, plan: Plan, steps: ReadonlyArray<ConfChangeStep>): void {
     for (const { node } of plan.goals) provision(node)
     const { configuration } = leader.raft!
-    if (!this.isSurvivable(configuration, steps) || this.isBehind(leader, steps)) return
+    if (!this.isSurvivable(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
     const isJoint = steps.length > 1 || this.random.chance(0.1)
     const transition = isJoint
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
@@ -135,7 +137,10 @@ export class Operator {
     )
   }
 
-  /** Removes the id of a lost disk. If it was a voter, plans to add the new id as a learner and promote it. */
+  /**
+   * A node that lost its disk has a new id. Removes the old id `lost`. If that was a voter, plans to add the
+   * new id as a learner and promote it.
+   */
   private replaceMember(leader: Process, configuration: Configuration, lost: IncarnationId): void {
     const node = this.cloud.named(lost.split("/")[0]!)!
     if (configuration.voters.includes(lost)) this.planRejoin(node)
@@ -145,8 +150,8 @@ export class Operator {
   private planRejoin(node: Process): void {
     const isPlanned = this.plans.some(({ goals }) => goals.some((goal) => goal.node === node))
     if (isPlanned || this.isLivenessPhase) return
-    this.plan([[node, "learner"]])
-    this.plan([[node, "voter"]])
+    this.addPlan([[node, "learner"]])
+    this.addPlan([[node, "voter"]])
   }
 
   private memberWithLostDisk(configuration: Configuration): IncarnationId | undefined {
@@ -163,12 +168,12 @@ export class Operator {
     const added = steps.filter(({ kind }) => kind === "AddVoter").map(({ node }) => node)
     const kept = configuration.voters.filter((id) => !removed.includes(id))
     const voters = [...kept, ...added]
-    const isAlive = (id: IncarnationId) => this.cloud.node(id) !== undefined
-    return voters.length > 0 && hasQuorum({ ...configuration, voters }, isAlive)
+    const hasDisk = (id: IncarnationId) => this.cloud.node(id) !== undefined
+    return voters.length > 0 && hasQuorum({ ...configuration, voters }, hasDisk)
   }
 
   /** Whether to postpone promoting a learner that lags far behind. One call in ten ignores the lag. */
-  private isBehind(leader: Process, steps: ReadonlyArray<ConfChangeStep>): boolean {
+  private shouldAwaitCatchUp(leader: Process, steps: ReadonlyArray<ConfChangeStep>): boolean {
     const { progress, log } = leader.raft!
     const waitsForCatchUp = this.random.chance(0.9)
     return (
@@ -189,13 +194,13 @@ const stepTo = (
 ): ReadonlyArray<ConfChangeStep> => {
   const isVoter = configuration.voters.includes(id)
   const isLearner = configuration.learners.includes(id)
-  const present: Role = isVoter ? "voter" : isLearner ? "learner" : "none"
-  if (present === role) return []
+  const currentRole: Role = isVoter ? "voter" : isLearner ? "learner" : "none"
+  if (currentRole === role) return []
   const kind = role === "voter" ? "AddVoter" : role === "learner" ? "AddLearner" : "Remove"
   return [{ kind, node: id }]
 }
 
-/** Starts a spare machine the first time it is needed. */
+/** Starts a spare node (one that was not an initial voter) the first time it is needed. */
 const provision = (node: Process): void => {
   if (node.isProvisioned) return
   node.isProvisioned = true

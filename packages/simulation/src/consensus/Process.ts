@@ -1,10 +1,10 @@
 /**
- * A simulated Raft node: it passes events to the Raft core and executes the output in the same order as a
- * real node.
+ * A simulated Raft node: it passes events to the Raft core (the pure state machine of `@distri/raft`) and
+ * executes the output in the same order as a real node.
  *
- * `life` increases at every start and crash. Tasks scheduled under an earlier value are dropped (SIM3), and a
- * restart restores only what is on disk. A paused process buffers incoming work. When it resumes, it runs
- * that work first, then one tick in place of all missed ticks.
+ * `generation` increases at every start and crash. Tasks scheduled under an earlier value are dropped (SIM3),
+ * and a restart restores only what is on disk. A paused process buffers incoming work. When it resumes, it
+ * runs that work first, then one tick in place of all missed ticks.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -32,14 +32,15 @@ export class Process implements SimNode {
   readonly name: string
   readonly number: number
   readonly cloud: Cloud
+  /** The deliberate bugs that are switched on. */
   readonly breaks: Breaks
   id: IncarnationId
   raft: RaftView | undefined = undefined
   disk: Disk
   machine: StateMachine
   limits: RaftConfig
-  life = 0
-  /** False for a spare machine that has never been added to the cluster, and so does not run. */
+  generation = 0
+  /** False for a spare node that has never been added to the cluster, and so does not run. */
   isProvisioned: boolean
   applier: Applier
   requests: Requests
@@ -47,16 +48,20 @@ export class Process implements SimNode {
   lastConfiguration: Configuration | undefined = undefined
   readonly speed: SpeedProfile
 
+  /** The second part of `id`. It increases when the disk is lost. */
   private incarnation = 1
   private core: Raft | undefined = undefined
   private writer: Writer
-  private armed: Crash | undefined = undefined
-  /** The active pause faults. The process resumes when all have ended. */
+  private pendingCrash: Crash | undefined = undefined
+  /**
+   * The faults that pause this process; `undefined` stands for a pause by `scheduleStalls`. The process
+   * resumes when all have ended.
+   */
   private readonly pauses = new Set<Fault | undefined>()
   private buffered: Array<Task> = []
   private missedTicks = 0
-  private isDraining = false
-  private isDrainScheduled = false
+  private isFlushing = false
+  private isFlushScheduled = false
   private env = { random: () => 0 }
 
   constructor(cloud: Cloud, number: number, restored: Restored | undefined) {
@@ -83,42 +88,42 @@ export class Process implements SimNode {
     return this.core === undefined ? undefined : encode(this.core)
   }
 
-  /** The wall clock of this machine. */
+  /** The wall clock of this node. */
   clockMs(): number {
     return this.speed.clockMs(this.cloud.nowMs)
   }
 
   start(): void {
     if (this.core !== undefined) return
-    this.life++
+    this.generation++
     const { cloud, disk } = this
-    const random = new Random(cloud.seed, `${this.name}#${this.life}`)
+    const random = new Random(cloud.seed, `${this.name}#${this.generation}`)
     this.env = { random: () => random.next() }
     this.machine = new StateMachine(disk.image(disk.snapshot.reference)!)
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
-    this.armed = undefined
+    this.pendingCrash = undefined
     this.pauses.clear()
-    this.isDraining = false
-    this.isDrainScheduled = false
+    this.isFlushing = false
+    this.isFlushScheduled = false
     this.missedTicks = 0
     cloud.stepping = this
     this.core = make(this.limits, disk.restored())
     this.raft = view(this.core)
     cloud.emit({ _tag: "Started", node: this })
     this.scheduleTick(this.speed.firstTickMs())
-    this.scheduleDrain()
+    this.scheduleFlush()
   }
 
   /** Crashes the process, invalidates its scheduled tasks, and schedules its restart. */
   crash(fault: Crash): void {
     if (this.core === undefined) return
-    this.life++
+    this.generation++
     this.lastConfiguration = this.raft?.configuration
     this.core = undefined
     this.raft = undefined
-    this.armed = undefined
+    this.pendingCrash = undefined
     this.buffered = []
     this.disk.crash(fault)
     this.cloud.emit({ _tag: "Crashed", node: this })
@@ -127,47 +132,47 @@ export class Process implements SimNode {
   }
 
   /** Schedules a crash for when the process next reaches `fault.point`, or after one second at the latest. */
-  arm(fault: Crash): void {
+  scheduleCrash(fault: Crash): void {
     if (fault.point === "now") return this.crash(fault)
-    this.armed = fault
+    this.pendingCrash = fault
     this.after(1_000, () => {
-      if (this.armed === fault) this.crash(fault)
+      if (this.pendingCrash === fault) this.crash(fault)
     })
   }
 
-  /** Crashes the process if a crash is armed for `point`. If this returns true, the caller must stop. */
+  /** Crashes the process if a crash is pending for `point`. If this returns true, the caller must stop. */
   crashesAt(point: CrashPoint): boolean {
-    if (this.armed?.point !== point) return false
-    this.crash(this.armed)
+    if (this.pendingCrash?.point !== point) return false
+    this.crash(this.pendingCrash)
     return true
   }
 
-  disarm(): void {
-    this.armed = undefined
+  cancelPendingCrash(): void {
+    this.pendingCrash = undefined
   }
 
-  pause(by?: Fault): void {
-    if (this.core !== undefined) this.pauses.add(by)
+  pause(cause?: Fault): void {
+    if (this.core !== undefined) this.pauses.add(cause)
   }
 
   /** Ends one pause. Does nothing if a restart has already cleared that pause. */
-  resume(by?: Fault): void {
-    if (!this.pauses.delete(by) || this.pauses.size > 0) return
-    const { buffered, life } = this
+  resume(cause?: Fault): void {
+    if (!this.pauses.delete(cause) || this.pauses.size > 0) return
+    const { buffered, generation } = this
     this.buffered = []
     const missed = this.missedTicks
     this.missedTicks = 0
     const catchesUp = this.breaks.catchUpMissedTicks === true
     if (catchesUp) for (let tick = 0; tick < missed; tick++) this.step({ _tag: "Ticked" })
-    for (const task of buffered) if (life === this.life) task()
-    if (missed > 0 && !catchesUp && life === this.life) this.step({ _tag: "Ticked" })
+    for (const task of buffered) if (generation === this.generation) task()
+    if (missed > 0 && !catchesUp && generation === this.generation) this.step({ _tag: "Ticked" })
   }
 
   /** Schedules a task. A crash cancels the task, and a pause defers it. */
   after(ms: number, task: Task): void {
-    const { life } = this
+    const { generation } = this
     this.cloud.heap.set(this.cloud.nowMs + ms, () => {
-      if (life === this.life) this.run(task)
+      if (generation === this.generation) this.run(task)
     })
   }
 
@@ -186,13 +191,13 @@ export class Process implements SimNode {
 
   /** Passes an event to the Raft core and processes the output. Returns whether the process is still up. */
   step(event: Event): boolean {
-    const { core, cloud, life } = this
+    const { core, cloud, generation } = this
     if (core === undefined) return false
     cloud.stepping = this
     step(core, event, this.env)
     cloud.emit({ _tag: "Stepped", node: this, event })
-    this.scheduleDrain()
-    return life === this.life
+    this.scheduleFlush()
+    return generation === this.generation
   }
 
   /** Returns false if the process crashed between two messages. */
@@ -219,45 +224,45 @@ export class Process implements SimNode {
   }
 
   private emptyDisk(restored: Restored | undefined): Disk {
-    const begin = restored ?? joining
-    return new Disk(begin, emptyImage(begin.snapshot.index), this.breaks)
+    const initial = restored ?? joining
+    return new Disk(initial, emptyImage(initial.snapshot.index), this.breaks)
   }
 
   private scheduleTick(ms: number): void {
-    const { life, cloud } = this
+    const { generation, cloud } = this
     cloud.heap.set(cloud.nowMs + ms, () => {
-      if (life !== this.life) return
+      if (generation !== this.generation) return
       this.scheduleTick(this.speed.tickMs())
       if (this.pauses.size > 0) this.missedTicks++
       else this.step({ _tag: "Ticked" })
     })
   }
 
-  private scheduleDrain(): void {
-    if (this.isDraining || this.isDrainScheduled) return
-    if (this.cloud.profile.turnMaxMs === 0) return this.drain()
-    this.isDrainScheduled = true
+  private scheduleFlush(): void {
+    if (this.isFlushing || this.isFlushScheduled) return
+    if (this.cloud.profile.turnMaxMs === 0) return this.flushOutput()
+    this.isFlushScheduled = true
     this.after(this.speed.turnMs(), () => {
-      this.isDrainScheduled = false
-      this.drain()
+      this.isFlushScheduled = false
+      this.flushOutput()
     })
   }
 
-  private drain(): void {
-    const { core, life } = this
+  private flushOutput(): void {
+    const { core, generation } = this
     if (core === undefined) return
-    this.isDraining = true
-    while (life === this.life && hasOutput(core)) this.execute(take(core))
-    if (life === this.life) this.isDraining = false
+    this.isFlushing = true
+    while (generation === this.generation && hasOutput(core)) this.execute(take(core))
+    if (generation === this.generation) this.isFlushing = false
   }
 
   private execute(output: Output): void {
-    const { life } = this
+    const { generation } = this
     this.cloud.emit({ _tag: "Took", node: this, output })
     if (this.crashesAt("beforeWrite")) return
     if (!this.sendAll(output.messages)) return
     this.requests.onOutput(output)
     if (output.persist !== undefined) this.writer.write(output.persist)
-    if (life === this.life) this.applier.add(output.commits)
+    if (generation === this.generation) this.applier.add(output.commits)
   }
 }

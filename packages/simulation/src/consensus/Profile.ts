@@ -1,6 +1,7 @@
 /**
  * The timings and limits of a simulated Raft cluster. Each seed draws its own profile, so that runs cover
- * different conditions: one has a fast disk and a slow network, another small windows and frequent snapshots.
+ * different conditions: one has a fast disk and a slow network, another small windows (limits on a leader's
+ * unacknowledged messages) and frequent snapshots.
  */
 import { defaults, type RaftConfig } from "@distri/raft/RaftConfig"
 import { Random } from "../random/Random.ts"
@@ -27,19 +28,28 @@ export interface Profile {
    * How long events may accumulate before the core's output is taken. With 0, it is taken after each event.
    */
   readonly turnMaxMs: number
-  /** Reports `Persisted` once per sync instead of once per batch. */
+  /** Reports `Persisted` once per sync instead of once per write (`Batch`) that the sync covers. */
   readonly mergesBatches: boolean
+  /** The number of applied entries between two snapshots. */
   readonly snapshotEvery: number
+  /** How many of the entries that a snapshot covers stay in the log. */
   readonly snapshotKeep: number
+  /** How long storing a snapshot takes. */
   readonly snapshotMs: number
+  /** A transfer sends a snapshot to another node. */
   readonly transferMinMs: number
   readonly transferMaxMs: number
   readonly transferFailRatio: number
-  /** The index of the bootstrap snapshot. If it is above 0, a joining node needs a snapshot. */
+  /**
+   * The index of the snapshot from which the initial voters start. If it is above 0, a joining node needs a
+   * snapshot.
+   */
   readonly foundedAt: number
   readonly clients: number
+  /** The longest wait of a client between two operations. */
   readonly thinkMaxMs: number
   readonly readRatio: number
+  /** Commands are padded by up to this much, to vary the entry size. */
   readonly paddingMaxBytes: number
   readonly clientTimeoutMs: number
   /** Clocks of nodes differ by up to this much, in either direction. */
@@ -49,16 +59,16 @@ export interface Profile {
 
 export const drawProfile = (seed: number): Profile => {
   const random = new Random(seed, "profile")
-  const isCalm = random.chance(0.15)
+  const isNetworkReliable = random.chance(0.15)
   const delayMaxMs = random.pick([2, 10, 20, 60])
   return {
     tickMs: 100,
     tickJitterMs: random.pick([0, 5, 20]),
     delayMinMs: random.between(0.1, 1),
     delayMaxMs,
-    lossRatio: isCalm ? 0 : random.pick([0, 0.005, 0.05]),
-    duplicateRatio: isCalm ? 0 : random.pick([0, 0.02, 0.1]),
-    stragglerRatio: isCalm ? 0 : random.pick([0, 0.01, 0.05]),
+    lossRatio: isNetworkReliable ? 0 : random.pick([0, 0.005, 0.05]),
+    duplicateRatio: isNetworkReliable ? 0 : random.pick([0, 0.02, 0.1]),
+    stragglerRatio: isNetworkReliable ? 0 : random.pick([0, 0.01, 0.05]),
     stragglerMs: random.pick([300, 3_000, 8_000]),
     syncMinMs: random.between(0.1, 1),
     syncMaxMs: random.pick([2, 10, 50]),
@@ -71,7 +81,7 @@ export const drawProfile = (seed: number): Profile => {
     snapshotMs: random.pick([1, 100]),
     transferMinMs: 5,
     transferMaxMs: random.pick([50, 1_000]),
-    transferFailRatio: isCalm ? 0 : random.pick([0, 0.1, 0.5]),
+    transferFailRatio: isNetworkReliable ? 0 : random.pick([0, 0.1, 0.5]),
     foundedAt: random.pick([1, 10]),
     clients: 2 + random.below(4),
     thinkMaxMs: random.pick([200, 800, 2_000]),
@@ -84,8 +94,8 @@ export const drawProfile = (seed: number): Profile => {
 }
 
 /**
- * Half of the runs get windows small enough to fill. A few disable pre-vote or check-quorum, which only
- * liveness needs.
+ * Half of the runs get windows small enough to fill. A few disable pre-vote or check-quorum, because Raft
+ * must be safe without them.
  */
 const drawConfig = (random: Random): NodeConfig => {
   const config = {

@@ -8,18 +8,23 @@ export interface RunOptions {
   readonly seed: number
   /** The number of initial voters. */
   readonly nodes: 1 | 3 | 5 | 7
-  /** The simulated duration of the fault phase. Default 60,000. The liveness phase follows it. */
+  /**
+   * The simulated duration of the fault phase. Default 60,000. In the liveness phase that follows, the nodes
+   * must recover.
+   */
   readonly durationMs?: number
   /**
-   * Default: drawn from the seed. Nodes are named "n1", "n2", ...: first the initial voters, then the spares.
+   * Default: drawn from the seed. Nodes are named "n1", "n2", ...: first the initial voters, then two spares
+   * that may join later.
    */
   readonly faults?: ReadonlyArray<Fault>
+  /** Deliberate bugs to switch on. */
   readonly breaks?: Breaks
   /** Overrides Raft's defaults and the values drawn from the seed. */
   readonly config?: Partial<Omit<RaftConfig, "id" | "breaks">>
   /** Default: all. */
   readonly invariants?: ReadonlyArray<Invariant>
-  /** The schedule that generated these options. Used only to print the replay command. */
+  /** The function of `Schedule.ts` that generated these options. Used only to print the replay command. */
   readonly schedule?: "swarm" | "duels" | "isolations"
   /** Stops a run that does not end by itself. Default 10,000,000. */
   readonly eventsMax?: number
@@ -27,6 +32,7 @@ export interface RunOptions {
   readonly clients?: number
 }
 
+/** A violation of a rule. */
 export interface Broken {
   /** The id in SPEC.md, such as "RA4". */
   readonly rule: string
@@ -36,11 +42,15 @@ export interface Broken {
 
 export interface RunStats {
   readonly elections: number
+  /** Applied entries, summed over all nodes. */
   readonly commits: number
+  /** Writes whose client received the result. */
   readonly acknowledged: number
   readonly reads: number
+  /** Proposals and reads that Raft rejected. */
   readonly refused: number
   readonly snapshots: number
+  /** Snapshots that a node received and installed. */
   readonly installs: number
   readonly crashes: number
   readonly disksLost: number
@@ -49,7 +59,7 @@ export interface RunStats {
   readonly healed: number
   /** 1 if the liveness phase cut off a minority. */
   readonly minoritiesCut: number
-  /** How often ten election timeouts were not enough, because votes were split. */
+  /** How often ten election timeouts were not enough to recover, because votes were split. */
   readonly lateElections: number
   /** 1 if liveness could not be required, for example because a majority of the voters lost their disks. */
   readonly quorumLost: number

@@ -1,6 +1,6 @@
 /**
- * Generates the options of a run from its seed. `swarm` mixes all kinds of faults. The other schedules repeat
- * one scenario, to find races that `swarm` rarely hits.
+ * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes all kinds of faults. The
+ * other schedules repeat one scenario, to find races that `swarm` rarely hits.
  */
 import type { Fault } from "./Fault.ts"
 import type { RunOptions } from "./Report.ts"
@@ -8,10 +8,10 @@ import { Random } from "../random/Random.ts"
 
 export type Schedule = (seed: number) => RunOptions
 
-const sizes = [3, 5, 7] as const
+const clusterSizes = [3, 5, 7] as const
 
 /** Leaves the faults to `Swarm.ts`, which draws them from the seed. */
-export const swarm: Schedule = (seed) => ({ seed, nodes: sizes[seed % 3]! })
+export const swarm: Schedule = (seed) => ({ seed, nodes: clusterSizes[seed % 3]! })
 
 const namesOf = (nodes: number): ReadonlyArray<string> =>
   Array.from({ length: nodes }, (_, number) => `n${number + 1}`)
@@ -29,13 +29,13 @@ export const duels: Schedule = (seed) => {
   const durationMs = 400 * everyMs
   const faults: Array<Fault> = []
   for (let at = 500; at < durationMs; at += 2 * everyMs * random.next()) {
-    faults.push(duel(random, Math.round(at), names))
+    faults.push(drawDuelFault(random, Math.round(at), names))
   }
   const config = { preVote: false, checkQuorum: false }
   return { schedule: "duels", seed, nodes, durationMs, faults, config }
 }
 
-const duel = (random: Random, at: number, names: ReadonlyArray<string>): Fault => {
+const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>): Fault => {
   const node = random.pick(names)
   const roll = random.next()
   if (roll < 0.6) return { kind: "campaign", at, node, peer: node }
@@ -82,7 +82,7 @@ export const isolations: Schedule = (seed) => {
   return { schedule: "isolations", seed, nodes, durationMs, faults, config }
 }
 
-/** Keyed by the values of `--schedule`. */
+/** Keyed by the values of the option `--schedule` of `pnpm simulate raft`. */
 export const schedules = { swarm, duels, isolations } as const
 
 export type ScheduleName = keyof typeof schedules

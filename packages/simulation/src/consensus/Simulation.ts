@@ -1,6 +1,7 @@
 /**
- * Runs one Raft simulation: a fault phase under client load, the liveness phase (RA18) with short stalls, and
- * a comparison of the final states. The same options always produce the same events (SIM1).
+ * Runs one Raft simulation: a fault phase under client load, a liveness phase in which the nodes must recover
+ * and tolerate short pauses (RA18), and a comparison of the final states. The same options always produce the
+ * same events (SIM1).
  */
 import { InvariantViolation } from "@distri/raft/invariant"
 import { Client } from "./Client.ts"
@@ -29,10 +30,11 @@ import { leaderOf } from "./quorums.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { drawFaults } from "./Swarm.ts"
 
+/** The number of nodes that are not initial voters and may join later. */
 const spares = 2
 const settleMs = 3_000
 /** How many extra waits of ten election timeouts RA18 allows after split votes. Most runs need none. */
-const splitVotesRounds = 2
+const extraWaitsMax = 2
 
 /** The invariants checked by default, in addition to RA17 and RA18. */
 export const allInvariants: ReadonlyArray<Invariant> = [...invariants, linearizable]
@@ -61,15 +63,15 @@ export const run = (options: RunOptions): Report => {
     breaks: options.breaks ?? {},
     journal
   })
-  const guarded = (what: () => void) => {
+  const runRecordingExceptions = (body: () => void) => {
     try {
-      what()
+      body()
     } catch (cause) {
       recordException(cloud, journal, cause)
     }
   }
   const clients = options.clients ?? profile.clients
-  guarded(() => runPhases(cloud, journal, clients, faults, durationMs))
+  runRecordingExceptions(() => runPhases(cloud, journal, clients, faults, durationMs))
   const { network } = cloud
   return {
     seed,
@@ -122,9 +124,12 @@ const runPhases = (
   for (const client of clients) client.stop()
   advance(cloud, journal, settleMs)
   if (isRecoverable) {
-    // A follower with a window of one message catches up slowly, so wait as long as there is progress.
-    for (let before = -1; checkConverged(cloud) !== undefined && applied(cloud) > before;) {
-      before = applied(cloud)
+    // A follower that is sent one message at a time catches up slowly, so wait while there is progress.
+    for (
+      let before = -1;
+      checkConverged(cloud) !== undefined && sumAppliedIndexes(cloud) > before;
+    ) {
+      before = sumAppliedIndexes(cloud)
       advance(cloud, journal, settleMs)
     }
     if (canRecover(cloud)) journal.recordLiveness(checkConverged(cloud), cloud.nowMs)
@@ -136,8 +141,8 @@ const runPhases = (
 const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): void => {
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
-  const timeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
-  const wait = (ms: number, checkLeader: () => string | undefined): void => {
+  const tenTimeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
+  const expectRecoveryWithin = (ms: number, checkLeader: () => string | undefined): void => {
     const { acknowledged } = history
     const problem = () =>
       checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledged) : undefined)
@@ -145,7 +150,7 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
     advance(cloud, journal, ms)
     // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
     // no new term began, a split vote is not the cause.
-    for (let more = 0; more < splitVotesRounds && problem() !== undefined; more++) {
+    for (let more = 0; more < extraWaitsMax && problem() !== undefined; more++) {
       if (highestTerm(cloud) === term) break
       term = highestTerm(cloud)
       journal.stats.lateElections++
@@ -153,7 +158,7 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
     }
     recordLiveness(problem())
   }
-  // Check `canRecover` again: a pending change may have produced a configuration whose majority lost its disks.
+  // Check `canRecover` again: after a membership change, a majority of the voters may have lost disks.
   const recordLiveness = (problem: string | undefined): void => {
     if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
   }
@@ -165,12 +170,12 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   let term = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
-    wait(timeoutsMs, () => checkMajorityLeader(cloud, minority))
+    expectRecoveryWithin(tenTimeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
     term = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minoritiesCut++
   }
-  wait(timeoutsMs, () => checkLeader(cloud))
+  expectRecoveryWithin(tenTimeoutsMs, () => checkLeader(cloud))
   if (minority !== undefined && expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
   term = leaderOf(cloud)?.raft?.term ?? 0
   sendDisruptiveVotes(cloud, random)
@@ -183,7 +188,7 @@ const highestTerm = ({ nodes }: Cloud): number =>
   Math.max(...nodes.map(({ raft }) => raft?.term ?? 0))
 
 /** The sum of all applied indexes. Without crashes it never decreases, so it measures progress. */
-const applied = (cloud: Cloud): number =>
+const sumAppliedIndexes = (cloud: Cloud): number =>
   cloud.nodes.reduce((sum, { machine }) => sum + machine.applied, 0)
 
 /** Advances simulated time by `ms`, stopping early at a violation. */
@@ -202,10 +207,11 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
  */
 const recordException = (cloud: Cloud, journal: Journal, cause: unknown): void => {
   const message = cause instanceof Error ? cause.message : String(cause)
-  if (cause instanceof BudgetExceeded) return journal.breakRule(cause.name, message, cloud.nowMs)
+  if (cause instanceof BudgetExceeded)
+    return journal.recordViolation(cause.name, message, cloud.nowMs)
   const name = cloud.stepping?.name ?? "an unknown node"
   const isRule = cause instanceof InvariantViolation
   const rule = isRule ? message.slice(0, message.indexOf(":")) : "Thrown"
   const trace = isRule || !(cause instanceof Error) ? "" : `\n${cause.stack}`
-  journal.breakRule(rule, `${name} stopped: ${message}${trace}`, cloud.nowMs)
+  journal.recordViolation(rule, `${name} stopped: ${message}${trace}`, cloud.nowMs)
 }

@@ -1,6 +1,6 @@
 /**
- * The replicated state machine of the Raft simulator: a few registers, and client sessions that deduplicate
- * commands (Ongaro §6.3).
+ * The replicated state machine of the Raft simulator: a few registers that hold one number each, and client
+ * sessions that deduplicate commands (Ongaro's Raft thesis, §6.3).
  *
  * A digest makes state machines comparable at every index. It combines a rolling hash of all entries and
  * results with the current registers. The register part is recomputed when a snapshot is installed, so a
@@ -11,6 +11,7 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "./Command.ts"
 import type { StateMachineView } from "./Invariant.ts"
 
+/** `seq` and `result` belong to the session's last command. `effects` counts its commands that took effect. */
 interface Session {
   readonly seq: number
   readonly effects: number
@@ -27,7 +28,7 @@ export interface StateMachineImage {
 }
 
 /** The outcome of applying an entry. `result` is undefined for a command older than its session's latest. */
-export interface Applied {
+export interface ApplyResult {
   readonly tookEffect: boolean
   readonly result: number | undefined
 }
@@ -42,7 +43,7 @@ export const emptyImage = (index: LogIndex): StateMachineImage => ({
   sessions: new Map()
 })
 
-const noEffect: Applied = { tookEffect: false, result: undefined }
+const noEffect: ApplyResult = { tookEffect: false, result: undefined }
 
 export class StateMachine implements StateMachineView {
   applied: LogIndex = 0
@@ -62,7 +63,7 @@ export class StateMachine implements StateMachineView {
     this.history = image.history
     this.registers = [...image.registers]
     this.sessions = new Map(image.sessions)
-    this.digest = withRegisters(this.history, this.registers)
+    this.digest = hashRegisters(this.history, this.registers)
     this.digests = [this.digest]
     this.digestsFrom = image.applied
   }
@@ -89,44 +90,47 @@ export class StateMachine implements StateMachineView {
     return this.registers[key]!
   }
 
-  apply(entry: Entry): Applied {
+  apply(entry: Entry): ApplyResult {
     this.applied = entry.index
     const applied = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
-    this.history = withEntry(this.history, entry, applied)
-    this.digest = withRegisters(this.history, this.registers)
+    this.history = hashEntry(this.history, entry, applied)
+    this.digest = hashRegisters(this.history, this.registers)
     this.digests.push(this.digest)
     return applied
   }
 
-  private execute(command: Command): Applied {
+  private execute(command: Command): ApplyResult {
     const { session, seq, key, value } = command
     const before = this.sessions.get(session)
     if (before !== undefined && seq <= before.seq) {
       return seq === before.seq ? { tookEffect: false, result: before.result } : noEffect
     }
     const { kind, expected } = command
-    const isDone = kind !== "compareAndSet" || this.registers[key] === expected
-    if (isDone && kind !== "noise") this.registers[key] = value
-    const result = isDone ? 1 : 0
+    const succeeds = kind !== "compareAndSet" || this.registers[key] === expected
+    if (succeeds && kind !== "noise") this.registers[key] = value
+    const result = succeeds ? 1 : 0
     this.sessions.set(session, { seq, result, effects: (before?.effects ?? 0) + 1 })
     return { tookEffect: true, result }
   }
 }
 
-const kinds: Record<Entry["kind"], number> = { command: 1, confChange: 2, noop: 3 }
+const kindCodes: Record<Entry["kind"], number> = { command: 1, confChange: 2, noop: 3 }
 
-/** Adds an entry to the FNV-1a hash. Only the first 24 data bytes are hashed, because padding is all zeros. */
-const withEntry = (before: number, entry: Entry, { tookEffect, result }: Applied): number => {
+/**
+ * Adds an entry to the FNV-1a hash. Only the first 24 data bytes are hashed, because a command has only zeros
+ * after them (`Command.ts`).
+ */
+const hashEntry = (before: number, entry: Entry, { tookEffect, result }: ApplyResult): number => {
   const { data } = entry
   let digest = mix(mix(before, entry.index), entry.term)
-  digest = mix(mix(digest, kinds[entry.kind]), entry.time)
+  digest = mix(mix(digest, kindCodes[entry.kind]), entry.time)
   digest = mix(digest, data.length)
   const size = Math.min(data.length, 24)
   for (let at = 0; at < size; at++) digest = mix(digest, data[at]!)
   return mix(digest, (tookEffect ? 4 : 0) + (result ?? 2)) >>> 0
 }
 
-const withRegisters = (history: number, registers: ReadonlyArray<number>): number => {
+const hashRegisters = (history: number, registers: ReadonlyArray<number>): number => {
   let digest = history
   for (let key = 0; key < registers.length; key++) digest = mix(digest, registers[key]!)
   return digest >>> 0

@@ -6,14 +6,15 @@
 import { Random } from "../random/Random.ts"
 import type { CrashPoint, Fault } from "./Fault.ts"
 
-type Draw = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
+type DrawFault = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
+/** Node names. `founders` are the initial voters; `all` adds the spares, which may join later. */
 interface Names {
   readonly all: ReadonlyArray<string>
   readonly founders: ReadonlyArray<string>
 }
 
-/** Prefers the initial voters, because a spare machine is often not running. */
+/** Prefers the initial voters, because a spare is often not running. */
 const pickNode = (random: Random, { all, founders }: Names): string =>
   random.pick(random.chance(0.7) ? founders : all)
 
@@ -28,7 +29,7 @@ const crashPoints: ReadonlyArray<CrashPoint> = [
   "beforeAnswer"
 ]
 
-const partition: Draw = (random, at, { all }) => ({
+const partition: DrawFault = (random, at, { all }) => ({
   kind: "partition",
   at,
   forMs: random.whole(300, 8_000),
@@ -36,7 +37,7 @@ const partition: Draw = (random, at, { all }) => ({
   nodes: random.some(all, 1 + random.below(all.length - 1))
 })
 
-const isolation: Draw = (random, at, { founders }) => ({
+const isolation: DrawFault = (random, at, { founders }) => ({
   kind: "partition",
   at,
   forMs: random.whole(300, 8_000),
@@ -44,7 +45,7 @@ const isolation: Draw = (random, at, { founders }) => ({
   nodes: [random.pick(founders)]
 })
 
-const ring: Draw = (random, at, { all }) => ({
+const ring: DrawFault = (random, at, { all }) => ({
   kind: "partition",
   at,
   forMs: random.whole(300, 5_000),
@@ -52,7 +53,7 @@ const ring: Draw = (random, at, { all }) => ({
   nodes: random.some(all, all.length)
 })
 
-const storm: Draw = (random, at) => ({
+const storm: DrawFault = (random, at) => ({
   kind: "storm",
   at,
   forMs: random.whole(200, 5_000),
@@ -61,7 +62,7 @@ const storm: Draw = (random, at) => ({
   extraMs: random.pick([0, 100, 1_500])
 })
 
-const slowLink: Draw = (random, at, { all }) => {
+const slowLink: DrawFault = (random, at, { all }) => {
   const [from, to] = random.some(all, 2)
   return {
     kind: "slowLink",
@@ -74,7 +75,7 @@ const slowLink: Draw = (random, at, { all }) => {
 }
 
 const crash =
-  (losesDisk: boolean): Draw =>
+  (losesDisk: boolean): DrawFault =>
   (random, at, names) => ({
     kind: "crash",
     at,
@@ -86,8 +87,8 @@ const crash =
     losesDisk
   })
 
-/** A power loss on all machines or on a majority. Only synced data is guaranteed to survive. */
-const blackout: Draw = (random, at, { all }) => {
+/** A power loss on all nodes or on a majority. Only synced data is guaranteed to survive. */
+const blackout: DrawFault = (random, at, { all }) => {
   const count = random.chance(0.5) ? all.length : 1 + (all.length >> 1)
   return random.some(all, count).map((node) => ({
     kind: "crash",
@@ -101,14 +102,14 @@ const blackout: Draw = (random, at, { all }) => {
   }))
 }
 
-const pause: Draw = (random, at, names) => ({
+const pause: DrawFault = (random, at, names) => ({
   kind: "pause",
   at,
   forMs: random.whole(50, random.pick([500, 4_000])),
   node: pickNode(random, names)
 })
 
-const slowDisk: Draw = (random, at, names) => ({
+const slowDisk: DrawFault = (random, at, names) => ({
   kind: "slowDisk",
   at,
   forMs: random.whole(500, 8_000),
@@ -116,7 +117,7 @@ const slowDisk: Draw = (random, at, names) => ({
   syncMs: random.pick([30, 300, 2_500])
 })
 
-const slowApply: Draw = (random, at, names) => ({
+const slowApply: DrawFault = (random, at, names) => ({
   kind: "slowApply",
   at,
   forMs: random.whole(500, 8_000),
@@ -125,7 +126,7 @@ const slowApply: Draw = (random, at, names) => ({
 })
 
 const injectedEvent =
-  (kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"): Draw =>
+  (kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"): DrawFault =>
   (random, at, names) => ({
     kind,
     at,
@@ -133,16 +134,16 @@ const injectedEvent =
     peer: pickNode(random, names)
   })
 
-const snapshot: Draw = (random, at, names) => ({
+const snapshot: DrawFault = (random, at, names) => ({
   kind: "snapshot",
   at,
   node: pickNode(random, names),
   keep: random.pick([0, 0, 3, 30])
 })
 
-const flood: Draw = (random, at) => ({ kind: "flood", at, entries: random.pick([3, 20, 60]) })
+const flood: DrawFault = (random, at) => ({ kind: "flood", at, entries: random.pick([3, 20, 60]) })
 
-const membership: Draw = (random, at, { all }) => ({
+const membership: DrawFault = (random, at, { all }) => ({
   kind: random.pick([
     "add",
     "promote",
@@ -159,7 +160,8 @@ const membership: Draw = (random, at, { all }) => ({
   peer: random.pick(all)
 })
 
-const draws: ReadonlyArray<Draw> = [
+/** An entry that is listed twice is drawn more often. */
+const draws: ReadonlyArray<DrawFault> = [
   partition,
   isolation,
   ring,
@@ -182,7 +184,7 @@ const draws: ReadonlyArray<Draw> = [
   membership
 ]
 
-/** Draws faults that begin before `durationMs`. `names.all` includes the spare machines. */
+/** Draws faults that begin before `durationMs`. */
 export const drawFaults = (
   seed: number,
   names: Names,
@@ -191,16 +193,16 @@ export const drawFaults = (
   const random = new Random(seed, "faults")
   const weights = draws.map(() => (random.chance(0.5) ? random.next() : 0))
   const total = weights.reduce((sum, weight) => sum + weight, 0)
-  const everyMs = random.pick([150, 400, 1_000, 2_500])
+  const intervalMs = random.pick([150, 400, 1_000, 2_500])
   const faults: Array<Fault> = []
   if (total === 0) return faults
   let drawn = 0
-  for (let at = random.next() * 1_000; at < durationMs; at += 2 * everyMs * random.next()) {
+  for (let at = random.next() * 1_000; at < durationMs; at += 2 * intervalMs * random.next()) {
     let roll = random.next() * total
     const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const own = new Random(seed, `faults/${drawn++}`)
-    faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())
+    const faultRandom = new Random(seed, `faults/${drawn++}`)
+    faults.push(...[draws[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

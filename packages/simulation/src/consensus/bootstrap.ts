@@ -2,10 +2,10 @@
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { founding as bootstrapState, type Restored } from "@distri/raft/Restored"
 
-/** The initial disk contents: an empty snapshot at `index`, with `founders` voters in its configuration. */
-export const founding = (founders: number, index: number): Restored => {
-  const names = Array.from({ length: founders }, (_, number) => `n${number + 1}/1`)
-  const { hardState, snapshot, entries } = bootstrapState(withVoters(names))
+/** The initial disk contents: an empty snapshot at `index`, with `voterCount` voters in its configuration. */
+export const initialVoterState = (voterCount: number, index: number): Restored => {
+  const ids = Array.from({ length: voterCount }, (_, number) => `n${number + 1}/1`)
+  const { hardState, snapshot, entries } = bootstrapState(withVoters(ids))
   return {
     hardState: { ...hardState, commit: index },
     snapshot: { ...snapshot, index, reference: "founding", digest: String(index) },

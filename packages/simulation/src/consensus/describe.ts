@@ -160,23 +160,24 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
 
 /**
  * The command that replays a run. Faults that the seed does not generate are read from `faultsFile`. The
- * command cannot express a `config` that differs from the schedule's.
+ * command cannot express a `config` that differs from the one that `Schedule.ts` generates.
  */
 export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => {
   const { seed, nodes, durationMs, clients, faults, breaks = {}, schedule = "swarm" } = options
-  const drawn = schedules[schedule](seed)
-  const isDrawn = faults === undefined || JSON.stringify(faults) === JSON.stringify(drawn.faults)
-  const words = [
+  const generated = schedules[schedule](seed)
+  const areFaultsGenerated =
+    faults === undefined || JSON.stringify(faults) === JSON.stringify(generated.faults)
+  const args = [
     ...(schedule === "swarm" ? [] : ["--schedule", schedule]),
     `--seed ${seed} --nodes ${nodes}`,
-    ...(durationMs === undefined || durationMs === drawn.durationMs
+    ...(durationMs === undefined || durationMs === generated.durationMs
       ? []
       : ["--seconds", durationMs / 1_000]),
     ...(clients === undefined ? [] : ["--clients", clients]),
-    ...(isDrawn ? [] : ["--faults", faultsFile]),
+    ...(areFaultsGenerated ? [] : ["--faults", faultsFile]),
     ...Object.keys(breaks).flatMap((name) => ["--break", name])
   ]
-  return `npx -y pnpm@12 simulate raft ${words.join(" ")}`
+  return `npx -y pnpm@12 simulate raft ${args.join(" ")}`
 }
 
 /** Formats a failed run: the replay command, the violation, the last events and the faults. */

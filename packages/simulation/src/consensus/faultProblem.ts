@@ -1,16 +1,18 @@
-/** Validates user-supplied faults, such as those read by `--faults`, before a run starts. */
+/**
+ * Validates user-supplied faults, such as those read by `pnpm simulate raft --faults`, before a run starts.
+ */
 import type { Fault } from "./Fault.ts"
 
-/** Returns the end of an error message if the value is invalid, otherwise undefined. */
+/** Returns the requirement that `value` fails ("has to be ..."), or undefined. `names`: the node names. */
 type Check = (value: unknown, names: ReadonlyArray<string>) => string | undefined
 
-const amount: Check = (value) =>
+const nonNegative: Check = (value) =>
   typeof value === "number" && Number.isFinite(value) && value >= 0
     ? undefined
     : "has to be a number of 0 or more"
 
 const ratio: Check = (value) =>
-  amount(value, []) === undefined && (value as number) <= 1
+  nonNegative(value, []) === undefined && (value as number) <= 1
     ? undefined
     : "has to be a number from 0 to 1"
 
@@ -29,46 +31,46 @@ const oneOf =
   (value) =>
     words.some((word) => word === value) ? undefined : `has to be one of ${words.join(", ")}`
 
-const pair = { node: name, peer: name }
+const twoNodes = { node: name, peer: name }
 const node = { node: name }
-const lasting = { forMs: amount }
+const lasting = { forMs: nonNegative }
 
-/** The fields of each kind, beside `kind` and `at`. */
+/** The fields of each kind, besides `kind` and `at`. */
 const fields: Readonly<Record<Fault["kind"], Readonly<Record<string, Check>>>> = {
   partition: { ...lasting, shape: oneOf("split", "oneWay", "ring"), nodes: nameList },
-  storm: { ...lasting, lossRatio: ratio, duplicateRatio: ratio, extraMs: amount },
-  slowLink: { ...lasting, from: name, to: name, extraMs: amount },
+  storm: { ...lasting, lossRatio: ratio, duplicateRatio: ratio, extraMs: nonNegative },
+  slowLink: { ...lasting, from: name, to: name, extraMs: nonNegative },
   crash: {
     ...node,
     point: oneOf("now", "beforeWrite", "beforeSync", "afterSync", "betweenSends", "beforeAnswer"),
-    downMs: amount,
+    downMs: nonNegative,
     keepRatio: ratio,
     isTorn: flag,
     losesDisk: flag
   },
   pause: { ...node, ...lasting },
-  slowDisk: { ...node, ...lasting, syncMs: amount },
-  slowApply: { ...node, ...lasting, applyMs: amount },
-  transfer: pair,
-  campaign: pair,
-  forgetLeader: pair,
-  unreachable: pair,
-  snapshot: { ...node, keep: amount },
-  flood: { entries: amount },
-  add: pair,
-  promote: pair,
-  demote: pair,
-  remove: pair,
-  replace: pair,
-  jointReplace: pair,
-  jointDemote: pair
+  slowDisk: { ...node, ...lasting, syncMs: nonNegative },
+  slowApply: { ...node, ...lasting, applyMs: nonNegative },
+  transfer: twoNodes,
+  campaign: twoNodes,
+  forgetLeader: twoNodes,
+  unreachable: twoNodes,
+  snapshot: { ...node, keep: nonNegative },
+  flood: { entries: nonNegative },
+  add: twoNodes,
+  promote: twoNodes,
+  demote: twoNodes,
+  remove: twoNodes,
+  replace: twoNodes,
+  jointReplace: twoNodes,
+  jointDemote: twoNodes
 }
 
-/** The machine names of a run: the initial voters and two spares. */
-export const machineNames = (founders: number): ReadonlyArray<string> =>
-  Array.from({ length: founders + 2 }, (_, number) => `n${number + 1}`)
+/** The node names of a run: the initial voters, and two spares that may join later. */
+export const nodeNames = (voterCount: number): ReadonlyArray<string> =>
+  Array.from({ length: voterCount + 2 }, (_, number) => `n${number + 1}`)
 
-/** Returns an error message if `fault` is invalid for a cluster with these machine names. */
+/** Returns an error message if `fault` is invalid for a cluster with these node names. */
 export const faultProblem = (fault: unknown, names: ReadonlyArray<string>): string | undefined => {
   if (typeof fault !== "object" || fault === null) return "a fault has to be an object"
   const record = fault as Readonly<Record<string, unknown>>
@@ -76,7 +78,10 @@ export const faultProblem = (fault: unknown, names: ReadonlyArray<string>): stri
   if (typeof kind !== "string" || !Object.hasOwn(fields, kind)) {
     return `kind is ${JSON.stringify(kind)}, and has to be one of ${Object.keys(fields).join(", ")}`
   }
-  for (const [field, check] of Object.entries({ at: amount, ...fields[kind as Fault["kind"]] })) {
+  for (const [field, check] of Object.entries({
+    at: nonNegative,
+    ...fields[kind as Fault["kind"]]
+  })) {
     const problem = check(record[field], names)
     if (problem !== undefined) {
       return `${field} of a ${kind} is ${JSON.stringify(record[field])}, and ${problem}`

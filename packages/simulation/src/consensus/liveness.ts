@@ -1,7 +1,7 @@
 /**
  * The checks of the liveness phase, which begins when all faults have ended (RA18): all members follow one
- * leader, proposals commit, the leader survives short stalls, and all members reach the same state. Each
- * check returns a description of the violation, or undefined.
+ * leader, proposals commit, the leader survives short stalls (pauses of a process), and all members reach the
+ * same state. Each check returns a description of the violation, or undefined.
  */
 import { type Configuration, isVoter, members } from "@distri/raft/membership/Configuration"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -19,7 +19,7 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
 }
 
 /**
- * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts forever.
+ * Whether liveness can be required. False if lost disks leave no quorum, or if `isDisrupted` holds.
  */
 export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
@@ -32,13 +32,14 @@ export const canRecover = (cloud: Cloud): boolean => {
 
 /**
  * A node that is unaware of its removal keeps raising the term. With pre-vote or check-quorum the other nodes
- * ignore it; with neither, Raft has no defence (Ongaro §4.2.3).
+ * ignore it; with neither, Raft has no defence (Ongaro's Raft thesis, §4.2.3).
  */
 const isDisrupted = (cloud: Cloud, configuration: Configuration): boolean => {
   if (cloud.config.preVote || cloud.config.checkQuorum) return false
-  const known = members(configuration)
+  const memberIds = members(configuration)
   return cloud.nodes.some(
-    ({ id, raft }) => raft !== undefined && isVoter(raft.configuration, id) && !known.includes(id)
+    ({ id, raft }) =>
+      raft !== undefined && isVoter(raft.configuration, id) && !memberIds.includes(id)
   )
 }
 
@@ -109,7 +110,9 @@ export const sendDisruptiveVotes = (cloud: Cloud, random: Random): void => {
   }
 }
 
-/** Checks that the leader of `term` still leads, for example after the vote requests and stalls. */
+/**
+ * Checks that the leader of `term` still leads, for example after `sendDisruptiveVotes` and `scheduleStalls`.
+ */
 export const checkLeaderStable = (cloud: Cloud, term: Term): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "a leader stepped down although all members followed it"

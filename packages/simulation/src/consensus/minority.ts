@@ -1,6 +1,6 @@
 /**
- * Cuts off a minority of the voters during the liveness phase, in one or both directions. RA18 requires the
- * majority to keep working (Ongaro §4.2.3, §6.2, §9.6).
+ * Cuts off a minority of the voters after all other faults have ended, in one or both directions. RA18
+ * requires the majority to keep working (Ongaro's Raft thesis, §4.2.3, §6.2, §9.6).
  */
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
@@ -13,25 +13,28 @@ export interface Minority {
   readonly partition: Partition
 }
 
-/** Picks the minority, which includes the leader half of the time. Undefined if no voter can be spared. */
+/**
+ * Picks the minority, which includes the leader half of the time. Undefined if the quorum may need every
+ * voter.
+ */
 export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined => {
   const configuration = latestConfiguration(cloud)
   // A node with an unapplied membership change may still need the minority for its quorum.
   if (configuration === undefined || !cloud.nodes.every(hasAppliedChanges)) return undefined
   const leader = leaderOf(cloud)
-  const takesLeader = random.chance(0.5)
+  const includesLeader = random.chance(0.5)
   const sizeMax = 1 + random.below(3)
   const candidates = cloud.nodes
-    .filter((node) => configuration.voters.includes(node.id) && (takesLeader || node !== leader))
-    .map((node) => ({ node, rank: takesLeader && node === leader ? -1 : random.next() }))
+    .filter((node) => configuration.voters.includes(node.id) && (includesLeader || node !== leader))
+    .map((node) => ({ node, rank: includesLeader && node === leader ? -1 : random.next() }))
     .toSorted((left, right) => left.rank - right.rank)
   const nodes: Array<Process> = []
   for (const { node } of candidates) {
-    const isLeft = (id: string) => {
+    const staysConnected = (id: string) => {
       const process = cloud.node(id)
       return process !== undefined && process !== node && !nodes.includes(process)
     }
-    if (nodes.length < sizeMax && hasQuorum(configuration, isLeft)) nodes.push(node)
+    if (nodes.length < sizeMax && hasQuorum(configuration, staysConnected)) nodes.push(node)
   }
   if (nodes.length === 0) return undefined
   return { nodes, partition: drawPartition(cloud, random, nodes) }
@@ -47,6 +50,7 @@ const drawPartition = (
   random: Random,
   minority: ReadonlyArray<Process>
 ): Partition => {
+  // A "mute" minority cannot send to the other nodes, and a "deaf" one cannot receive from them.
   const kind = random.pick(["split", "mute", "deaf"] as const)
   const isOneWay = kind !== "split" && cloud.config.checkQuorum && cloud.config.preVote
   const senders =

@@ -10,7 +10,10 @@ import type { Process } from "./Process.ts"
 const hasMajority = (ids: ReadonlyArray<IncarnationId>, isAlive: (id: IncarnationId) => boolean) =>
   ids.length === 0 || 2 * ids.filter(isAlive).length > ids.length
 
-/** Whether the voters that satisfy `isAlive` form a quorum, in both halves of a joint configuration. */
+/**
+ * Whether the voters that satisfy `isAlive` form a quorum, among both the old and the new voters of a joint
+ * configuration.
+ */
 export const hasQuorum = (
   configuration: Configuration,
   isAlive: (id: IncarnationId) => boolean
@@ -47,20 +50,20 @@ export const latestConfiguration = (cloud: Cloud): Configuration | undefined => 
 }
 
 /**
- * Whether a quorum survives the loss of this disk. False while a pending membership change could alter the
- * quorum.
+ * Whether a quorum survives the loss of the disk of `process`. False while a pending membership change could
+ * alter the quorum.
  */
 export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
     configuration !== undefined &&
     configuration.voters.length > 0 &&
-    cloud.nodes.every((node) => !node.isProvisioned || isUnchanging(node)) &&
+    cloud.nodes.every((node) => !node.isProvisioned || hasNoPendingChange(node)) &&
     hasQuorum(configuration, (id) => id !== process.id && cloud.node(id) !== undefined)
   )
 }
 
-const isUnchanging = (node: Process): boolean => {
+const hasNoPendingChange = (node: Process): boolean => {
   const { disk } = node
   for (let index = disk.hardState.commit + 1; index <= disk.lastIndex; index++) {
     if (disk.entry(index)?.kind === "confChange") return false

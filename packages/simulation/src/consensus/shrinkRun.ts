@@ -1,20 +1,20 @@
 /** Shrinks a failing Raft run to fewer faults, clients and nodes that still violate the same rule. */
 import type { Fault } from "./Fault.ts"
-import { faultProblem, machineNames } from "./faultProblem.ts"
+import { faultProblem, nodeNames } from "./faultProblem.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { faultsOf, run } from "./Simulation.ts"
 import { type Axis, count, items, shrink } from "../fault/shrink.ts"
 
-type Failing = RunOptions & { readonly faults: ReadonlyArray<Fault>; readonly clients: number }
+type FailingRun = RunOptions & { readonly faults: ReadonlyArray<Fault>; readonly clients: number }
 
-const smallerClouds = [1, 3, 5] as const
+const clusterSizes = [1, 3, 5] as const
 
-const nodes: Axis<Failing> = (failing, breaks) => {
-  for (const size of smallerClouds) {
-    const names = machineNames(size)
+const shrinkNodeCount: Axis<FailingRun> = (failing, stillFails) => {
+  for (const size of clusterSizes) {
+    const names = nodeNames(size)
     const faults = failing.faults.filter((fault) => faultProblem(fault, names) === undefined)
     const smaller = { ...failing, faults, nodes: size }
-    if (size < failing.nodes && breaks(smaller)) return smaller
+    if (size < failing.nodes && stillFails(smaller)) return smaller
   }
   return failing
 }
@@ -25,21 +25,21 @@ export const shrinkRun = (
   clients: number,
   runsMax = 500
 ): { readonly options: RunOptions; readonly report: Report; readonly runs: number } => {
-  const failing: Failing = { ...options, clients, faults: options.faults ?? faultsOf(options) }
+  const failing: FailingRun = { ...options, clients, faults: options.faults ?? faultsOf(options) }
   const rule = run(failing).broken?.rule
-  const { smallest, runs } = shrink<Failing>(
+  const { smallest, runs } = shrink<FailingRun>(
     failing,
     [
-      items<Failing, Fault>(
+      items<FailingRun, Fault>(
         ({ faults }) => faults,
         (from, faults) => ({ ...from, faults })
       ),
-      count<Failing>(
+      count<FailingRun>(
         (from) => from.clients,
         (from, fewer) => ({ ...from, clients: fewer }),
         0
       ),
-      nodes
+      shrinkNodeCount
     ],
     (candidate) => rule !== undefined && run(candidate).broken?.rule === rule,
     runsMax

@@ -1,15 +1,15 @@
-/** Maps event and message tags to distinct numbers, for the hash of a run. */
+/** Maps event and message tags to distinct numbers, for the hash of a run that `Journal.ts` computes. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { WorldEvent } from "./Invariant.ts"
 
 /** Numbers the keys in order, starting at 1. */
-const numbered = <Name extends string>(names: Record<Name, true>): Record<Name, number> => {
+const numberKeys = <Name extends string>(names: Record<Name, true>): Record<Name, number> => {
   const numbers = Object.keys(names).map((name, at) => [name, at + 1] as const)
   return Object.fromEntries(numbers) as Record<Name, number>
 }
 
-export const worldTags = numbered<WorldEvent["_tag"]>({
+export const worldTags = numberKeys<WorldEvent["_tag"]>({
   Stepped: true,
   Took: true,
   Sent: true,
@@ -28,7 +28,7 @@ export const worldTags = numbered<WorldEvent["_tag"]>({
   Ended: true
 })
 
-export const eventTags = numbered<Event["_tag"]>({
+export const eventTags = numberKeys<Event["_tag"]>({
   Ticked: true,
   Received: true,
   Proposed: true,
@@ -45,7 +45,7 @@ export const eventTags = numbered<Event["_tag"]>({
   LeaderForgotten: true
 })
 
-export const messageTags = numbered<Message["_tag"]>({
+export const messageTags = numberKeys<Message["_tag"]>({
   App: true,
   AppResp: true,
   Heartbeat: true,

@@ -83,10 +83,10 @@ describe("Disk", () => {
     const on = disk()
     on.write(batch({ entries: [entry(1, 1)] }))
     assert.strictEqual(on.lastIndex, 0)
-    assert.strictEqual(on.waiting, 1)
+    assert.strictEqual(on.unsyncedCount, 1)
     on.syncOne()
     assert.strictEqual(on.term(1), 1)
-    assert.strictEqual(on.waiting, 0)
+    assert.strictEqual(on.unsyncedCount, 0)
   })
 
   it("drops a torn batch, unless acceptTornBatch is set", () => {

@@ -17,7 +17,7 @@ import { encodeCommand } from "../../src/consensus/Command.ts"
 import type { Operation } from "../../src/consensus/History.ts"
 import type {
   Check,
-  DiskImage,
+  DiskView,
   Invariant,
   StateMachineView,
   SimNode,
@@ -117,7 +117,7 @@ class HandRaft implements RaftView {
   }
 }
 
-class HandDisk extends List implements DiskImage {
+class HandDisk extends List implements DiskView {
   hardState: HardState = { term: 1, vote: undefined, commit: 0 }
   snapshot: SnapshotMeta = joining.snapshot
 }
@@ -229,7 +229,7 @@ export class HandMade implements World {
   synced(node: HandNode, of: Batch = batch({})): string | undefined {
     return this.tell({ _tag: "Synced", node, batch: of })
   }
-  diskLost(node: HandNode, id: IncarnationId, disk: DiskImage = node.disk): string | undefined {
+  diskLost(node: HandNode, id: IncarnationId, disk: DiskView = node.disk): string | undefined {
     return this.tell({ _tag: "DiskLost", node, id, disk })
   }
   applied(node: HandNode, entry: Entry, digest: number, tookEffect = true): string | undefined {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { type Breaks, brokenRules, isBreak } from "../../src/consensus/Breaks.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
-import { faultProblem, machineNames } from "../../src/consensus/faultProblem.ts"
+import { faultProblem, nodeNames } from "../../src/consensus/faultProblem.ts"
 import type { RunOptions } from "../../src/consensus/Report.ts"
 import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
@@ -71,7 +71,7 @@ const readFaults = (path: string): unknown => {
 /** Reads faults from a file, and validates them for the given number of initial voters. */
 const faultsOf = (path: string, list: unknown, nodes: number): ReadonlyArray<Fault> => {
   if (!Array.isArray(list)) return complain(`${path} has to hold a list of faults, like [{...}]`)
-  const names = machineNames(nodes)
+  const names = nodeNames(nodes)
   for (const [at, fault] of list.entries()) {
     const problem = faultProblem(fault, names)
     if (problem !== undefined) complain(`${path}, fault ${at + 1} of ${list.length}: ${problem}`)

@@ -19,10 +19,10 @@ export class CommittedLog {
   }
 
   /** Records the entries that the node has committed. Returns whether any were new. */
-  learn({ raft }: SimNode): boolean {
+  recordCommits({ raft }: SimNode): boolean {
     if (raft === undefined || raft.log.commit <= this.last) return false
     const { log } = raft
-    // With a bootstrap snapshot or an injected bug, a committed index may have no entry in the log.
+    // A committed index has no entry if the initial snapshot covers it, or after a bug of `Breaks.ts`.
     for (let index = this.last + 1; index <= log.commit; index++) {
       this.#terms.push(log.term(index) ?? this.#terms.at(-1)!)
       this.#committedIn.push(raft.term)

@@ -3,13 +3,14 @@
  * node could restart with two committed membership changes in its log, consider neither committed, and
  * request votes from an outdated configuration.
  *
- * Each batch must carry the current commit index, and after a crash the disk must be at a batch boundary.
+ * Each batch (one disk write that Raft requests) must include the current commit index, and after a crash the
+ * disk must be at a batch boundary.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Batch } from "@distri/raft/Output"
 import type { LogView } from "@distri/raft/RaftView"
-import type { DiskImage, Invariant } from "../Invariant.ts"
+import type { DiskView, Invariant } from "../Invariant.ts"
 
 /** The disk after a batch. */
 interface Boundary {
@@ -35,7 +36,7 @@ export const atomicBatches: Invariant = {
       if (event._tag === "Took") {
         const { persist } = event.output
         if (persist === undefined || raft === undefined) return undefined
-        possible.push(after(persist, raft.log))
+        possible.push(boundaryAfter(persist, raft.log))
         return persist.entries.length > 0 && persist.hardState.commit !== raft.log.commit
           ? `${name} writes entries up to ${raft.log.lastIndex} with commit ${persist.hardState.commit}, and has ${raft.log.commit}`
           : undefined
@@ -45,17 +46,19 @@ export const atomicBatches: Invariant = {
         return undefined
       }
       // After a disk loss, the new disk need not match any batch.
-      const known =
+      const isAtBoundary =
         event._tag === "DiskLost" ||
         possible.length === 0 ||
         possible.some((boundary) => isAt(disk, boundary))
-      boundaries[number] = [present(disk)]
-      return known ? undefined : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
+      boundaries[number] = [currentBoundary(disk)]
+      return isAtBoundary
+        ? undefined
+        : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
     }
   }
 }
 
-const after = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
+const boundaryAfter = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
   batch,
   last: log.lastIndex,
   lastTerm: log.lastTerm,
@@ -64,7 +67,7 @@ const after = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
   commit: hardState.commit
 })
 
-const present = (disk: DiskImage): Boundary => ({
+const currentBoundary = (disk: DiskView): Boundary => ({
   batch: 0,
   last: disk.lastIndex,
   lastTerm: disk.term(disk.lastIndex),
@@ -73,7 +76,7 @@ const present = (disk: DiskImage): Boundary => ({
   commit: disk.hardState.commit
 })
 
-const isAt = (disk: DiskImage, boundary: Boundary): boolean => {
+const isAt = (disk: DiskView, boundary: Boundary): boolean => {
   const { term, vote, commit } = disk.hardState
   return (
     disk.lastIndex === boundary.last &&

@@ -1,7 +1,7 @@
 /**
  * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied, stay
- * within their limits. Only the last message of a window, or a message with a single entry, may exceed a byte
- * limit.
+ * within their limits. Only the last message in flight to a follower, or a message with a single entry, may
+ * exceed a byte limit.
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { App } from "@distri/raft/Message"
@@ -35,7 +35,7 @@ const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): strin
 }
 
 const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
-  const messageMaxBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headMaxBytes)
+  const messageMaxBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headerMaxBytes)
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)
       return `${inflights.count} messages in flight to ${id}`
@@ -45,10 +45,10 @@ const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => 
   }
   // Allow for two entries that are never rejected: the leader's no-op, and the change that leaves a joint
   // configuration.
-  return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * headMaxBytes
+  return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * headerMaxBytes
     ? `${raft.uncommittedBytes} bytes are uncommitted`
     : undefined
 }
 
 /** An upper bound on the size of an entry without data. */
-const headMaxBytes = 64
+const headerMaxBytes = 64

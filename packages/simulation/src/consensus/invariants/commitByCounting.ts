@@ -1,6 +1,6 @@
 /**
- * Checks RA6 (Raft §5.4.2, figure 8): by counting replicas, a leader advances its commit index only to an
- * entry of its own term. The commit index that it had before its election is exempt.
+ * Checks RA6 (Raft §5.4.2, figure 8): by counting the voters that store an entry, a leader advances its
+ * commit index only to an entry of its own term. The commit index that it had before its election is exempt.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"
@@ -10,14 +10,14 @@ export const commitByCounting: Invariant = {
   title: "CommitByCounting",
   on: ["Stepped", "Started"],
   make: () => {
-    const commits: Array<LogIndex> = []
+    const commitByNode: Array<LogIndex> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
       if (raft === undefined) return undefined
       const { log } = raft
-      const before = commits[number]
-      commits[number] = log.commit
+      const before = commitByNode[number]
+      commitByNode[number] = log.commit
       const hasAdvanced = event._tag === "Stepped" && before !== undefined && log.commit > before
       if (!hasAdvanced || raft.role !== "leader" || log.term(log.commit) === raft.term)
         return undefined

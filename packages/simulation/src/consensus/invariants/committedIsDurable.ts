@@ -3,16 +3,18 @@
  * Afterwards, the nodes that lack the entry must never form a quorum, or they could elect a leader without
  * it. A single disk may still lose an entry that was committed through other nodes.
  *
- * Commits rely on each node's `durable` index, so that index is compared with the disk too.
+ * Commits rely on each node's `durable` index (the last entry that it considers synced), so that index is
+ * compared with the disk too.
  *
- * **Gotcha**: a voter that lost its disk stays in the configuration, although no process has its id. Its
- * acknowledgements were valid and it never votes again, so the lost disk still counts towards the quorum.
+ * **Gotcha**: a voter that lost its disk stays in the configuration, although its node restarts under a new
+ * id. Its acknowledgements were valid and it never votes again, so the lost disk still counts towards the
+ * quorum.
  */
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import { emptyConfiguration } from "@distri/raft/membership/Configuration"
 import { voteResult } from "@distri/raft/quorum/Joint"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
-import type { DiskImage, Invariant, SimNode, World } from "../Invariant.ts"
+import type { DiskView, Invariant, SimNode, World } from "../Invariant.ts"
 import { CommittedLog } from "./CommittedLog.ts"
 
 export const committedIsDurable: Invariant = {
@@ -22,31 +24,31 @@ export const committedIsDurable: Invariant = {
   make: () => {
     const committed = new CommittedLog()
     // A lost disk never changes again, so its view can be retained.
-    const lost = new Map<IncarnationId, DiskImage>()
-    let inForce = emptyConfiguration
+    const lostDisks = new Map<IncarnationId, DiskView>()
+    let configuration = emptyConfiguration
     return (world, event) => {
       switch (event._tag) {
         case "Stepped":
           if (event.event._tag === "Persisted") {
-            const mistake = checkDurableIndex(event.node)
-            if (mistake !== undefined) return mistake
+            const problem = checkDurableIndex(event.node)
+            if (problem !== undefined) return problem
           }
-          if (!committed.learn(event.node)) return undefined
-          inForce = event.node.raft!.configuration
+          if (!committed.recordCommits(event.node)) return undefined
+          configuration = event.node.raft!.configuration
           return checkCommit(
-            (id) => hasCommitted(world.node(id)?.disk ?? lost.get(id), committed),
+            (id) => hasCommitted(world.node(id)?.disk ?? lostDisks.get(id), committed),
             committed,
-            inForce,
+            configuration,
             event.node
           )
         case "DiskLost":
-          lost.set(event.id, event.disk)
-          return checkLoss(world, committed, inForce, event.node)
+          lostDisks.set(event.id, event.disk)
+          return checkNoQuorumLacksEntry(world, committed, configuration, event.node)
         case "Synced":
         case "Started":
           return hasCommitted(event.node.disk, committed)
             ? undefined
-            : checkLoss(world, committed, inForce, event.node)
+            : checkNoQuorumLacksEntry(world, committed, configuration, event.node)
         default:
           return undefined
       }
@@ -63,24 +65,24 @@ const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined =>
     : `${name} considers entry ${durable} of term ${log.term(durable)} durable, but its disk has term ${disk.term(durable)} there`
 }
 
-/** Whether the disk has all committed entries. By log matching, checking the last one is enough. */
-const hasCommitted = (disk: DiskImage | undefined, committed: CommittedLog): boolean =>
+/** Whether the disk has all committed entries. By log matching (RA3), checking the last one is enough. */
+const hasCommitted = (disk: DiskView | undefined, committed: CommittedLog): boolean =>
   disk !== undefined &&
   (disk.snapshot.index >= committed.last ||
     disk.term(committed.last) === committed.term(committed.last))
 
 const checkCommit = (
-  has: (id: IncarnationId) => boolean,
+  hasEntry: (id: IncarnationId) => boolean,
   committed: CommittedLog,
   configuration: Configuration,
   { name }: SimNode
 ): string | undefined => {
-  if (voteResult(configuration, has) === "won") return undefined
-  const lacking = configuration.voters.filter((id) => !has(id))
+  if (voteResult(configuration, hasEntry) === "won") return undefined
+  const lacking = configuration.voters.filter((id) => !hasEntry(id))
   return `${name} committed ${committed.last}, which is not on the disks of ${lacking.join(", ")}`
 }
 
-const checkLoss = (
+const checkNoQuorumLacksEntry = (
   world: World,
   committed: CommittedLog,
   configuration: Configuration,

@@ -1,13 +1,13 @@
 /**
- * Checks RA12 (Ongaro §6.3): an acknowledged command is never lost. Even if it appears in the log several
- * times, it takes effect once, at the same index on every node.
+ * Checks RA12 (Ongaro's Raft thesis, §6.3): an acknowledged command is never lost. Even if it appears in the
+ * log several times, it takes effect once, at the same index on every node.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "../Command.ts"
 import type { Operation } from "../History.ts"
 import type { Invariant, SimNode } from "../Invariant.ts"
 
-interface Seen {
+interface AppliedCommand {
   readonly command: Command
   readonly tookEffect: boolean
 }
@@ -17,8 +17,8 @@ export const exactlyOnce: Invariant = {
   title: "ExactlyOnce",
   on: ["Applied", "Answered", "Ended"],
   make: () => {
-    const seenByIndex = new Map<LogIndex, Seen>()
-    const effects = new Map<string, LogIndex>()
+    const seenByIndex = new Map<LogIndex, AppliedCommand>()
+    const effectIndexes = new Map<string, LogIndex>()
     const acknowledged: Array<Operation> = []
     return (world, event) => {
       switch (event._tag) {
@@ -33,7 +33,7 @@ export const exactlyOnce: Invariant = {
           }
           const command = decodeCommand(entry.data)
           seenByIndex.set(entry.index, { command, tookEffect })
-          return tookEffect ? repeated(effects, command, entry.index) : undefined
+          return tookEffect ? recordAndCheckEffect(effectIndexes, command, entry.index) : undefined
         }
         case "Answered":
           if (event.operation.kind === "read") return undefined
@@ -41,7 +41,8 @@ export const exactlyOnce: Invariant = {
           return checkApplied(seenByIndex, event.operation)
         case "Ended":
           for (const node of world.nodes) {
-            const problem = node.raft === undefined ? undefined : missing(acknowledged, node)
+            const problem =
+              node.raft === undefined ? undefined : checkHasAcknowledged(acknowledged, node)
             if (problem !== undefined) return problem
           }
           return undefined
@@ -52,21 +53,21 @@ export const exactlyOnce: Invariant = {
   }
 }
 
-const repeated = (
-  effects: Map<string, LogIndex>,
+const recordAndCheckEffect = (
+  effectIndexes: Map<string, LogIndex>,
   { session, seq }: Command,
   index: LogIndex
 ): string | undefined => {
   const name = `${session}/${seq}`
-  const before = effects.get(name)
-  if (before === undefined) effects.set(name, index)
+  const before = effectIndexes.get(name)
+  if (before === undefined) effectIndexes.set(name, index)
   return before === undefined
     ? undefined
     : `command ${seq} of session ${session} took effect at ${before} and at ${index}`
 }
 
 const checkApplied = (
-  seenByIndex: ReadonlyMap<LogIndex, Seen>,
+  seenByIndex: ReadonlyMap<LogIndex, AppliedCommand>,
   { session, seq, index }: Operation
 ): string | undefined => {
   const command = seenByIndex.get(index ?? 0)?.command
@@ -74,7 +75,7 @@ const checkApplied = (
   return `command ${seq} of session ${session} was acknowledged at ${index}, where no node applied it`
 }
 
-const missing = (
+const checkHasAcknowledged = (
   acknowledged: ReadonlyArray<Operation>,
   { name, machine }: SimNode
 ): string | undefined => {

@@ -7,7 +7,7 @@ import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"
 import { sameEntry } from "./sameEntry.ts"
 
-interface Leading {
+interface LeaderLogEnd {
   term: Term
   last: LogIndex
   entry: Entry | undefined
@@ -18,18 +18,18 @@ export const leaderAppendOnly: Invariant = {
   title: "LeaderAppendOnly",
   on: ["Stepped", "Started"],
   make: () => {
-    const leading: Array<Leading | undefined> = []
+    const logEndByNode: Array<LeaderLogEnd | undefined> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
-      const before = leading[number]
+      const before = logEndByNode[number]
       if (event._tag === "Started" || raft?.role !== "leader") {
-        if (before !== undefined) leading[number] = undefined
+        if (before !== undefined) logEndByNode[number] = undefined
         return undefined
       }
       const { log, term } = raft
       if (before === undefined || before.term !== term) {
-        leading[number] = { term, last: log.lastIndex, entry: log.entry(log.lastIndex) }
+        logEndByNode[number] = { term, last: log.lastIndex, entry: log.entry(log.lastIndex) }
         return undefined
       }
       if (log.lastIndex < before.last) {

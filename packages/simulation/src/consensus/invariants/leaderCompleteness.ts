@@ -14,37 +14,44 @@ export const leaderCompleteness: Invariant = {
   on: ["Stepped"],
   make: () => {
     const committed = new CommittedLog()
-    const elected = new Set<Term>()
+    const checkedTerms = new Set<Term>()
     return (world, event) => {
       if (event._tag !== "Stepped" || event.node.raft === undefined) return undefined
       const { raft } = event.node
-      if (committed.learn(event.node)) {
-        const problem = lackingLeader(world, committed, raft.term)
+      if (committed.recordCommits(event.node)) {
+        const problem = checkLaterLeaders(world, committed, raft.term)
         if (problem !== undefined) return problem
       }
-      if (raft.role !== "leader" || elected.has(raft.term)) return undefined
-      elected.add(raft.term)
-      return lacking(event.node, committed)
+      if (raft.role !== "leader" || checkedTerms.has(raft.term)) return undefined
+      checkedTerms.add(raft.term)
+      return checkHasCommitted(event.node, committed)
     }
   }
 }
 
 /** Checks the leaders of terms after `term`. A commit observed in `term` happened in that term or earlier. */
-const lackingLeader = (world: World, committed: CommittedLog, term: Term): string | undefined => {
+const checkLaterLeaders = (
+  world: World,
+  committed: CommittedLog,
+  term: Term
+): string | undefined => {
   for (const node of world.nodes) {
     const { raft } = node
     if (raft === undefined || raft.role !== "leader" || raft.term <= term) continue
-    const problem = lacking(node, committed)
+    const problem = checkHasCommitted(node, committed)
     if (problem !== undefined) return problem
   }
   return undefined
 }
 
-const lacking = ({ name, raft }: SimNode, committed: CommittedLog): string | undefined => {
-  const { log, term: leading } = raft!
-  const last = committed.lastBefore(leading)
+const checkHasCommitted = (
+  { name, raft }: SimNode,
+  committed: CommittedLog
+): string | undefined => {
+  const { log, term: leaderTerm } = raft!
+  const last = committed.lastBefore(leaderTerm)
   if (last === 0 || last < log.firstIndex - 1) return undefined
   const term = log.term(last)
   if (term === committed.term(last)) return undefined
-  return `${name} leads term ${leading} without the committed entry ${last} of term ${committed.term(last)}: it has ${term === undefined ? "none" : `one of term ${term}`}`
+  return `${name} leads term ${leaderTerm} without the committed entry ${last} of term ${committed.term(last)}: it has ${term === undefined ? "none" : `one of term ${term}`}`
 }

@@ -11,13 +11,13 @@ import type { LogView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
 import { sameEntry } from "./sameEntry.ts"
 
-interface Seen {
+interface RecordedEntry {
   readonly entry: Entry
   readonly termBefore: Term | undefined
 }
 
 /** A copy of a node's log at the previous event. Entries below the log's first index are stale. */
-interface Mirror {
+interface LogCopy {
   last: LogIndex
   readonly entries: Map<LogIndex, Entry>
 }
@@ -27,40 +27,40 @@ export const logMatching: Invariant = {
   title: "LogMatching",
   on: ["Stepped", "Started"],
   make: () => {
-    const seenByIndex = new Map<LogIndex, Array<Seen>>()
-    const mirrors: Array<Mirror> = []
+    const seenByIndex = new Map<LogIndex, Array<RecordedEntry>>()
+    const copyByNode: Array<LogCopy> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
       if (raft === undefined) return undefined
       const { log } = raft
-      const mirror = (mirrors[number] ??= { last: 0, entries: new Map() })
-      for (let index = firstNew(mirror, log); index <= log.lastIndex; index++) {
+      const copy = (copyByNode[number] ??= { last: 0, entries: new Map() })
+      for (let index = firstChangedIndex(copy, log); index <= log.lastIndex; index++) {
         const entry = log.entry(index)
         if (entry === undefined) return `${name} has a gap at ${index}`
-        mirror.entries.set(index, entry)
+        copy.entries.set(index, entry)
         const before = log.entry(index - 1)
         if (before !== undefined && before.time > entry.time)
           return `${name}: time goes back at ${index}`
-        const problem = compare(seenByIndex, entry, index, log.term(index - 1))
+        const problem = recordAndCheckEntry(seenByIndex, entry, index, log.term(index - 1))
         if (problem !== undefined) return `${name} at ${index} in term ${entry.term}: ${problem}`
       }
-      mirror.last = log.lastIndex
+      copy.last = log.lastIndex
       return undefined
     }
   }
 }
 
 /** The first index that changed since the previous event. Logs change only at the end, so scan backwards. */
-const firstNew = (mirror: Mirror, log: LogView): LogIndex => {
+const firstChangedIndex = (copy: LogCopy, log: LogView): LogIndex => {
   if (log.lastIndex < log.firstIndex) return log.lastIndex + 1
-  let index = Math.min(mirror.last, log.lastIndex)
-  while (index >= log.firstIndex && log.entry(index) !== mirror.entries.get(index)) index--
+  let index = Math.min(copy.last, log.lastIndex)
+  while (index >= log.firstIndex && log.entry(index) !== copy.entries.get(index)) index--
   return Math.max(index + 1, log.firstIndex)
 }
 
-const compare = (
-  seenByIndex: Map<LogIndex, Array<Seen>>,
+const recordAndCheckEntry = (
+  seenByIndex: Map<LogIndex, Array<RecordedEntry>>,
   entry: Entry,
   index: LogIndex,
   termBefore: Term | undefined

@@ -1,8 +1,8 @@
 /**
- * Checks RA10 (Ongaro §4.1): every majority before a membership change overlaps every majority after it.
- * Voters must therefore change one at a time or through a joint configuration, and a leader must not append a
- * change while another is unapplied. Changes inherited from earlier leaders were checked when they were
- * appended.
+ * Checks RA10 (Ongaro's Raft thesis, §4.1): every majority before a membership change overlaps every majority
+ * after it. Voters must therefore change one at a time or through a joint configuration, and a leader must
+ * not append a change while another is unapplied. Changes inherited from earlier leaders were checked when
+ * they were appended.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Configuration } from "@distri/raft/membership/Configuration"
@@ -10,7 +10,7 @@ import { majority } from "@distri/raft/quorum/Majority"
 import type { LogView, RaftView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
 
-interface Before {
+interface PreviousState {
   configuration: Configuration
   last: LogIndex
   applied: LogIndex
@@ -21,7 +21,7 @@ export const membershipSafety: Invariant = {
   title: "MembershipSafety",
   on: ["Stepped", "Started"],
   make: () => {
-    const previousByNode: Array<Before> = []
+    const previousByNode: Array<PreviousState> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
@@ -37,8 +37,8 @@ export const membershipSafety: Invariant = {
       before.last = log.lastIndex
       before.applied = log.applied
       const problem =
-        (raft.role === "leader" ? twoPending(raft, last) : undefined) ??
-        (old !== configuration && changes(log, applied) === 1
+        (raft.role === "leader" ? checkOnePendingChange(raft, last) : undefined) ??
+        (old !== configuration && countAppliedChanges(log, applied) === 1
           ? checkQuorumOverlap(old, configuration)
           : undefined)
       return problem === undefined ? undefined : `${name}: ${problem}`
@@ -47,7 +47,7 @@ export const membershipSafety: Invariant = {
 }
 
 /** Counts the membership changes that the last event applied. Changes inside a snapshot are not counted. */
-const changes = (log: LogView, appliedBefore: LogIndex): number => {
+const countAppliedChanges = (log: LogView, appliedBefore: LogIndex): number => {
   let count = 0
   for (let index = appliedBefore + 1; index <= log.applied; index++) {
     if (log.entry(index)?.kind === "confChange") count++
@@ -56,7 +56,7 @@ const changes = (log: LogView, appliedBefore: LogIndex): number => {
 }
 
 /** Checks that no newly appended membership change follows an unapplied one. */
-const twoPending = ({ log }: RaftView, lastBefore: LogIndex): string | undefined => {
+const checkOnePendingChange = ({ log }: RaftView, lastBefore: LogIndex): string | undefined => {
   for (let index = log.lastIndex; index > lastBefore; index--) {
     if (log.entry(index)?.kind !== "confChange") continue
     for (let earlier = index - 1; earlier > log.applied; earlier--) {
@@ -73,7 +73,7 @@ const checkQuorumOverlap = (old: Configuration, now: Configuration): string | un
   if (now.voters.length === 0) return "the last voter is gone"
   const oldHalves = [old.voters, old.votersOutgoing]
   const nowHalves = [now.voters, now.votersOutgoing]
-  // A joint quorum needs a majority of both halves, so one overlapping pair of halves is enough.
+  // A joint quorum needs a majority of each half (outgoing and new voters), so one overlapping pair is enough.
   const overlaps = oldHalves.some((left) => nowHalves.some((right) => alwaysOverlap(left, right)))
   return overlaps
     ? undefined

@@ -1,14 +1,14 @@
 /**
- * Checks RA16, first half: a node with a committed but unapplied membership change does not campaign, because
- * it would request votes from an outdated configuration. Winning a pre-vote starts another round of requests,
- * so the check runs whenever a non-follower has a new role or term.
+ * Checks RA16, first half: a node with a committed but unapplied membership change does not campaign (start
+ * an election), because it would request votes from an outdated configuration. Winning a pre-vote starts
+ * another round of requests, so the check runs whenever a non-follower has a new role or term.
  */
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Role } from "@distri/raft/Output"
 import type { LogView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
 
-interface Before {
+interface PreviousState {
   role: Role
   term: Term
 }
@@ -18,7 +18,7 @@ export const noCampaignUnapplied: Invariant = {
   title: "NoCampaignUnapplied",
   on: ["Stepped", "Started"],
   make: () => {
-    const previousByNode: Array<Before> = []
+    const previousByNode: Array<PreviousState> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { number, raft, name } = event.node
@@ -28,7 +28,7 @@ export const noCampaignUnapplied: Invariant = {
         raft.role !== "follower" && (raft.role !== before.role || raft.term !== before.term)
       before.role = raft.role
       before.term = raft.term
-      const change = campaigns ? unappliedChange(raft.log) : undefined
+      const change = campaigns ? findUnappliedChange(raft.log) : undefined
       return change === undefined
         ? undefined
         : `${name} is ${raft.role} of term ${raft.term} and has not applied the change at ${change}`
@@ -36,7 +36,7 @@ export const noCampaignUnapplied: Invariant = {
   }
 }
 
-const unappliedChange = (log: LogView): LogIndex | undefined => {
+const findUnappliedChange = (log: LogView): LogIndex | undefined => {
   for (let index = log.applied + 1; index <= log.commit; index++) {
     if (log.entry(index)?.kind === "confChange") return index
   }

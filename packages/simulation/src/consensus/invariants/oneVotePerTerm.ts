@@ -12,7 +12,7 @@ export const oneVotePerTerm: Invariant = {
   on: ["Synced", "Started", "Sent"],
   make: () => {
     const votes = new Map<IncarnationId, Map<Term, IncarnationId>>()
-    const given = (voter: IncarnationId, term: Term, candidate: IncarnationId) => {
+    const recordAndCheckVote = (voter: IncarnationId, term: Term, candidate: IncarnationId) => {
       let terms = votes.get(voter)
       if (terms === undefined) votes.set(voter, (terms = new Map()))
       const before = terms.get(term)
@@ -24,7 +24,9 @@ export const oneVotePerTerm: Invariant = {
     return (_, event) => {
       if (event._tag === "Sent") {
         const { _tag, from, to, term } = event.message
-        return _tag === "VoteResp" && event.message.granted ? given(from, term, to) : undefined
+        return _tag === "VoteResp" && event.message.granted
+          ? recordAndCheckVote(from, term, to)
+          : undefined
       }
       if (event._tag !== "Synced" && event._tag !== "Started") return undefined
       const { id, disk, raft } = event.node
@@ -32,7 +34,7 @@ export const oneVotePerTerm: Invariant = {
       if (event._tag === "Started" && raft !== undefined && raft.vote !== vote) {
         return `${id} forgot over a restart that it voted for ${vote} in term ${term}`
       }
-      return vote === undefined ? undefined : given(id, term, vote)
+      return vote === undefined ? undefined : recordAndCheckVote(id, term, vote)
     }
   }
 }

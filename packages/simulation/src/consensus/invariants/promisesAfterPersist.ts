@@ -5,8 +5,8 @@
  * A vote request states the candidate's term and last entry. If a crash could lose them, a delayed vote might
  * elect the restarted node in the same term with a shorter log.
  *
- * An acknowledged index is checked only if the disk has the message's term, because a later durable batch may
- * hold another leader's entries.
+ * The index that an append response (`AppResp`) acknowledges is checked only if the disk has the message's
+ * term, because in a later term the disk may hold another leader's entries.
  */
 import type { Message } from "@distri/raft/Message"
 import type { Invariant, SimNode } from "../Invariant.ts"
@@ -17,18 +17,19 @@ export const promisesAfterPersist: Invariant = {
   on: ["Sent"],
   make: () => (_, event) => {
     if (event._tag !== "Sent") return undefined
-    const problem = broken(event.message, event.node)
+    const problem = checkPersisted(event.message, event.node)
     return problem === undefined
       ? undefined
       : `${event.node.name} sent ${event.message._tag} of term ${event.message.term} to ${event.message.to}, but ${problem}`
   }
 }
 
-const broken = (message: Message, { disk, raft }: SimNode): string | undefined => {
+const checkPersisted = (message: Message, { disk, raft }: SimNode): string | undefined => {
   const { hardState, lastIndex } = disk
   switch (message._tag) {
     case "AppResp":
       if (hardState.term < message.term) return `its disk has term ${hardState.term}`
+      // Only a rejection has a `hint`.
       return message.hint === undefined &&
         hardState.term === message.term &&
         lastIndex < message.index
@@ -46,11 +47,11 @@ const broken = (message: Message, { disk, raft }: SimNode): string | undefined =
     case "Vote": {
       if (hardState.term < message.term) return `its disk has term ${hardState.term}`
       // A node that is no longer a candidate may have replaced its entries, and its request is harmless.
-      const isAsking = raft?.role === "candidate" && raft.term === message.term
-      const isThere =
+      const isCandidate = raft?.role === "candidate" && raft.term === message.term
+      const hasLastEntry =
         disk.snapshot.index >= message.lastIndex ||
         disk.term(message.lastIndex) === message.lastTerm
-      return !isAsking || isThere
+      return !isCandidate || hasLastEntry
         ? undefined
         : `its disk has no entry ${message.lastIndex} of term ${message.lastTerm}`
     }

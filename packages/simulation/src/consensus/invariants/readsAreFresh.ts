@@ -1,6 +1,7 @@
 /**
- * Checks RA13 (Ongaro §6.4): a read sees every write that was acknowledged before the read began. The index
- * is checked twice: when the node obtains the read index, and when the client receives the result.
+ * Checks RA13 (Ongaro's Raft thesis, §6.4): a read sees every write that was acknowledged before the read
+ * began. The log index of the read is checked twice: when the node obtains it from Raft, and when the client
+ * receives the result.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Operation } from "../History.ts"
@@ -11,7 +12,7 @@ export const readsAreFresh: Invariant = {
   title: "ReadsAreFresh",
   on: ["ReadIndexed", "Called", "Answered"],
   make: () => {
-    const begun = new Map<Operation["calledAt"], LogIndex>()
+    const acknowledgedAtCall = new Map<Operation["calledAt"], LogIndex>()
     return (world, event) => {
       switch (event._tag) {
         case "ReadIndexed":
@@ -20,13 +21,13 @@ export const readsAreFresh: Invariant = {
             : undefined
         case "Called":
           if (event.operation.kind !== "read") return undefined
-          begun.set(event.operation.calledAt, world.history.acknowledged)
+          acknowledgedAtCall.set(event.operation.calledAt, world.history.acknowledged)
           return undefined
         case "Answered": {
           const { calledAt, client, index } = event.operation
-          const acknowledged = begun.get(calledAt)
+          const acknowledged = acknowledgedAtCall.get(calledAt)
           if (acknowledged === undefined || index === undefined) return undefined
-          begun.delete(calledAt)
+          acknowledgedAtCall.delete(calledAt)
           return index < acknowledged
             ? `client ${client} read at ${index}; ${acknowledged} was acknowledged before it called`
             : undefined

@@ -1,12 +1,16 @@
 /**
  * Checks RA14 (Raft §7): a state machine restored from a snapshot equals one that applied every entry up to
- * the snapshot's index. Both must have the same digest and the same last command in each session.
+ * the snapshot's index. Both must have the same digest (hash of the state) and the same last command in each
+ * session.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { decodeCommand } from "../Command.ts"
 import type { Invariant, StateMachineView } from "../Invariant.ts"
 
-/** The log indexes and sequence numbers of a session's effective commands, in order. */
+/**
+ * The log indexes and sequence numbers of a session's commands that took effect (were not duplicates), in
+ * order.
+ */
 interface Effects {
   readonly indexes: Array<LogIndex>
   readonly seqs: Array<number>
@@ -19,7 +23,7 @@ export const snapshotEqualsReplay: Invariant = {
   make: () => {
     const digests = new Map<LogIndex, number>()
     const sessions = new Map<number, Effects>()
-    let replayed: LogIndex = 0
+    let highestApplied: LogIndex = 0
     return (_, event) => {
       if (event._tag === "SnapshotInstalled" || event._tag === "Started") {
         const { name, machine } = event.node
@@ -32,17 +36,17 @@ export const snapshotEqualsReplay: Invariant = {
           ? undefined
           : `${name} restored the snapshot at ${machine.applied}, and ${problem}`
       }
-      if (event._tag !== "Applied" || event.entry.index <= replayed) return undefined
+      if (event._tag !== "Applied" || event.entry.index <= highestApplied) return undefined
       const { entry, node, tookEffect } = event
-      replayed = entry.index
+      highestApplied = entry.index
       digests.set(entry.index, node.machine.digest)
-      if (tookEffect) remember(sessions, entry.index, decodeCommand(entry.data))
+      if (tookEffect) recordEffect(sessions, entry.index, decodeCommand(entry.data))
       return undefined
     }
   }
 }
 
-const remember = (
+const recordEffect = (
   sessions: Map<number, Effects>,
   index: LogIndex,
   { session, seq }: { readonly session: number; readonly seq: number }

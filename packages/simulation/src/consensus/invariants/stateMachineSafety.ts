@@ -1,6 +1,7 @@
 /**
  * Checks RA5 (Raft §5.4.3): state machines at the same applied index have the same state, and apply entries
- * without gaps. The digest covers all applied entries, so equal digests imply equal histories.
+ * without gaps. A state machine's digest is a hash of all applied entries, so equal digests imply equal
+ * histories.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"

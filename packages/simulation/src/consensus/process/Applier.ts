@@ -9,7 +9,7 @@ export class Applier {
   private queue: Array<Entry> = []
   private isScheduled = false
   private isSnapshotting = false
-  private reported: LogIndex = 0
+  private reportedIndex: LogIndex = 0
   private readonly process: Process
 
   constructor(process: Process) {
@@ -25,13 +25,14 @@ export class Applier {
   install(snapshot: SnapshotMeta): void {
     const { process } = this
     this.queue = []
-    process.machine.install(imageOf(process, snapshot))
+    process.machine.install(readImage(process, snapshot))
     process.cloud.emit({ _tag: "SnapshotInstalled", node: process, snapshot })
     process.requests.onInstalled()
   }
 
   /**
-   * Snapshots the state machine, unless a snapshot is in progress. The log retains `keep` entries before it.
+   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `keep` entries
+   * that the snapshot covers.
    */
   takeSnapshot(keep: number): void {
     const { process } = this
@@ -41,13 +42,13 @@ export class Applier {
     if (this.isSnapshotting || index <= disk.snapshot.index || index !== machine.applied) return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
-    const image = imageToTake(process)
+    const image = captureImage(process)
     const snapshot: SnapshotMeta = {
       index,
       term: log.term(index)!,
       time: log.entry(index)?.time ?? log.snapshot.time,
       configuration: process.raft!.configuration,
-      reference: `${process.id}#${process.life}@${index}`,
+      reference: `${process.id}#${process.generation}@${index}`,
       bytes: 100,
       digest: String(machine.digest)
     }
@@ -70,10 +71,10 @@ export class Applier {
   private schedule(): void {
     if (this.isScheduled || this.queue.length === 0) return
     this.isScheduled = true
-    this.process.after(this.process.speed.applyMs(), () => this.run())
+    this.process.after(this.process.speed.applyMs(), () => this.applyQueued())
   }
 
-  private run(): void {
+  private applyQueued(): void {
     const { process } = this
     this.isScheduled = false
     if (this.queue.length === 0) return
@@ -95,8 +96,8 @@ export class Applier {
   /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */
   private report(index: LogIndex): void {
     const { process } = this
-    if (index < this.reported) return
-    this.reported = index
+    if (index < this.reportedIndex) return
+    this.reportedIndex = index
     if (!process.step({ _tag: "Applied", index })) return
     const { snapshotEvery, snapshotKeep } = process.cloud.profile
     if (process.machine.applied - process.disk.snapshot.index >= snapshotEvery) {
@@ -106,13 +107,14 @@ export class Applier {
 }
 
 /** Reads the contents of a snapshot from the disk. */
-const imageOf = (process: Process, snapshot: SnapshotMeta): StateMachineImage => {
+const readImage = (process: Process, snapshot: SnapshotMeta): StateMachineImage => {
   const image = process.disk.image(snapshot.reference)
   if (image === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
   return image
 }
 
-const imageToTake = (process: Process): StateMachineImage => {
+/** Copies the state machine as the contents of a new snapshot. `breaks` holds deliberate bugs. */
+const captureImage = (process: Process): StateMachineImage => {
   const image = process.machine.image()
   const { sessions } = emptyImage(0)
   return process.breaks.snapshotWithoutSessions === true ? { ...image, sessions } : image

@@ -10,7 +10,7 @@ import { encodeCommand, encodeNoise } from "../Command.ts"
 import type { Operation } from "../History.ts"
 import type { Process } from "../Process.ts"
 
-export type Answer =
+export type Reply =
   | { readonly _tag: "Done"; readonly result: number; readonly index: LogIndex }
   /** This attempt is not in the log and never will be. `leader`: the name of the node to try next. */
   | { readonly _tag: "Refused"; readonly leader: string | undefined }
@@ -18,7 +18,7 @@ export type Answer =
 export interface Request {
   readonly operation: Operation
   readonly paddingBytes: number
-  readonly reply: (answer: Answer) => void
+  readonly sendReply: (reply: Reply) => void
 }
 
 interface Read {
@@ -27,17 +27,23 @@ interface Read {
   readonly acknowledged: LogIndex
 }
 
+/** A write that was appended in `term`, and waits until its index is applied. */
 interface Waiter {
   readonly term: Term
   readonly request: Request
 }
 
 export class Requests {
-  private proposals: Array<Request> = []
+  private queuedWrites: Array<Request> = []
+  /**
+   * Writes that wait for their log indexes, by token: the number by which Raft's output refers to a request.
+   */
   private readonly proposed = new Map<number, ReadonlyArray<Request>>()
   private readonly waiters = new Map<LogIndex, Array<Waiter>>()
+  /** Reads that wait for their read index, by token. */
   private readonly pendingReads = new Map<number, Read>()
-  private indexed: Array<{ readonly request: Request; readonly index: LogIndex }> = []
+  /** Reads that wait until their read index is applied. */
+  private indexedReads: Array<{ readonly request: Request; readonly index: LogIndex }> = []
   private readonly process: Process
 
   constructor(process: Process) {
@@ -47,8 +53,8 @@ export class Requests {
   /** Accepts a request. Writes that arrive within one event loop tick are batched into one proposal. */
   add(request: Request): void {
     if (request.operation.kind === "read") return this.requestReadIndex(request)
-    this.proposals.push(request)
-    if (this.proposals.length === 1) {
+    this.queuedWrites.push(request)
+    if (this.queuedWrites.length === 1) {
       this.process.after(this.process.speed.turnMs(), () => this.propose())
     }
   }
@@ -65,16 +71,16 @@ export class Requests {
     for (const { token, first, term } of proposed) {
       const requests = this.proposed.get(token) ?? []
       this.proposed.delete(token)
-      requests.forEach((request, offset) => this.wait(first + offset, { term, request }))
+      requests.forEach((request, offset) => this.addWaiter(first + offset, { term, request }))
     }
     for (const { token, leader } of refused) {
-      const answer: Answer = { _tag: "Refused", leader: leader?.split("/")[0] }
-      for (const request of this.proposed.get(token) ?? []) request.reply(answer)
-      this.pendingReads.get(token)?.request.reply(answer)
+      const reply: Reply = { _tag: "Refused", leader: leader?.split("/")[0] }
+      for (const request of this.proposed.get(token) ?? []) request.sendReply(reply)
+      this.pendingReads.get(token)?.request.sendReply(reply)
       this.proposed.delete(token)
       this.pendingReads.delete(token)
     }
-    for (const { token, index } of reads) this.onIndexed(token, index)
+    for (const { token, index } of reads) this.onReadIndex(token, index)
   }
 
   onApplied(entry: Entry, result: number | undefined): void {
@@ -82,13 +88,13 @@ export class Requests {
     if (waiters !== undefined) {
       this.waiters.delete(entry.index)
       for (const { term, request } of waiters) {
-        if (term !== entry.term) request.reply({ _tag: "Refused", leader: undefined })
+        if (term !== entry.term) request.sendReply({ _tag: "Refused", leader: undefined })
         else if (result !== undefined) {
-          request.reply({ _tag: "Done", result, index: entry.index })
+          request.sendReply({ _tag: "Done", result, index: entry.index })
         }
       }
     }
-    this.serve()
+    this.serveReads()
   }
 
   /** Drops the writes that an installed snapshot skipped. Their outcome is unknown, so they get no reply. */
@@ -96,7 +102,7 @@ export class Requests {
     for (const index of this.waiters.keys()) {
       if (index <= this.process.machine.applied) this.waiters.delete(index)
     }
-    this.serve()
+    this.serveReads()
   }
 
   private requestReadIndex(request: Request): void {
@@ -106,8 +112,8 @@ export class Requests {
   }
 
   private propose(): void {
-    const requests = this.proposals
-    this.proposals = []
+    const requests = this.queuedWrites
+    this.queuedWrites = []
     const token = this.process.cloud.nextToken()
     this.proposed.set(token, requests)
     this.process.step({
@@ -120,35 +126,35 @@ export class Requests {
     })
   }
 
-  private wait(index: LogIndex, waiter: Waiter): void {
+  private addWaiter(index: LogIndex, waiter: Waiter): void {
     if (this.process.breaks.acknowledgeBeforeCommit === true) {
-      return waiter.request.reply({ _tag: "Done", result: 1, index })
+      return waiter.request.sendReply({ _tag: "Done", result: 1, index })
     }
     const others = this.waiters.get(index)
     if (others === undefined) this.waiters.set(index, [waiter])
     else others.push(waiter)
   }
 
-  private onIndexed(token: number, index: LogIndex): void {
+  private onReadIndex(token: number, index: LogIndex): void {
     const read = this.pendingReads.get(token)
     if (read === undefined) return
     this.pendingReads.delete(token)
     const { request, acknowledged } = read
     this.process.cloud.emit({ _tag: "ReadIndexed", node: this.process, index, acknowledged })
-    this.indexed.push({ request, index })
-    this.serve()
+    this.indexedReads.push({ request, index })
+    this.serveReads()
   }
 
-  private serve(): void {
-    if (this.indexed.length === 0) return
+  private serveReads(): void {
+    if (this.indexedReads.length === 0) return
     const { machine, breaks } = this.process
     const isReady = (index: LogIndex) =>
       index <= machine.applied || breaks.readBeforeApplied === true
-    for (const { request, index } of this.indexed) {
+    for (const { request, index } of this.indexedReads) {
       if (!isReady(index)) continue
       const result = machine.read(request.operation.key)
-      request.reply({ _tag: "Done", result, index })
+      request.sendReply({ _tag: "Done", result, index })
     }
-    this.indexed = this.indexed.filter(({ index }) => !isReady(index))
+    this.indexedReads = this.indexedReads.filter(({ index }) => !isReady(index))
   }
 }

@@ -16,7 +16,7 @@ export class SpeedProfile {
     this.skewMs = this.random.between(-1, 1) * profile.clockSkewMs
   }
 
-  /** The wall clock of the machine. */
+  /** The wall clock of the node. */
   clockMs(nowMs: number): number {
     return Math.round(1_700_000_000_000 + nowMs + this.skewMs)
   }
@@ -29,6 +29,7 @@ export class SpeedProfile {
     return this.profile.tickMs + this.random.next() * this.profile.tickJitterMs
   }
 
+  /** The length of one turn of the event loop, during which events accumulate. */
   turnMs(): number {
     return this.random.next() * this.profile.turnMaxMs
   }

@@ -1,7 +1,8 @@
 /**
- * Persists the batches of a simulated node with group commit: batches that arrive during a sync wait for the
- * next sync. A batch's `afterPersist` messages are sent only once it is durable (RA11). A batch without
- * `mustSync` is confirmed at once if all earlier batches are confirmed.
+ * Persists the batches (Raft's atomic disk writes) of a simulated node with group commit: batches that arrive
+ * during a sync wait for the next sync. A batch's `afterPersist` messages are sent only once it is durable
+ * (RA11). A batch without `mustSync` is confirmed (reported to Raft as durable) at once if all earlier
+ * batches are confirmed.
  */
 import type { Batch } from "@distri/raft/Output"
 import type { Process } from "../Process.ts"
@@ -32,7 +33,7 @@ export class Writer {
     if (this.isSyncing) return
     this.isSyncing = true
     const { disk } = this.process
-    const count = disk.waiting
+    const count = disk.unsyncedCount
     this.process.after(this.process.speed.syncMs(), () => this.finishSync(count))
   }
 
@@ -54,18 +55,21 @@ export class Writer {
 
   /** Reports only the last batch, because `Persisted` covers all earlier batches. */
   private confirmAll(batches: ReadonlyArray<Batch>): void {
-    for (const batch of batches) if (!this.release(batch)) return
+    for (const batch of batches) if (!this.completeBatch(batch)) return
     const last = batches.at(-1)
     if (last !== undefined) this.process.step({ _tag: "Persisted", batch: last.batch })
   }
 
   /** Returns whether the process is still up. */
   private confirm(batch: Batch): boolean {
-    if (!this.release(batch)) return false
+    if (!this.completeBatch(batch)) return false
     return this.process.step({ _tag: "Persisted", batch: batch.batch })
   }
 
-  private release(batch: Batch): boolean {
+  /**
+   * Installs the batch's snapshot, if any, and sends its messages. Returns whether the process is still up.
+   */
+  private completeBatch(batch: Batch): boolean {
     this.confirmed = batch.batch
     if (batch.snapshot !== undefined) this.process.applier.install(batch.snapshot)
     if (this.process.breaks.answerBeforeSync === true) return true
