@@ -1,4 +1,4 @@
-/** Types and assertions for the contract tests of `ReplicatedLog`. */
+/** Types and assertions for the contract tests of `ReplicatedLog`, which every implementation must pass. */
 import type { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -17,6 +17,7 @@ export interface Subject {
 
 /** @category models */
 export interface Limits {
+  /** The size of uncompacted entries at which the log rejects appends. */
   readonly retainedMaxBytes?: number
 }
 
@@ -50,11 +51,11 @@ class ContractViolation extends Error {
   override readonly name = "ContractViolation"
 }
 
-export function assert(holds: boolean, what: string): asserts holds {
-  if (!holds) throw new ContractViolation(what)
+export function assert(condition: boolean, expectation: string): asserts condition {
+  if (!condition) throw new ContractViolation(expectation)
 }
 
-export const assertEqual = (found: unknown, expected: unknown, what: string): void => {
-  const [one, two] = [JSON.stringify(found), JSON.stringify(expected)]
-  assert(one === two, `${what}: expected ${two}, found ${one}`)
+export const assertEqual = (found: unknown, expected: unknown, expectation: string): void => {
+  const [foundJson, expectedJson] = [JSON.stringify(found), JSON.stringify(expected)]
+  assert(foundJson === expectedJson, `${expectation}: expected ${expectedJson}, found ${foundJson}`)
 }

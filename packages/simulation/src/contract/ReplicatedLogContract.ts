@@ -9,8 +9,8 @@
  *   it.effect(name, () => Effect.scoped(run))
  * ```
  *
- * An engine may insert internal entries anywhere. The tests look only at commands, and count from the log's
- * position when it was opened.
+ * An engine may insert internal entries anywhere. The tests look only at the contents of commands, the
+ * entries that `append` adds.
  */
 import type { Engine, ContractTest } from "./ContractTest.ts"
 import { appendTests } from "./suites/appending.ts"

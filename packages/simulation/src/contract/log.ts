@@ -6,14 +6,14 @@ import * as Stream from "effect/Stream"
 
 type Log = ReplicatedLog["Service"]
 
-export const bytes = (word: string): Uint8Array => new TextEncoder().encode(word)
+export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** The commands among `entries`, as strings. */
+/** The data of the entries that `append` added, as strings. Omits the log's internal entries. */
 export const commands = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
   entries.filter(({ kind }) => kind === "command").map(({ data }) => String.fromCharCode(...data))
 
 /** Removes the duplicates that retried appends may leave (RL9). */
-export const distinct = (found: ReadonlyArray<string>): ReadonlyArray<string> =>
+export const deduplicate = (found: ReadonlyArray<string>): ReadonlyArray<string> =>
   Array.from(new Set(found))
 
 export const bytesEqual = (one: Uint8Array, two: Uint8Array): boolean =>
@@ -29,15 +29,16 @@ export const withRetry = <A, E extends { readonly _tag: string }, R>(
     while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous"
   })
 
-export const append = (log: Log, word: string) => withRetry(log.append(bytes(word), { id: "id" }))
+export const append = (log: Log, text: string) => withRetry(log.append(bytes(text), { id: "id" }))
+/** Returns an index at or after every entry that was acknowledged or read before the call. */
 export const barrier = (log: Log) => withRetry(log.barrier)
 export const writeSnapshot = (log: Log, at: LogIndex, data: Stream.Stream<Uint8Array>) =>
   withRetry(log.snapshots.write(at, data))
 
-/** Polls until reading entry `at` fails, and returns the error. An engine may compact asynchronously. */
+/** Polls until reading entry `at` fails, and returns the error. A log may compact asynchronously. */
 export const awaitReadError = (log: Log, at: LogIndex) =>
   Effect.retry(Effect.flip(read(log, at, at)), Schedule.spaced("5 millis"))
 
-/** The entries from `from` up to `to`. */
+/** The entries from `from` up to and including `to`. */
 export const read = (log: Log, from: number, to: number) =>
   Stream.runCollect(Stream.take(log.entries(LogIndex.make(from)), to - from + 1))

@@ -1,6 +1,11 @@
-/** Contract tests for appends and read barriers: order, visibility and duplicates. */
+/**
+ * Contract tests for appends and read barriers: order, visibility and duplicates.
+ *
+ * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
+ * acknowledged entry.
+ */
 import * as Effect from "effect/Effect"
-import { append, barrier, bytes, distinct, read, withRetry, commands } from "../log.ts"
+import { append, barrier, bytes, deduplicate, read, withRetry, commands } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -14,14 +19,14 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
     const { leader, other } = yield* open()
     for (const word of ["a", "b", "c"]) yield* append(other, word)
     const last = yield* barrier(leader)
-    const one = yield* read(leader, 1, last)
-    assertEqual(one, yield* read(other, 1, last), "two readers see the same entries")
+    const entries = yield* read(leader, 1, last)
+    assertEqual(entries, yield* read(other, 1, last), "two readers see the same entries")
     assertEqual(
-      one.map(({ index }) => index),
-      one.map((_, at) => at + 1),
+      entries.map(({ index }) => index),
+      entries.map((_, at) => at + 1),
       "indices grow by one"
     )
-    assertEqual(distinct(commands(one)), ["a", "b", "c"], "the commands are in order")
+    assertEqual(deduplicate(commands(entries)), ["a", "b", "c"], "the commands are in order")
   }),
   contractTest("[RL2] every later read finds an acknowledged entry at its index", function* () {
     const { leader, other } = yield* open()
@@ -64,8 +69,8 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
   contractTest("[RL5] a barrier covers all acknowledged and delivered entries", function* () {
     const { leader, other } = yield* open()
     for (let at = 0; at < 5; at += 1) {
-      const answered = yield* append(leader, "a")
-      assert((yield* barrier(other)) >= answered, "the barrier covers the acknowledged entry")
+      const acknowledged = yield* append(leader, "a")
+      assert((yield* barrier(other)) >= acknowledged, "the barrier covers the acknowledged entry")
       const delivered = yield* append(other, "b")
       yield* read(leader, delivered, delivered)
       assert((yield* barrier(other)) >= delivered, "the barrier covers the delivered entry")

@@ -1,4 +1,8 @@
-/** Contract tests for log compaction (`trim`). */
+/**
+ * Contract tests for log compaction (`trim`).
+ *
+ * `barrier` returns an index at or after every acknowledged entry.
+ */
 import { Compacted, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -7,7 +11,7 @@ import {
   append,
   barrier,
   bytes,
-  distinct,
+  deduplicate,
   awaitReadError,
   read,
   withRetry,
@@ -37,7 +41,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
       "the error names the first index and the snapshot"
     )
     const rest = yield* read(leader, at + 1, yield* barrier(leader))
-    assertEqual(distinct(commands(rest)), ["c"], "the remaining entries are readable")
+    assertEqual(deduplicate(commands(rest)), ["c"], "the remaining entries are readable")
   }),
   contractTest("[RL10] trim stops at the latest complete snapshot", function* () {
     const { leader } = yield* open()
@@ -45,7 +49,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
     const [first, , last] = indexes
     yield* leader.trim(last!)
     assertEqual(
-      distinct(commands(yield* read(leader, 1, last!))),
+      deduplicate(commands(yield* read(leader, 1, last!))),
       ["a", "b", "c"],
       "without a snapshot, no entry is compacted"
     )
@@ -55,7 +59,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
     assert(error instanceof Compacted, "entries covered by the snapshot are compacted")
     assert(error.snapshot.index >= error.first - 1, "the snapshot reaches the first entry")
     assertEqual(
-      distinct(commands(yield* read(leader, first! + 1, last!))),
+      deduplicate(commands(yield* read(leader, first! + 1, last!))),
       ["b", "c"],
       "later entries remain"
     )
@@ -73,15 +77,15 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
       const fill = withRetry(leader.append(new Uint8Array(960), { id: "id" }))
       const error = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
       assertEqual(error._tag, "Overloaded", "a full log rejects appends")
-      const all = yield* barrier(leader)
-      assert(all - before <= 10, "memory stays bounded")
-      yield* writeSnapshot(leader, all, Stream.make(bytes("state")))
-      yield* leader.trim(all)
+      const lastIndex = yield* barrier(leader)
+      assert(lastIndex - before <= 10, "memory stays bounded")
+      yield* writeSnapshot(leader, lastIndex, Stream.make(bytes("state")))
+      yield* leader.trim(lastIndex)
       const again = Effect.retry(append(leader, "again"), {
         while: ({ _tag }) => _tag === "Overloaded",
         schedule: Schedule.spaced("20 millis")
       })
-      assert((yield* again) > all, "appends succeed after compaction")
+      assert((yield* again) > lastIndex, "appends succeed after compaction")
     }
   )
 ]

@@ -1,10 +1,15 @@
-/** Contract tests for restarting and closing a log, and for interrupted calls. */
+/**
+ * Contract tests for restarting and closing a log, and for interrupted calls.
+ *
+ * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
+ * acknowledged entry.
+ */
 import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { append, barrier, bytes, distinct, read, withRetry, commands } from "../log.ts"
+import { append, barrier, bytes, deduplicate, read, withRetry, commands } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -22,13 +27,13 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
       const identity = yield* withRetry(leader.identity)
       if (reopen === undefined) return
       const before = commands(yield* read(leader, 1, yield* barrier(leader)))
-      const again = yield* reopen
-      if ((yield* withRetry(again.leader.identity)) !== identity) return
-      const last = yield* barrier(again.leader)
+      const reopened = yield* reopen
+      if ((yield* withRetry(reopened.leader.identity)) !== identity) return
+      const last = yield* barrier(reopened.leader)
       assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")
-      const found = yield* read(again.leader, 1, last)
+      const found = yield* read(reopened.leader, 1, last)
       assertEqual(commands(found), before, "the restart preserves the commands")
-      assertEqual(distinct(before), ["a", "b", "c"], "the log holds the appended commands")
+      assertEqual(deduplicate(before), ["a", "b", "c"], "the log holds the appended commands")
     }
   ),
   contractTest("[RL14] an interrupted call leaves no partial entry", function* () {

@@ -1,8 +1,13 @@
-/** Contract tests for reading a log: start position, backpressure, timestamps and rejected entries. */
+/**
+ * Contract tests for reading a log: start position, backpressure, timestamps and rejected entries.
+ *
+ * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
+ * acknowledged entry.
+ */
 import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { append, barrier, distinct, read, commands } from "../log.ts"
+import { append, barrier, deduplicate, read, commands } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -27,13 +32,13 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
   ),
   contractTest("[RL6] a consumer gets each entry once, one batch at a time", function* () {
     const { leader, other } = yield* open()
-    const taken: Array<number> = []
+    const receivedIndexes: Array<number> = []
     let isBusy = false
     yield* Effect.forkChild(
       consume(other, LogIndex.make(1), (entries) => {
         assert(!isBusy, "a busy consumer receives no entries")
-        taken.push(...entries.map(({ index }) => index))
-        if (taken.length % 3 === 0) return undefined
+        receivedIndexes.push(...entries.map(({ index }) => index))
+        if (receivedIndexes.length % 3 === 0) return undefined
         isBusy = true
         return Effect.andThen(
           Effect.yieldNow,
@@ -43,10 +48,10 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     )
     for (let word = 0; word < 20; word += 1) yield* append(leader, `${word}`)
     const last = yield* barrier(other)
-    yield* Effect.repeat(Effect.yieldNow, { until: () => taken.at(-1)! >= last })
+    yield* Effect.repeat(Effect.yieldNow, { until: () => receivedIndexes.at(-1)! >= last })
     assertEqual(
-      taken,
-      taken.map((_, at) => at + 1),
+      receivedIndexes,
+      receivedIndexes.map((_, at) => at + 1),
       "each entry arrives once, in order"
     )
   }),
@@ -75,7 +80,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     )
     const full = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
     assertEqual(full._tag, "Overloaded", "a full log rejects appends")
-    const found = distinct(commands(yield* read(leader, 1, yield* barrier(leader))))
+    const found = deduplicate(commands(yield* read(leader, 1, yield* barrier(leader))))
     assertEqual(found.length, acknowledged, "the log holds only acknowledged entries")
   })
 ]
