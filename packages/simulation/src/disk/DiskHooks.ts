@@ -1,7 +1,7 @@
 /** Hooks that inject delays and failures into the operations of a simulated disk. */
 import { type Disk, DiskFailed, type DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import type { Life } from "./DiskImage.ts"
+import type { ProcessLifetime } from "./DiskImage.ts"
 
 /**
  * The name of a disk or file operation.
@@ -18,7 +18,10 @@ export type DiskOperation = keyof Disk["Service"] | keyof DiskFile
  * @since 0.1.0
  */
 export interface DiskHooks {
-  /** Runs before the operation. To simulate a crash here, end the image's processes and never complete. */
+  /**
+   * Runs before the operation. To simulate a crash here, call `DiskImage.crash` or `DiskImage.endProcesses`,
+   * and return `Effect.never`.
+   */
   readonly delay?: (operation: DiskOperation, path: string) => Effect.Effect<void>
   /**
    * Returns a reason to fail the operation. A failed sync loses the unsynced data; a failed write writes
@@ -29,19 +32,22 @@ export interface DiskHooks {
 
 /** Runs one operation through the hooks. If the process has ended, the operation never completes (SIM3). */
 export const runWithHooks = <A>(
-  { hooks, life }: { readonly hooks: DiskHooks; readonly life: Life },
+  { hooks, lifetime }: { readonly hooks: DiskHooks; readonly lifetime: ProcessLifetime },
   operation: DiskOperation,
   path: string,
   body: () => Effect.Effect<A, DiskFailed>,
   onFault?: () => void
 ): Effect.Effect<A, DiskFailed> =>
   Effect.andThen(hooks.delay?.(operation, path) ?? Effect.void, () => {
-    if (life.isOver) return Effect.never
+    if (lifetime.isOver) return Effect.never
     const reason = hooks.fault?.(operation, path)
     if (reason === undefined) return body()
     onFault?.()
-    return failed(operation, path, reason)
+    return failOperation(operation, path, reason)
   })
 
-export const failed = (operation: DiskOperation, path: string, reason: DiskFailed["reason"]) =>
-  Effect.fail(new DiskFailed({ operation, path, reason }))
+export const failOperation = (
+  operation: DiskOperation,
+  path: string,
+  reason: DiskFailed["reason"]
+) => Effect.fail(new DiskFailed({ operation, path, reason }))

@@ -9,12 +9,12 @@ import { SimFile } from "./SimFile.ts"
 import { parentOf, SimNames } from "./SimNames.ts"
 
 /** The lifetime of one process that uses the disk. */
-export interface Life {
+export interface ProcessLifetime {
   isOver: boolean
 }
 
 /**
- * An empty disk. `capacityBytes` may change at any time.
+ * The contents of a simulated disk, initially empty. `capacityBytes` may change at any time.
  *
  * @category models
  * @since 0.1.0
@@ -22,44 +22,44 @@ export interface Life {
 export class DiskImage {
   /** How many bytes all files may have together. */
   capacityBytes = Number.POSITIVE_INFINITY
-  private names = new SimNames()
+  private directoryEntries = new SimNames()
   private directories = new Set([""])
-  private lives: Array<Life> = []
-  private locks = new Map<string, Life>()
+  private lifetimes: Array<ProcessLifetime> = []
+  private locks = new Map<string, ProcessLifetime>()
 
   /** The paths of all files visible to programs, sorted by code unit. */
   get paths(): ReadonlyArray<string> {
-    return this.names.paths()
+    return this.directoryEntries.paths()
   }
 
   get usedBytes(): number {
     let bytes = 0
-    for (const { size } of this.names.files()) bytes += size
+    for (const { size } of this.directoryEntries.files()) bytes += size
     return bytes
   }
 
   file(path: string): SimFile | undefined {
-    return this.names.get(path)
+    return this.directoryEntries.get(path)
   }
 
   /** Simulates a power loss: ends all processes and discards a random part of the unsynced data. */
   crash(random: Random): void {
     this.endProcesses()
     const keepRatio = random.pick([0, 1, random.next()])
-    this.names.crash(random, keepRatio)
+    this.directoryEntries.crash(random, keepRatio)
   }
 
   /** Ends all processes while the machine keeps running: their writes remain, and their locks are released. */
   endProcesses(): void {
-    for (const life of this.lives) life.isOver = true
-    this.lives = []
+    for (const lifetime of this.lifetimes) lifetime.isOver = true
+    this.lifetimes = []
     this.locks = new Map()
   }
 
   /** Ends all processes and erases the disk, including synced data. */
   lose(): void {
     this.endProcesses()
-    this.names = new SimNames()
+    this.directoryEntries = new SimNames()
     this.directories = new Set([""])
   }
 
@@ -67,26 +67,27 @@ export class DiskImage {
   copy(): DiskImage {
     const copy = new DiskImage()
     copy.capacityBytes = this.capacityBytes
-    copy.names = this.names.copy()
+    copy.directoryEntries = this.directoryEntries.copy()
     copy.directories = new Set(this.directories)
     return copy
   }
 
-  begin(): Life {
-    const life = { isOver: false }
-    this.lives.push(life)
-    return life
+  /** Registers a new process. Its lifetime ends at the next `endProcesses`. */
+  begin(): ProcessLifetime {
+    const lifetime = { isOver: false }
+    this.lifetimes.push(lifetime)
+    return lifetime
   }
 
   /** Locks a directory. Returns false if it is already locked. */
-  lock(directory: string, life: Life): boolean {
+  lock(directory: string, lifetime: ProcessLifetime): boolean {
     if (this.locks.has(directory)) return false
-    this.locks.set(directory, life)
+    this.locks.set(directory, lifetime)
     return true
   }
 
-  unlock(directory: string, life: Life): void {
-    if (this.locks.get(directory) === life) this.locks.delete(directory)
+  unlock(directory: string, lifetime: ProcessLifetime): void {
+    if (this.locks.get(directory) === lifetime) this.locks.delete(directory)
   }
 
   makeDirectory(path: string): void {
@@ -98,25 +99,25 @@ export class DiskImage {
   }
 
   list(directory: string): ReadonlyArray<string> {
-    return [...this.names.paths(), ...this.directories]
+    return [...this.directoryEntries.paths(), ...this.directories]
       .filter((path) => path !== "" && parentOf(path) === directory)
       .map((path) => path.slice(directory.length + 1))
       .toSorted()
   }
 
   create(path: string): void {
-    this.names.create(new SimFile(path))
+    this.directoryEntries.create(new SimFile(path))
   }
 
   rename(file: SimFile, to: string): void {
-    this.names.rename(file, to)
+    this.directoryEntries.rename(file, to)
   }
 
   remove(file: SimFile): void {
-    this.names.remove(file)
+    this.directoryEntries.remove(file)
   }
 
   syncDirectory(path: string): void {
-    this.names.sync(path)
+    this.directoryEntries.sync(path)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Implements the `Disk` service for one simulated process. Operations are synchronous, except where the hooks
- * delay them, and the hooks may also make them fail.
+ * Implements the `Disk` service for one simulated process. Operations are synchronous, except where
+ * `DiskHooks` delay them. The hooks may also make them fail.
  *
  * **Gotchas**
  *
@@ -9,21 +9,21 @@
  */
 import type { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { runWithHooks, type DiskHooks, type DiskOperation, failed } from "./DiskHooks.ts"
+import { runWithHooks, type DiskHooks, type DiskOperation, failOperation } from "./DiskHooks.ts"
 import type { DiskImage } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 import * as SimHandle from "./simHandle.ts"
 import { parentOf } from "./SimNames.ts"
 
 /**
- * Creates the `Disk` service of one process. After the image ends its processes, no pending or new operation
- * completes (SIM3).
+ * Creates the `Disk` service of one process; `image` holds the disk's contents. After `image.endProcesses()`,
+ * which `crash` and `lose` also call, no pending or new operation completes (SIM3).
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] => {
-  const process = { image, hooks, life: image.begin() }
+  const process = { image, hooks, lifetime: image.begin() }
   const run = <A>(
     operation: DiskOperation,
     path: string,
@@ -37,7 +37,7 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
   ) =>
     run(operation, path, () => {
       const file = image.file(path)
-      return file === undefined ? failed(operation, path, "NotFound") : body(file)
+      return file === undefined ? failOperation(operation, path, "NotFound") : body(file)
     })
 
   return {
@@ -54,7 +54,7 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
       run("list", directory, () =>
         image.hasDirectory(directory)
           ? Effect.succeed(image.list(directory))
-          : failed("list", directory, "NotFound")
+          : failOperation("list", directory, "NotFound")
       ),
     rename: (from, to) =>
       runOnFile("rename", from, (file) => Effect.sync(() => image.rename(file, to))),
@@ -64,9 +64,11 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
     lock: (directory) =>
       Effect.acquireRelease(
         run("lock", directory, () =>
-          image.lock(directory, process.life) ? Effect.void : failed("lock", directory, "InUse")
+          image.lock(directory, process.lifetime)
+            ? Effect.void
+            : failOperation("lock", directory, "InUse")
         ),
-        () => Effect.sync(() => image.unlock(directory, process.life))
+        () => Effect.sync(() => image.unlock(directory, process.lifetime))
       )
   }
 }
@@ -75,5 +77,5 @@ const create = (image: DiskImage, path: string): Effect.Effect<void, DiskFailed>
   if (image.file(path) !== undefined) return Effect.void
   return image.hasDirectory(parentOf(path))
     ? Effect.sync(() => image.create(path))
-    : failed("open", path, "NotFound")
+    : failOperation("open", path, "NotFound")
 }

@@ -42,7 +42,7 @@ export class SimFile {
       if (before === undefined) this.unsynced.set(sector, [])
       else before.push(this.cached.slice(sector * sectorBytes, (sector + 1) * sectorBytes))
     }
-    this.cached = grown(this.cached, end)
+    this.cached = ensureCapacity(this.cached, end)
     this.cached.set(bytes, offset)
     if (end <= this.cachedSize) return
     this.cachedSize = end
@@ -50,15 +50,15 @@ export class SimFile {
   }
 
   sync(): void {
-    this.resize(this.cachedSize)
-    for (const sector of this.unsynced.keys()) this.persist(sector, this.sector(sector))
+    this.resizeDurable(this.cachedSize)
+    for (const sector of this.unsynced.keys()) this.persist(sector, this.cachedSector(sector))
     this.loseWaiting()
   }
 
   /** Syncs one write, and nothing else. */
   syncWrite(offset: number, length: number): void {
-    this.resize(Math.max(this.durableSize, offset + length))
-    for (const sector of sectorsOf(offset, length)) this.persist(sector, this.sector(sector))
+    this.resizeDurable(Math.max(this.durableSize, offset + length))
+    for (const sector of sectorsOf(offset, length)) this.persist(sector, this.cachedSector(sector))
     this.loseWrite(offset, length)
   }
 
@@ -76,10 +76,10 @@ export class SimFile {
   /** Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
     const isLonger = random.chance(keepRatio) && this.unsyncedSizes.length > 0
-    if (isLonger) this.resize(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
+    if (isLonger) this.resizeDurable(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
     for (const [sector, before] of this.unsynced) {
       if (!random.chance(keepRatio)) continue
-      this.persist(sector, random.pick([...before, this.sector(sector)]))
+      this.persist(sector, random.pick([...before, this.cachedSector(sector)]))
     }
     this.cached = this.durable.slice(0, this.durableSize)
     this.cachedSize = this.durableSize
@@ -101,12 +101,12 @@ export class SimFile {
     return copy
   }
 
-  private sector(sector: number): Uint8Array {
+  private cachedSector(sector: number): Uint8Array {
     return this.cached.subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
   }
 
-  private resize(size: number): void {
-    this.durable = grown(this.durable, size)
+  private resizeDurable(size: number): void {
+    this.durable = ensureCapacity(this.durable, size)
     this.durableSize = size
   }
 
@@ -124,7 +124,7 @@ const sectorsOf = (offset: number, length: number): ReadonlyArray<number> => {
 }
 
 /** Returns a buffer of at least `size` bytes that starts with `bytes` and is padded with zeros. */
-const grown = (bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBuffer> => {
+const ensureCapacity = (bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBuffer> => {
   if (size <= bytes.length) return bytes
   const larger = new Uint8Array(Math.max(size, 2 * bytes.length))
   larger.set(bytes)

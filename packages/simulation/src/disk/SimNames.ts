@@ -31,19 +31,20 @@ export class SimNames {
   }
 
   create(file: SimFile): void {
-    this.change({ from: undefined, to: file.path, file })
+    this.recordChange({ from: undefined, to: file.path, file })
   }
 
   remove(file: SimFile): void {
-    this.change({ from: file.path, to: undefined, file })
+    this.recordChange({ from: file.path, to: undefined, file })
   }
 
   rename(file: SimFile, to: string): void {
     if (file.path === to) return
-    this.change({ from: file.path, to, file })
+    this.recordChange({ from: file.path, to, file })
     file.path = to
   }
 
+  /** Persists the changes in `directory`, and the earlier changes to the same paths. */
   sync(directory: string): void {
     const needed = new Set<string>()
     const rest: Array<Change> = []
@@ -88,7 +89,7 @@ export class SimNames {
     return copy
   }
 
-  private change(change: Change): void {
+  private recordChange(change: Change): void {
     apply(this.cached, change)
     this.unsynced.push(change)
   }

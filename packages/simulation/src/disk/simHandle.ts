@@ -1,27 +1,33 @@
 /** Implements `DiskFile`, the handle of an open file, on a simulated disk. */
 import type { DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { runWithHooks, type DiskHooks, failed } from "./DiskHooks.ts"
-import type { DiskImage, Life } from "./DiskImage.ts"
+import { runWithHooks, type DiskHooks, failOperation } from "./DiskHooks.ts"
+import type { DiskImage, ProcessLifetime } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 
 /** Opens `file`. The handle stays valid if the file is renamed or removed. */
 export const open = (
-  process: { readonly image: DiskImage; readonly hooks: DiskHooks; readonly life: Life },
+  process: {
+    readonly image: DiskImage
+    readonly hooks: DiskHooks
+    readonly lifetime: ProcessLifetime
+  },
   file: SimFile,
   isReadOnly: boolean
 ): DiskFile => {
   const writeAt: DiskFile["writeAt"] = (offset, bytes) =>
     runWithHooks(process, "writeAt", file.path, () => {
-      if (isReadOnly) return failed("writeAt", file.path, "Denied")
+      if (isReadOnly) return failOperation("writeAt", file.path, "Denied")
       const { capacityBytes, usedBytes } = process.image
-      const more = offset + bytes.length - file.size
-      return more > 0 && usedBytes + more > capacityBytes
-        ? failed("writeAt", file.path, "NoSpace")
+      const growthBytes = offset + bytes.length - file.size
+      return growthBytes > 0 && usedBytes + growthBytes > capacityBytes
+        ? failOperation("writeAt", file.path, "NoSpace")
         : Effect.sync(() => file.write(offset, bytes))
     })
-  const sync = (keep: () => void, lose: () => void) =>
-    Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(keep), lose))
+  const sync = (persist: () => void, onFault: () => void) =>
+    Effect.suspend(() =>
+      runWithHooks(process, "sync", file.path, () => Effect.sync(persist), onFault)
+    )
   return {
     size: Effect.suspend(() =>
       runWithHooks(process, "size", file.path, () => Effect.succeed(file.size))
@@ -33,7 +39,7 @@ export const open = (
       () => file.sync(),
       () => file.loseWaiting()
     ),
-    // The hooks see two operations, so that a crash can happen between the write and the sync.
+    // `DiskHooks` see two operations, so that a crash can happen between the write and the sync.
     writeDurably: (offset, bytes) =>
       Effect.andThen(
         writeAt(offset, bytes),
