@@ -1,4 +1,6 @@
-/** The shapes of network partitions, and the links that each shape cuts. Used by both simulators. */
+/**
+ * The shapes of network partitions, and the links that each shape cuts. Used by `consensus/` and `program/`.
+ */
 
 export type PartitionShape =
   /** `nodes` on one side, all others on the other. */
@@ -15,16 +17,16 @@ export interface Cut {
 
 /** Whether a partition cuts the link from one machine to another. */
 export const isCut = ({ nodes, shape }: Cut, from: string, to: string): boolean => {
-  const fromPlace = nodes.indexOf(from)
-  const toPlace = nodes.indexOf(to)
+  const fromIndex = nodes.indexOf(from)
+  const toIndex = nodes.indexOf(to)
   switch (shape) {
     case "split":
-      return fromPlace >= 0 !== toPlace >= 0
+      return fromIndex >= 0 !== toIndex >= 0
     case "oneWay":
-      return fromPlace >= 0 && toPlace < 0
+      return fromIndex >= 0 && toIndex < 0
     case "ring": {
-      if (fromPlace < 0 || toPlace < 0) return false
-      const distance = Math.abs(fromPlace - toPlace)
+      if (fromIndex < 0 || toIndex < 0) return false
+      const distance = Math.abs(fromIndex - toIndex)
       return distance > 1 && distance < nodes.length - 1
     }
   }

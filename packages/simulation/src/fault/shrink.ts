@@ -1,18 +1,17 @@
 /**
- * Shrinks a failing case to the parts that the failure needs, by greedy delta debugging (Zeller and
- * Hildebrandt 2002). It removes halves, then quarters, and so on down to single items, and keeps each removal
- * after which the case still violates the same rule.
+ * Shrinks a failing case (the options of a simulated run) to the parts that the failure needs, by greedy
+ * delta debugging (Zeller and Hildebrandt 2002). It removes halves, then quarters, and so on down to single
+ * items, and keeps each removal after which the case still violates the same rule.
  *
- * A case shrinks along axes, in the given order: first the fault list, because most faults are irrelevant,
- * then nodes, clients and operations. Shrinking one axis may allow another to shrink, so passes repeat until
- * one removes nothing.
+ * An axis is one way to make a case smaller, such as fewer faults or fewer clients. Axes are tried in the
+ * given order. Shrinking one axis may allow another to shrink, so passes repeat until one removes nothing.
  *
- * **Gotcha**: `breaks` must depend only on the case. If the parts of a case share a random stream, removing
- * one part changes the whole run.
+ * **Gotcha**: `stillFails` must depend only on the case. If the parts of a case share a random stream,
+ * removing one part changes the whole run.
  */
 
 /** Returns a smaller case that still fails, or the same object if there is none. */
-export type Axis<Case> = (failing: Case, breaks: (candidate: Case) => boolean) => Case
+export type Axis<Case> = (failing: Case, stillFails: (candidate: Case) => boolean) => Case
 
 /** The smallest failing case found, and the number of candidates run. */
 export interface Shrunk<Case> {
@@ -26,12 +25,12 @@ export const items =
     get: (from: Case) => ReadonlyArray<Item>,
     set: (from: Case, items: ReadonlyArray<Item>) => Case
   ): Axis<Case> =>
-  (failing, breaks) => {
+  (failing, stillFails) => {
     let smallest = failing
     for (let chunk = get(failing).length; chunk >= 1; chunk = Math.floor(chunk / 2)) {
       for (let from = 0; from < get(smallest).length;) {
         const without = set(smallest, get(smallest).toSpliced(from, chunk))
-        if (breaks(without)) smallest = without
+        if (stillFails(without)) smallest = without
         else from += chunk
       }
     }
@@ -45,11 +44,11 @@ export const count =
     set: (from: Case, count: number) => Case,
     least: number
   ): Axis<Case> =>
-  (failing, breaks) => {
+  (failing, stillFails) => {
     let smallest = failing
     for (let step = get(failing) - least; step >= 1;) {
       const lower = set(smallest, get(smallest) - step)
-      if (breaks(lower)) {
+      if (stillFails(lower)) {
         smallest = lower
         step = Math.min(step, get(smallest) - least)
       } else step = Math.floor(step / 2)
@@ -64,20 +63,20 @@ export const count =
 export const shrink = <Case>(
   failing: Case,
   axes: ReadonlyArray<Axis<Case>>,
-  breaks: (candidate: Case) => boolean,
+  stillFails: (candidate: Case) => boolean,
   runsMax: number
 ): Shrunk<Case> => {
   let runs = 0
-  const counted = (candidate: Case): boolean => {
+  const stillFailsWithinBudget = (candidate: Case): boolean => {
     if (runs >= runsMax) return false
     runs++
-    return breaks(candidate)
+    return stillFails(candidate)
   }
   let smallest = failing
   let before: Case
   do {
     before = smallest
-    for (const axis of axes) smallest = axis(smallest, counted)
+    for (const axis of axes) smallest = axis(smallest, stillFailsWithinBudget)
   } while (smallest !== before)
   return { smallest, runs }
 }

@@ -1,15 +1,18 @@
-/** Limits on the cost of a run, so that a run that would never end fails with a named error. */
+/** Limits on the cost of a simulated run, so that a run that would never end fails with a named error. */
 
 /**
  * @category configuration
  * @since 0.1.0
  */
 export interface Budget {
-  /** Tasks and timers of the whole run. Default 10,000,000. */
+  /** How many tasks (scheduler callbacks and timers) the whole run may execute. Default 10,000,000. */
   readonly eventsMax: number
-  /** Tasks at one instant of simulated time. Default 1,000,000. More is reported as a livelock. */
+  /**
+   * How many tasks may execute at one instant of simulated time. Default 1,000,000. More is reported as a
+   * livelock.
+   */
   readonly instantMax: number
-  /** Real milliseconds. Default 60 s. */
+  /** How much real time the run may take. Default 60 s. */
   readonly realMs: number
 }
 

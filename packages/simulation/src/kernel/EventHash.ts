@@ -1,5 +1,5 @@
 /**
- * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit lanes,
+ * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit halves,
  * because 64-bit multiplication needs a bigint.
  */
 export class EventHash {
@@ -7,7 +7,7 @@ export class EventHash {
   private high = 0x9e3779b9
 
   get value(): string {
-    return hexadecimal(this.high) + hexadecimal(this.low)
+    return toHex(this.high) + toHex(this.low)
   }
 
   /** Mixes in the low 32 bits of an integer. */
@@ -18,11 +18,11 @@ export class EventHash {
 
   mixBytes(bytes: Uint8Array): void {
     this.mix(bytes.length)
-    const whole = bytes.length & ~3
-    for (let at = 0; at < whole; at += 4) {
+    const alignedLength = bytes.length & ~3
+    for (let at = 0; at < alignedLength; at += 4) {
       this.mix(bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24))
     }
-    for (let at = whole; at < bytes.length; at++) this.mix(bytes[at]!)
+    for (let at = alignedLength; at < bytes.length; at++) this.mix(bytes[at]!)
   }
 
   mixText(text: string): void {
@@ -31,4 +31,4 @@ export class EventHash {
   }
 }
 
-const hexadecimal = (bits: number): string => (bits >>> 0).toString(16).padStart(8, "0")
+const toHex = (bits: number): string => (bits >>> 0).toString(16).padStart(8, "0")

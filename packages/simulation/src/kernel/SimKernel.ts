@@ -1,15 +1,16 @@
 /**
- * Runs ordinary Effect programs under virtual time, in one synchronous loop: run all ready tasks, advance to
- * the next timer, repeat. The real event loop never ticks during a run, so the run depends only on its seeds
- * (SIM1).
+ * Runs ordinary Effect programs under simulated time, in one synchronous loop: run all ready tasks (callbacks
+ * of Effect's scheduler, and due timers), advance to the next timer, repeat. The real event loop never ticks
+ * during a run, so the run depends only on its seeds (SIM1).
  *
  * If several tasks are ready, a seeded random choice picks the next, because programs must not rely on the
  * order of fibers.
  *
  * **Gotchas**
  *
- * `drain` is re-entrant, because a task may call `flush`. The position in the ready queue is a field, so that
- * a nested drain continues from there and runs no task twice.
+ * `drain`, which runs the ready tasks, is re-entrant, because a task may call it through the `flush` of its
+ * scheduler (`SimProcess.ts`). The position in the ready queue is a field, so that a nested drain continues
+ * from there and runs no task twice.
  */
 import type * as Fiber from "effect/Fiber"
 import type { Random } from "../random/Random.ts"
@@ -43,10 +44,12 @@ interface Options {
 /** The number of events between checks of the real-time budget. Reading the clock costs more than an event. */
 const realTimeCheckEvery = 4_096
 
+/** The most names that `SimKernel.strays` lists. */
 const keptStrays = 20
 
 export class SimKernel {
   nowMs = 0
+  /** The number of tasks dispatched so far. */
   events = 0
   stopped: Stop | undefined = undefined
   readonly hash = new EventHash()
@@ -56,9 +59,9 @@ export class SimKernel {
   private readonly strayNames = new Set<string>()
   private ready: Array<Task> = []
   private head = 0
-  private eventsBefore = 0
-  private isInside = false
-  private fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
+  private eventsBeforeInstant = 0
+  private isInsideSimulation = false
+  private lastFiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
 
   constructor(options: Options) {
     this.options = options
@@ -72,24 +75,24 @@ export class SimKernel {
 
   /** Runs `body` as part of the simulation. A fiber that runs outside `enter` is reported as a stray. */
   enter<A>(body: () => A): A {
-    const outer = this.isInside
-    this.isInside = true
+    const outer = this.isInsideSimulation
+    this.isInsideSimulation = true
     try {
       return body()
     } finally {
-      this.isInside = outer
+      this.isInsideSimulation = outer
     }
   }
 
   /** Effect calls this before every operation of every fiber, so it also detects stray fibers. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>, process: SimProcess): boolean {
-    if (!this.isInside) this.addStray(`${fiberName(fiber)} of ${process.name}`)
-    this.fiber = fiber
+    if (!this.isInsideSimulation) this.addStray(`${fiberName(fiber)} of ${process.name}`)
+    this.lastFiber = fiber
     return fiber.currentOpCount >= fiber.cache.maxOpsBeforeYield
   }
 
   schedule(owner: SimProcess, run: () => void): void {
-    if (!this.isInside) this.addStray(`a task of ${owner.name}`)
+    if (!this.isInsideSimulation) this.addStray(`a task of ${owner.name}`)
     this.ready.push({ owner, run })
   }
 
@@ -123,10 +126,10 @@ export class SimKernel {
   runUntil(timeMs: number, isDone: () => boolean = () => false): void {
     this.drain()
     while (this.timers.nextMs <= timeMs && this.stopped === undefined && !isDone()) {
-      if (this.timers.nextMs > this.nowMs) this.eventsBefore = this.events
+      if (this.timers.nextMs > this.nowMs) this.eventsBeforeInstant = this.events
       this.nowMs = this.timers.nextMs
       this.hash.mix(Math.round(this.nowMs * 1_000))
-      this.makeReady()
+      this.queueDueTimers()
       this.drain()
     }
     if (this.stopped === undefined && !isDone()) this.nowMs = Math.max(this.nowMs, timeMs)
@@ -138,7 +141,7 @@ export class SimKernel {
   }
 
   /** Queues all due timers together, so that their order is randomized too. */
-  private makeReady(): void {
+  private queueDueTimers(): void {
     while (this.timers.nextMs <= this.nowMs) {
       const timer = this.timers.take()
       this.ready.push({ owner: timer.owner, run: timer.fire, timer })
@@ -160,38 +163,38 @@ export class SimKernel {
       this.head = 0
     }
     if (timer?.isCancelled === true) return
-    this.count(owner)
+    this.countEvent(owner)
     this.run(owner, run)
   }
 
   /** Fibers catch their program's exceptions, so an exception here is a bug in a plain callback. */
-  private run(owner: SimProcess, what: () => void): void {
+  private run(owner: SimProcess, task: () => void): void {
     try {
-      owner.deliver(what)
+      owner.deliver(task)
     } catch (cause) {
       const trace = cause instanceof Error ? cause.stack : String(cause)
       this.stop("Thrown", `a task of ${owner.name} threw: ${trace}`)
     }
   }
 
-  private count(owner: SimProcess): void {
+  private countEvent(owner: SimProcess): void {
     this.events++
     this.hash.mix(owner.number)
     const { budget } = this.options
-    if (this.events - this.eventsBefore > budget.instantMax) {
-      const name = this.fiber === undefined ? "an unknown fiber" : fiberName(this.fiber)
+    if (this.events - this.eventsBeforeInstant > budget.instantMax) {
+      const name = this.lastFiber === undefined ? "an unknown fiber" : fiberName(this.lastFiber)
       this.stop(
         "Livelock",
         `${budget.instantMax} tasks at ${this.nowMs} ms; the last task ran ${name} of ${owner.name}`
       )
     }
-    if (this.events > budget.eventsMax) this.exceed(`${budget.eventsMax} events`)
+    if (this.events > budget.eventsMax) this.stopOverBudget(`${budget.eventsMax} events`)
     const isCheckDue = this.events % realTimeCheckEvery === 0
     if (isCheckDue && this.options.realNowMs() - this.startedMs > budget.realMs)
-      this.exceed(`${budget.realMs} ms of real time`)
+      this.stopOverBudget(`${budget.realMs} ms of real time`)
   }
 
-  private exceed(limit: string): void {
+  private stopOverBudget(limit: string): void {
     this.stop(
       "BudgetExceeded",
       `the run takes more than ${limit}; it reached ${Math.round(this.nowMs)} simulated ms in ${this.events} events`

@@ -26,7 +26,7 @@ export class SimProcess {
   readonly name: string
   /** Identifies the process in the hash of a run. */
   readonly number: number
-  /** How far the wall clock of the machine is from true time. */
+  /** How far the wall clock of the machine is ahead of the simulation's time. */
   wallOffsetMs = 0
   readonly clock: Clock.Clock
   private readonly scheduler: Scheduler.Scheduler
@@ -64,7 +64,10 @@ export class SimProcess {
     )
   }
 
-  /** Runs a task of this process. Buffers the task if the process is paused, and drops it if it has ended. */
+  /**
+   * Runs a task (a scheduler, timer or network callback) of this process. Buffers the task if the process is
+   * paused, and drops it if it has ended.
+   */
   deliver(run: () => void): void {
     if (this.state === "running") {
       run()

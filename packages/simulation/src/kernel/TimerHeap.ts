@@ -3,7 +3,7 @@
  * deterministic.
  *
  * This is a binary heap in which each timer stores its position, so that a cancelled timer is removed at
- * once. That matters because most timers are timeouts of calls that complete.
+ * once. That matters because most timers are timeouts of calls that complete in time, and so are cancelled.
  */
 import type { SimProcess } from "./SimProcess.ts"
 
@@ -19,7 +19,7 @@ export interface Timer {
 
 export class TimerHeap {
   private readonly items: Array<Timer> = []
-  private count = 0
+  private nextOrder = 0
 
   /** When the next timer is due; Infinity without one. */
   get nextMs(): number {
@@ -29,7 +29,7 @@ export class TimerHeap {
   set(atMs: number, owner: SimProcess, fire: () => void): Timer {
     const timer: Timer = {
       atMs,
-      order: this.count++,
+      order: this.nextOrder++,
       owner,
       fire,
       isCancelled: false,
@@ -67,10 +67,10 @@ export class TimerHeap {
     const { items } = this
     let position = from
     while (position > 0) {
-      const above = items[(position - 1) >> 1]!
-      if (!isBefore(timer, above)) break
-      items[position] = above
-      above.position = position
+      const parent = items[(position - 1) >> 1]!
+      if (!isBefore(timer, parent)) break
+      items[position] = parent
+      parent.position = position
       position = (position - 1) >> 1
     }
     items[position] = timer

@@ -4,13 +4,16 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { SimProcess } from "./SimProcess.ts"
 
-/** The wall-clock time at which a run starts: 2026-01-01. A date in 1970 therefore indicates a program bug. */
+/**
+ * The wall-clock time at which a run starts: 2026-01-01. A date in 1970 therefore shows that a program
+ * mistook monotonic time or a duration for a date.
+ */
 export const epochMs = 1_767_225_600_000
 
 /**
  * Makes a converter to nanoseconds that caches its last result: time is read far more often than it changes.
  */
-const makeNanos = () => {
+const makeNanosConverter = () => {
   let lastMs = 0
   let last = 0n
   return (ms: number): bigint => {
@@ -24,10 +27,10 @@ const makeNanos = () => {
 export const simClock = (process: SimProcess): Clock.Clock => {
   const { kernel } = process
   const wallMs = () => Math.floor(epochMs + kernel.nowMs + process.wallOffsetMs)
-  const ofWall = makeNanos()
-  const ofMonotonic = makeNanos()
-  const wallNanos = () => ofWall(epochMs + kernel.nowMs + process.wallOffsetMs)
-  const monotonicNanos = () => ofMonotonic(kernel.nowMs)
+  const wallToNanos = makeNanosConverter()
+  const monotonicToNanos = makeNanosConverter()
+  const wallNanos = () => wallToNanos(epochMs + kernel.nowMs + process.wallOffsetMs)
+  const monotonicNanos = () => monotonicToNanos(kernel.nowMs)
   return {
     currentTimeMillisUnsafe: wallMs,
     currentTimeNanosUnsafe: wallNanos,

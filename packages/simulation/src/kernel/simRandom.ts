@@ -4,8 +4,8 @@ import type * as EffectRandom from "effect/Random"
 import type { Random } from "../random/Random.ts"
 
 export const simRandom = (random: Random): EffectRandom.Random => ({
-  nextDoubleUnsafe: () => fraction(random),
-  nextIntUnsafe: () => Math.floor((2 * fraction(random) - 1) * Number.MAX_SAFE_INTEGER)
+  nextDoubleUnsafe: () => drawFraction(random),
+  nextIntUnsafe: () => Math.floor((2 * drawFraction(random) - 1) * Number.MAX_SAFE_INTEGER)
 })
 
 /** Deterministic, and therefore not cryptographically secure. */
@@ -13,5 +13,5 @@ export const simSecureRandom = (random: Random): SecureRandom.SecureRandom["Serv
   SecureRandom.make((size) => Uint8Array.from({ length: size }, () => random.below(256)))
 
 /** In [0, 1), in steps of 2^-53. */
-const fraction = (random: Random): number =>
+const drawFraction = (random: Random): number =>
   ((random.uint32() >>> 5) * 2 ** 26 + (random.uint32() >>> 6)) / 2 ** 53

@@ -1,5 +1,6 @@
 /**
- * Peers in the simulator: the same `Peer` and `PeerServices`, without invites and TLS.
+ * Peers in the simulator: the production `Peer` and `PeerServices`, but without TLS, and without the invites
+ * by which real peers obtain their certificates.
  *
  * ```ts
  * node: ({ address, others }) =>
@@ -44,28 +45,29 @@ import { hash } from "node:crypto"
 import type { Services } from "../program/Program.ts"
 import * as SimCryptography from "./cryptography.ts"
 
-type Keyed = Transport | Exclude<Cryptography, SecureRandom>
+type TransportAndCryptography = Transport | Exclude<Cryptography, SecureRandom>
 
 const secretOf = (text: string) => Redacted.make(new Uint8Array(hash("sha256", text, "buffer")))
 
 /**
- * Provides the transport, keys and cryptography of a process that holds the cloud key.
+ * Provides the transport, keys and cryptography of a CloudNode. All nodes share one fixed secret key.
  *
  * @category layers
  * @since 0.1.0
  */
-export const layerNode: Layer.Layer<Keyed, never, Transport | SecureRandom> = Layer.mergeAll(
-  Layer.effect(
-    Transport,
-    Effect.map(Transport, (plain) => withProof(plain, { _tag: "Node" }))
-  ),
-  Layer.succeed(CloudKeys, {
-    sealing: [secretOf("cloud")],
-    readInvite: () => undefined,
-    certify: () => ""
-  }),
-  SimCryptography.layer
-)
+export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport | SecureRandom> =
+  Layer.mergeAll(
+    Layer.effect(
+      Transport,
+      Effect.map(Transport, (plain) => withProof(plain, { _tag: "Node" }))
+    ),
+    Layer.succeed(CloudKeys, {
+      sealing: [secretOf("cloud")],
+      readInvite: () => undefined,
+      certify: () => ""
+    }),
+    SimCryptography.layer
+  )
 
 /**
  * Provides the transport, keys and cryptography of the peer `name`, for `Client.layer` and `Peer.layer`.
@@ -76,7 +78,11 @@ export const layerNode: Layer.Layer<Keyed, never, Transport | SecureRandom> = La
 export const layerKeys = (
   name: string,
   cloud = "distri"
-): Layer.Layer<Keyed | PeerKeys | PeerTransport, never, Transport | SecureRandom> =>
+): Layer.Layer<
+  TransportAndCryptography | PeerKeys | PeerTransport,
+  never,
+  Transport | SecureRandom
+> =>
   Layer.effectContext(
     Effect.gen(function* () {
       const keys = {
@@ -93,7 +99,7 @@ export const layerKeys = (
         Context.add(PeerTransport, {
           ...transport,
           addressesOf: (listener) => [listener],
-          tunnel: (carrier, side) => exchange(carrier, proof, side)
+          tunnel: (connection, side) => exchangeProofs(connection, proof, side)
         })
       )
     })
@@ -124,22 +130,23 @@ const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
     dial: (address) =>
       Effect.flatMap(dial(address), (plain) =>
         Effect.mapError(
-          exchange(plain, proof, "caller"),
+          exchangeProofs(plain, proof, "caller"),
           ({ detail }) => new DialFailed({ address, reason: detail })
         )
       ),
     listen: (wanted) =>
       Effect.map(listen(wanted), ({ address, run }) => ({
         address,
-        run: (handler) => run((plain) => Effect.flatMap(exchange(plain, proof, "callee"), handler))
+        run: (handler) =>
+          run((plain) => Effect.flatMap(exchangeProofs(plain, proof, "callee"), handler))
       }))
   })
 
 /**
- * Exchanges proofs. The caller sends first, as in the protocol that follows, so a proof is always received
- * alone.
+ * Exchanges proofs. The caller sends first, as in the protocol that follows, so `receive` never returns a
+ * later frame together with the proof.
  */
-const exchange = (connection: Connection, ours: Proof, side: "caller" | "callee") => {
+const exchangeProofs = (connection: Connection, ours: Proof, side: "caller" | "callee") => {
   const send = connection.send(new TextEncoder().encode(JSON.stringify(ours)))
   const receive = Effect.map(connection.receive, ([theirs]): Connection => ({
     ...connection,

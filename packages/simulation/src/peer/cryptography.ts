@@ -31,10 +31,10 @@ export const layer: Layer.Layer<
   )
 )
 
-const unsupported = (what: string) =>
+const dieUnsupported = (what: string) =>
   Effect.die(new Error(`the simulator does not support ${what}`))
 
-const attempt = (
+const tryCrypto = (
   module: CryptoError["module"],
   method: string,
   run: () => Uint8Array | ArrayBuffer
@@ -50,10 +50,10 @@ const attempt = (
   })
 
 const tagBytes = 16
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
 const aesKey = (key: Aead.Key) =>
-  key.algorithm.name === "aes256Gcm" ? Aead.toBytes(key) : unsupported(key.algorithm.name)
+  key.algorithm.name === "aes256Gcm" ? Aead.toBytes(key) : dieUnsupported(key.algorithm.name)
 
 const aead = (random: SecureRandom["Service"]) =>
   Aead.Aead.of({
@@ -61,16 +61,16 @@ const aead = (random: SecureRandom["Service"]) =>
       Effect.flatMap(random.randomBytes(algorithm.keyLength), (bytes) =>
         Aead.key(algorithm, bytes)
       ),
-    encrypt: (key, plaintext, { aad = nothing, nonce }) =>
+    encrypt: (key, plaintext, { aad = noBytes, nonce }) =>
       Effect.flatMap(aesKey(key), (bytes) =>
-        attempt("Aead", "encrypt", () => {
+        tryCrypto("Aead", "encrypt", () => {
           const cipher = crypto.createCipheriv("aes-256-gcm", bytes, nonce).setAAD(aad)
           return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()])
         })
       ),
-    decrypt: (key, sealed, { aad = nothing, nonce }) =>
+    decrypt: (key, sealed, { aad = noBytes, nonce }) =>
       Effect.flatMap(aesKey(key), (bytes) =>
-        attempt("Aead", "decrypt", () => {
+        tryCrypto("Aead", "decrypt", () => {
           const cipher = crypto.createDecipheriv("aes-256-gcm", bytes, nonce, {
             authTagLength: tagBytes
           })
@@ -81,12 +81,12 @@ const aead = (random: SecureRandom["Service"]) =>
   })
 
 const kdf = Kdf.of({
-  derive: (algorithm, secret, { info = nothing, length, salt }) =>
+  derive: (algorithm, secret, { info = noBytes, length, salt }) =>
     algorithm._tag === "Hkdf"
-      ? attempt("Kdf", "derive", () =>
+      ? tryCrypto("Kdf", "derive", () =>
           crypto.hkdfSync(algorithm.hash.name, secret, salt, info, length)
         )
-      : unsupported(algorithm.name)
+      : dieUnsupported(algorithm.name)
 })
 
 /** The last byte of the object identifier of each curve (RFC 8410). */
@@ -98,29 +98,31 @@ type Key =
   | KeyAgreement.PrivateKey
   | KeyAgreement.PublicKey
 
-const imported = Effect.fnUntraced(function* (key: Key) {
-  const curve = curves[key.algorithm.name] ?? (yield* unsupported(key.algorithm.name))
+/** Converts a raw key for `node:crypto`, by prepending the fixed DER header of its format. */
+const importKey = Effect.fnUntraced(function* (key: Key) {
+  const curve = curves[key.algorithm.name] ?? (yield* dieUnsupported(key.algorithm.name))
   const bytes = yield* Signature.isPrivateKey(key) || Signature.isPublicKey(key)
     ? Signature.toBytes(key)
     : KeyAgreement.toBytes(key)
-  const der = (start: string) =>
-    ({ key: Buffer.concat([Buffer.from(start, "hex"), bytes]), format: "der" }) as const
+  const der = (headerHex: string) =>
+    ({ key: Buffer.concat([Buffer.from(headerHex, "hex"), bytes]), format: "der" }) as const
   return Signature.isPrivateKey(key) || KeyAgreement.isPrivateKey(key)
     ? crypto.createPrivateKey({ ...der(`302e020100300506032b65${curve}04220420`), type: "pkcs8" })
     : crypto.createPublicKey({ ...der(`302a300506032b65${curve}032100`), type: "spki" })
 })
 
 const publicBytes = (key: Key) =>
-  Effect.map(imported(key), (own) => Buffer.from(own.export({ format: "jwk" }).x!, "base64url"))
+  Effect.map(importKey(key), (own) => Buffer.from(own.export({ format: "jwk" }).x!, "base64url"))
 
-const generateKeyPair = () => unsupported("generateKeyPair; make a key of 32 bytes of SecureRandom")
+const generateKeyPair = () =>
+  dieUnsupported("generateKeyPair; make a key of 32 bytes of SecureRandom")
 
 const signature = Signature.Signature.of({
   generateKeyPair,
   sign: (key, data) =>
-    Effect.map(imported(key), (own) => new Uint8Array(crypto.sign(null, data, own))),
-  verify: (key, signed, data) =>
-    Effect.map(imported(key), (theirs) => crypto.verify(null, data, theirs, signed)),
+    Effect.map(importKey(key), (own) => new Uint8Array(crypto.sign(null, data, own))),
+  verify: (key, signatureBytes, data) =>
+    Effect.map(importKey(key), (theirs) => crypto.verify(null, data, theirs, signatureBytes)),
   publicKeyOf: (key) =>
     Effect.flatMap(publicBytes(key), (bytes) => Signature.publicKey(key.algorithm as never, bytes))
 })
@@ -129,8 +131,8 @@ const keyAgreement = KeyAgreement.KeyAgreement.of({
   generateKeyPair,
   deriveSharedSecret: (ours, theirs) =>
     Effect.flatMap(
-      Effect.all({ privateKey: imported(ours), publicKey: imported(theirs) }),
-      (keys) => attempt("KeyAgreement", "deriveSharedSecret", () => crypto.diffieHellman(keys))
+      Effect.all({ privateKey: importKey(ours), publicKey: importKey(theirs) }),
+      (keys) => tryCrypto("KeyAgreement", "deriveSharedSecret", () => crypto.diffieHellman(keys))
     ),
   publicKeyOf: (key) =>
     Effect.flatMap(publicBytes(key), (bytes) => KeyAgreement.publicKey(key.algorithm, bytes))

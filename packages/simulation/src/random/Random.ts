@@ -1,6 +1,7 @@
 /**
- * A seeded random stream. Each component of a run has its own stream, which depends only on the seed and the
- * stream's name. Removing a fault or a client therefore does not change the other streams (SIM6).
+ * A seeded random stream. Each component of a simulated run has its own stream, which depends only on the
+ * seed and the stream's name. Removing a fault or a client therefore does not change the other streams
+ * (SIM6).
  *
  * The generator is sfc32 (Doty-Humphrey, PractRand). Its 128-bit state includes a 32-bit counter, so no cycle
  * is shorter than 2^32. The name is hashed with FNV-1a and spread over the state by the MurmurHash3
@@ -17,9 +18,9 @@ export class Random {
     let hash = 0x811c9dc5
     for (let at = 0; at < text.length; at++)
       hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
-    this.a = spread(hash)
-    this.b = spread(hash + 0x9e3779b9)
-    this.c = spread(hash ^ seed)
+    this.a = murmurFinalize(hash)
+    this.b = murmurFinalize(hash + 0x9e3779b9)
+    this.c = murmurFinalize(hash ^ seed)
     for (let round = 0; round < 12; round++) this.uint32()
   }
 
@@ -74,7 +75,7 @@ export class Random {
   }
 }
 
-const spread = (input: number): number => {
+const murmurFinalize = (input: number): number => {
   let bits = input | 0
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35)
