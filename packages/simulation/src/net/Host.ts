@@ -1,6 +1,6 @@
 /** A machine on the simulated network. */
 export interface Host {
   readonly name: string
-  /** A machine that is powered off sends nothing, not even a reset or a connection refusal. */
+  /** A machine that is powered off sends nothing, not even a TCP reset or a connection refusal. */
   isPoweredOff: boolean
 }

@@ -15,13 +15,17 @@ const backOffMaxMs = 3_000
 
 export class Link {
   readonly name: string
+  /** Identifies the link in the hash of a run. */
   readonly number: number
+  /** The maximum extra delay per packet, which faults add. */
   extraMs = 0
   readonly random: Random
   readonly profile: NetProfile
   private readonly waiting = new Set<Retransmitter>()
   private bytesPerMs = Infinity
+  /** When the link will have transmitted all earlier packets, given its bandwidth. */
   private freeAtMs = 0
+  /** The number of active partitions that cut this link. */
   private cuts = 0
   private cutSinceMs = 0
 
@@ -51,22 +55,25 @@ export class Link {
     this.extraMs -= backOffMs
   }
 
-  wait(sender: Retransmitter): void {
+  resendWhenRestored(sender: Retransmitter): void {
     this.waiting.add(sender)
   }
 
-  limit(bytesPerMs: number, nowMs: number): void {
+  limitBandwidth(bytesPerMs: number, nowMs: number): void {
     this.bytesPerMs = bytesPerMs
     this.freeAtMs = nowMs
   }
 
-  /** The delay of a packet sent now. Always draws two random numbers, whether or not the packet is lost. */
+  /**
+   * The delay of a packet sent now. Always draws two random numbers, so a lost packet does not shift later
+   * draws.
+   */
   delayMs(nowMs: number, bytes: number): number {
     const { delayMinMs, delayMaxMs, lossRatio, resendMs } = this.profile
     const isLost = this.random.chance(lossRatio)
-    const share = this.random.next()
+    const fraction = this.random.next()
     const maxMs = delayMaxMs - delayMinMs + this.extraMs + (isLost ? resendMs : 0)
     this.freeAtMs = Math.max(this.freeAtMs, nowMs) + bytes / this.bytesPerMs
-    return this.freeAtMs - nowMs + delayMinMs + share * maxMs
+    return this.freeAtMs - nowMs + delayMinMs + fraction * maxMs
   }
 }

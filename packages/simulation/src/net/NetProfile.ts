@@ -13,7 +13,8 @@ export interface NetProfile {
   readonly delayMinMs: number
   readonly delayMaxMs: number
   /**
-   * The share of packets that are lost once. Such a packet, and those behind it, are up to `resendMs` late.
+   * The share of packets that are lost and then retransmitted. Such a packet, and those behind it, are up to
+   * `resendMs` late.
    */
   readonly lossRatio: number
   readonly resendMs: number

@@ -5,12 +5,12 @@
  * **Gotchas**
  *
  * A connection can be half-open: the remaining side notices only if it sends data and receives a reset. A
- * reset sent over a cut link is lost, as in real TCP.
+ * reset sent over a link that a partition cuts is lost, as in real TCP.
  */
 import type { Host } from "./Host.ts"
 import type { Link } from "./Link.ts"
 import type { SimProcess } from "../kernel/SimProcess.ts"
-import { broken, refused } from "./socketErrors.ts"
+import { resetError, closedError } from "./socketErrors.ts"
 import { SimStream, type Route } from "./SimStream.ts"
 
 /** The machine and process at one end of a connection. */
@@ -30,10 +30,13 @@ export interface Side extends Endpoint {
 }
 
 export class SimConnection {
+  /** `left` dialed, and `right` accepted. */
   readonly left: Side
   readonly right: Side
+  /** The pseudo-process that owns the network's timers. */
   private readonly net: SimProcess
   private readonly links: readonly [forward: Link, reverse: Link]
+  /** How long a sender waits for an acknowledgement before it drops the connection. */
   private readonly giveUpMs: number
 
   constructor(
@@ -47,8 +50,11 @@ export class SimConnection {
     const [forward, reverse] = links
     const { giveUpMinMs, giveUpMaxMs } = forward.profile
     this.giveUpMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
-    const outbound = this.stream({ net, forward, reverse }, from, to, () => [this.left, this.right])
-    const inbound = this.stream({ net, forward: reverse, reverse: forward }, to, from, () => [
+    const outbound = this.makeStream({ net, forward, reverse }, from, to, () => [
+      this.left,
+      this.right
+    ])
+    const inbound = this.makeStream({ net, forward: reverse, reverse: forward }, to, from, () => [
       this.right,
       this.left
     ])
@@ -70,7 +76,7 @@ export class SimConnection {
     if (side.incoming.hasUnread) return this.abort(side)
     side.isClosed = true
     side.sentFin = true
-    side.incoming.stopReading(refused)
+    side.incoming.stopReading(closedError)
     side.outgoing.finish()
   }
 
@@ -87,7 +93,7 @@ export class SimConnection {
     side.isClosed = true
     // Stop sending first. Otherwise the program could react to the read error by sending more data.
     side.outgoing.dropUnsent()
-    side.incoming.stopReading(broken)
+    side.incoming.stopReading(resetError)
   }
 
   /** Drops this side because its machine lost power. */
@@ -104,7 +110,7 @@ export class SimConnection {
     }
   }
 
-  private stream(
+  private makeStream(
     route: Route,
     from: Endpoint,
     to: Endpoint,

@@ -1,6 +1,6 @@
 /**
- * The network of a run: hosts, links, listeners and connections. Every packet is a kernel timer. The network
- * fails only through injected faults (SIM5).
+ * The network of a run: hosts, links, listeners and connections. Every packet is a timer of `SimKernel`. The
+ * network fails only through injected faults (SIM5).
  */
 import type * as Address from "@distri/core/transport/Address"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -11,14 +11,14 @@ import type { NetProfile } from "./NetProfile.ts"
 import { type Endpoint, SimConnection, type Side } from "./SimConnection.ts"
 
 /** A process that accepts connections at an address. */
-export interface Listening extends Endpoint {
+export interface Listener extends Endpoint {
   readonly onConnection: (connection: SimConnection, side: Side) => void
 }
 
 export class SimNet {
   /** A pseudo-process that owns the timers of packets in flight. */
   readonly process: SimProcess
-  readonly listening = new Map<Address.Address, Listening>()
+  readonly listening = new Map<Address.Address, Listener>()
   private readonly seed: number
   private readonly profile: NetProfile
   /** Keyed by IP address. */
@@ -79,7 +79,7 @@ export class SimNet {
     return connection
   }
 
-  /** The connections between two machines that are open on at least one side. */
+  /** The connections between two hosts that are open on at least one side. */
   between(one: string, other: string): ReadonlyArray<SimConnection> {
     return [...this.connections].filter(({ isFullyClosed, left, right }) => {
       const names = [left.host.name, right.host.name]
@@ -88,7 +88,7 @@ export class SimNet {
   }
 
   /**
-   * Removes the listeners of an ended process and closes its connections, silently if the machine lost power.
+   * Removes the listeners of an ended process and closes its connections, silently if its host lost power.
    */
   end({ host, process }: Endpoint): void {
     for (const [address, { process: owner }] of this.listening) {

@@ -14,7 +14,7 @@ import type * as Socket from "effect/socket/Socket"
 import type { SimProcess } from "../kernel/SimProcess.ts"
 import type { Timer } from "../kernel/TimerHeap.ts"
 import type { Link } from "./Link.ts"
-import { broken, ended, refused } from "./socketErrors.ts"
+import { resetError, endOfStream, closedError } from "./socketErrors.ts"
 
 /** The links between a sender and a receiver. */
 export interface Route {
@@ -30,33 +30,34 @@ export interface Ends {
   readonly receiver: SimProcess
   /** Called when a packet arrives. Returns whether the receiving side is still open. */
   readonly onPacket: (isEnd: boolean) => boolean
-  /** Called when a packet is sent that cannot be acknowledged, because a link is cut. */
+  /** Called when a packet is sent that cannot be acknowledged, because a partition cuts one of the links. */
   readonly onUnacknowledged: () => void
 }
 
 interface Packet {
   /** Undefined: the end of the stream. */
   readonly bytes: Uint8Array | undefined
+  /** The timer of the arrival. Undefined while the packet waits at the sender for a cut link. */
   timer: Timer | undefined
 }
 
-type Read = Effect.Effect<Arr.NonEmptyReadonlyArray<Uint8Array>, Socket.SocketError>
-type Written = Effect.Effect<void, Socket.SocketError>
+type ReadResult = Effect.Effect<Arr.NonEmptyReadonlyArray<Uint8Array>, Socket.SocketError>
+type WriteResult = Effect.Effect<void, Socket.SocketError>
 
 const windowBytes = 64 * 1024
-const pieceMaxBytes = 16 * 1024
+const packetMaxBytes = 16 * 1024
 
 export class SimStream {
   private readonly route: Route
   private readonly ends: Ends
   private readonly inFlight: Array<Packet> = []
-  private lastAtMs = 0
+  private lastArrivalMs = 0
   private unreadBytes = 0
   private arrived: Array<Uint8Array> = []
   private writeError: Socket.SocketError | undefined = undefined
   private readError: Socket.SocketError | undefined = undefined
-  private writer: ((written: Written) => void) | undefined = undefined
-  private reader: ((read: Read) => void) | undefined = undefined
+  private resumeWriter: ((result: WriteResult) => void) | undefined = undefined
+  private resumeReader: ((read: ReadResult) => void) | undefined = undefined
 
   constructor(route: Route, ends: Ends) {
     this.route = route
@@ -67,24 +68,24 @@ export class SimStream {
     return this.arrived.length > 0
   }
 
-  readonly read: Read = Effect.callback((resume) => {
-    this.reader = resume
+  readonly read: ReadResult = Effect.callback((resume) => {
+    this.resumeReader = resume
     this.wakeReader()
     return Effect.sync(() => {
-      if (this.reader === resume) this.reader = undefined
+      if (this.resumeReader === resume) this.resumeReader = undefined
     })
   })
 
-  write(bytes: Uint8Array): Written {
+  write(bytes: Uint8Array): WriteResult {
     return Effect.callback((resume) => {
       if (!this.ends.sender.isAlive) return
-      if (this.writeError !== undefined) return resume(Effect.fail(refused))
+      if (this.writeError !== undefined) return resume(Effect.fail(closedError))
       this.unreadBytes += bytes.length
-      for (const piece of this.pieces(bytes)) this.send(piece)
+      for (const piece of this.splitIntoPackets(bytes)) this.send(piece)
       if (this.unreadBytes <= windowBytes) return resume(Effect.void)
-      this.writer = resume
+      this.resumeWriter = resume
       return Effect.sync(() => {
-        if (this.writer === resume) this.writer = undefined
+        if (this.resumeWriter === resume) this.resumeWriter = undefined
       })
     })
   }
@@ -92,19 +93,19 @@ export class SimStream {
   /** Ends the stream. Data written earlier still arrives. */
   finish(): void {
     if (this.writeError !== undefined) return
-    this.stopSending(refused)
+    this.stopSending(closedError)
     this.send(undefined)
   }
 
   stopSending(error: Socket.SocketError): void {
     if (this.writeError !== undefined) return
     this.writeError = error
-    this.wakeWriter(Effect.fail(refused))
+    this.wakeWriter(Effect.fail(closedError))
   }
 
   /** Discards unread data and fails the reader with `error`. */
   stopReading(error: Socket.SocketError): void {
-    if (this.readError !== undefined && this.readError !== ended) return
+    if (this.readError !== undefined && this.readError !== endOfStream) return
     this.arrived = []
     this.readError = error
     this.ends.receiver.deliver(() => this.wakeReader())
@@ -118,14 +119,14 @@ export class SimStream {
     for (const { bytes: sent, timer } of this.inFlight.splice(0)) {
       if (timer !== undefined) this.route.net.kernel.cancel(timer)
       if (sent === undefined || bytes === 0) continue
-      this.take(sent.subarray(0, bytes))
+      this.bufferForReader(sent.subarray(0, bytes))
       bytes -= Math.min(bytes, sent.length)
     }
   }
 
   /** Fails the writer and drops the packets that have not left the sender's machine. */
   dropUnsent(): void {
-    this.stopSending(broken)
+    this.stopSending(resetError)
     const sent = this.inFlight.filter(({ timer }) => timer !== undefined)
     this.inFlight.splice(0, Infinity, ...sent)
   }
@@ -134,20 +135,20 @@ export class SimStream {
     for (const packet of this.inFlight) if (packet.timer === undefined) this.transmit(packet)
   };
 
-  private *pieces(bytes: Uint8Array): Iterable<Uint8Array> {
+  private *splitIntoPackets(bytes: Uint8Array): Iterable<Uint8Array> {
     const { random } = this.route.forward
     const isSplit = random.chance(this.route.forward.profile.splitRatio)
     const first = random.below(bytes.length)
     let at = 0
-    if (isSplit && first > 0 && first < pieceMaxBytes) yield bytes.subarray(0, (at = first))
-    for (; at < bytes.length; at += pieceMaxBytes) yield bytes.subarray(at, at + pieceMaxBytes)
+    if (isSplit && first > 0 && first < packetMaxBytes) yield bytes.subarray(0, (at = first))
+    for (; at < bytes.length; at += packetMaxBytes) yield bytes.subarray(at, at + packetMaxBytes)
   }
 
   private send(bytes: Uint8Array | undefined): void {
     const packet: Packet = { bytes, timer: undefined }
     const { forward, reverse } = this.route
     this.inFlight.push(packet)
-    if (forward.isCut) forward.wait(this)
+    if (forward.isCut) forward.resendWhenRestored(this)
     else this.transmit(packet)
     if (forward.isCut || reverse.isCut) this.ends.onUnacknowledged()
   }
@@ -156,8 +157,8 @@ export class SimStream {
     const { forward, net } = this.route
     const { kernel } = net
     const atMs = kernel.nowMs + forward.delayMs(kernel.nowMs, packet.bytes?.length ?? 1)
-    this.lastAtMs = Math.max(this.lastAtMs, atMs)
-    packet.timer = kernel.setTimer(net, this.lastAtMs - kernel.nowMs, () => this.arrive())
+    this.lastArrivalMs = Math.max(this.lastArrivalMs, atMs)
+    packet.timer = kernel.setTimer(net, this.lastArrivalMs - kernel.nowMs, () => this.arrive())
   }
 
   private arrive(): void {
@@ -166,28 +167,28 @@ export class SimStream {
     hash.mix(this.route.forward.number)
     if (bytes !== undefined) hash.mixBytes(bytes)
     if (!this.ends.onPacket(bytes === undefined)) return
-    if (bytes !== undefined) return this.take(bytes)
-    this.readError ??= ended
+    if (bytes !== undefined) return this.bufferForReader(bytes)
+    this.readError ??= endOfStream
     this.ends.receiver.deliver(() => this.wakeReader())
   }
 
-  private take(bytes: Uint8Array): void {
+  private bufferForReader(bytes: Uint8Array): void {
     if (this.readError !== undefined) return
     this.arrived.push(bytes)
     this.ends.receiver.deliver(() => this.wakeReader())
   }
 
   private wakeReader(): void {
-    const resume = this.reader
+    const resume = this.resumeReader
     if (resume === undefined) return
     if (Arr.isArrayNonEmpty(this.arrived)) {
-      const taken = this.arrived
+      const chunks = this.arrived
       this.arrived = []
-      this.reader = undefined
-      this.freeWindow(taken)
-      resume(Effect.succeed(taken))
+      this.resumeReader = undefined
+      this.freeWindow(chunks)
+      resume(Effect.succeed(chunks))
     } else if (this.readError !== undefined) {
-      this.reader = undefined
+      this.resumeReader = undefined
       resume(Effect.fail(this.readError))
     }
   }
@@ -196,12 +197,12 @@ export class SimStream {
    * Frees window space for bytes that were read. If the window was full, notifies the writer over the reverse
    * link.
    */
-  private freeWindow(taken: ReadonlyArray<Uint8Array>): void {
+  private freeWindow(chunks: ReadonlyArray<Uint8Array>): void {
     const wasFull = this.unreadBytes > windowBytes
-    for (const { length } of taken) this.unreadBytes -= length
+    for (const { length } of chunks) this.unreadBytes -= length
     if (!wasFull || this.unreadBytes > windowBytes) return
     const { reverse } = this.route
-    if (reverse.isCut) reverse.wait({ resend: () => this.sendWindowUpdate() })
+    if (reverse.isCut) reverse.resendWhenRestored({ resend: () => this.sendWindowUpdate() })
     else this.sendWindowUpdate()
   }
 
@@ -213,10 +214,10 @@ export class SimStream {
     })
   }
 
-  private wakeWriter(written: Written): void {
-    const resume = this.writer
+  private wakeWriter(result: WriteResult): void {
+    const resume = this.resumeWriter
     if (resume === undefined) return
-    this.writer = undefined
-    this.ends.sender.deliver(() => resume(written))
+    this.resumeWriter = undefined
+    this.ends.sender.deliver(() => resume(result))
   }
 }

@@ -10,7 +10,7 @@ import type { Endpoint, SimConnection } from "./SimConnection.ts"
 import type { SimNet } from "./SimNet.ts"
 import { simSocket } from "./simSocket.ts"
 
-const triesAtMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
+const attemptsAtMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
 
 /** Never completes if no reply arrives, so the caller must add a timeout. */
 export const dial = (
@@ -21,15 +21,16 @@ export const dial = (
   Effect.callback((resume) => {
     const to = net.hostAt(Address.parts(address).host)
     if (to === undefined) {
-      return resume(failed(address, "no machine of this name is known"))
+      return resume(failDial(address, "no machine of this name is known"))
     }
     const { kernel } = net
     const forward = net.link(from.host.name, to.name)
     const reverse = net.link(to.name, from.host.name)
+    // Its `left` side belongs to the dialer, and its `right` side to the listener.
     let connection: SimConnection | undefined
     let isFinished = false
 
-    const answer = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
+    const sendReply = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
       if (reverse.isCut) return
       kernel.setTimer(net.process, reverse.delayMs(kernel.nowMs, 1), () =>
         from.process.deliver(() => {
@@ -39,27 +40,28 @@ export const dial = (
         })
       )
     }
-    const arrive = () => {
+    const onRequestArrived = () => {
       if (to.isPoweredOff) return
       if (connection === undefined) {
         const listening = net.listening.get(address)
-        if (listening === undefined) return answer(() => refused(address))
+        if (listening === undefined) return sendReply(() => failAsRefused(address))
         connection = net.connect(from, listening)
         const { right } = connection
         if (isFinished) connection.lose(connection.left)
         listening.process.deliver(() => listening.onConnection(connection!, right))
       }
       const { left } = connection
-      answer(() => Effect.succeed(simSocket(connection!, left)))
+      sendReply(() => Effect.succeed(simSocket(connection!, left)))
     }
-    const tries = triesAtMs.map((afterMs) =>
+    const attemptTimers = attemptsAtMs.map((afterMs) =>
       kernel.setTimer(net.process, afterMs, () => {
-        if (!forward.isCut) kernel.setTimer(net.process, forward.delayMs(kernel.nowMs, 1), arrive)
+        if (!forward.isCut)
+          kernel.setTimer(net.process, forward.delayMs(kernel.nowMs, 1), onRequestArrived)
       })
     )
     const finish = () => {
       isFinished = true
-      for (const one of tries) kernel.cancel(one)
+      for (const timer of attemptTimers) kernel.cancel(timer)
     }
     return Effect.sync(() => {
       finish()
@@ -67,8 +69,8 @@ export const dial = (
     })
   })
 
-const refused = (address: Address.Address) =>
+const failAsRefused = (address: Address.Address) =>
   Effect.fail(new DialFailed({ address, reason: "nothing listens there", isRefused: true }))
 
-const failed = (address: Address.Address, reason: string) =>
+const failDial = (address: Address.Address, reason: string) =>
   Effect.fail(new DialFailed({ address, reason }))

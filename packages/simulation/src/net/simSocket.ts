@@ -9,11 +9,11 @@ export const simSocket = (connection: SimConnection, side: Side): Socket.Socket 
     upgrade: Socket.SocketUpgradeError.unsupported
   }
   const writer: Socket.Writer = {
-    writeAll: (chunks) => Effect.suspend(() => side.outgoing.write(joined(chunks))),
+    writeAll: (chunks) => Effect.suspend(() => side.outgoing.write(concatChunks(chunks))),
     write: (chunk) =>
       Socket.isCloseEvent(chunk)
         ? Effect.sync(() => connection.abort(side))
-        : Effect.suspend(() => side.outgoing.write(joined([chunk])))
+        : Effect.suspend(() => side.outgoing.write(concatChunks([chunk])))
   }
   return Socket.make({
     reader: Effect.acquireRelease(Effect.succeed(reader), () =>
@@ -26,7 +26,7 @@ export const simSocket = (connection: SimConnection, side: Side): Socket.Socket 
 }
 
 /** Concatenates chunks into a new buffer, so that the two sides never share memory. */
-const joined = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array => {
+const concatChunks = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array => {
   const parts = chunks.map((chunk) =>
     typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk
   )

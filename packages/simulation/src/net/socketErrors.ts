@@ -5,11 +5,12 @@ const closeError = (code: number) =>
   new Socket.SocketError({ reason: new Socket.SocketCloseError({ code }) })
 
 /** The other side ended the stream normally. */
-export const ended = closeError(1000)
+export const endOfStream = closeError(1000)
 
 /** The connection was reset. */
-export const broken = closeError(1006)
+export const resetError = closeError(1006)
 
-export const refused = new Socket.SocketError({
+/** A write, or a read, on a stream that is already closed. */
+export const closedError = new Socket.SocketError({
   reason: new Socket.SocketWriteError({ cause: new Error("the other side is gone") })
 })

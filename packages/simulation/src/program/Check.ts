@@ -1,6 +1,6 @@
 /**
- * The checks that can be passed to `Sim.run`. Failed programs, wake-ups from outside the simulation and
- * exceeded budgets are always reported, and need no check.
+ * The checks that can be passed to `Sim.run`. Failed programs, fibers woken by a real promise, timer or I/O,
+ * and an exceeded `Options.budget` are always reported, and need no check.
  */
 import * as Result from "effect/Result"
 import * as Linearizability from "../checker/Linearizability.ts"
@@ -8,7 +8,7 @@ import type { Model } from "../checker/Model.ts"
 import type { Operation } from "../checker/Operation.ts"
 
 /**
- * The digest of a node's state, or the reason why none is available.
+ * A node's state as `Program.digest` summarizes it, or the reason why none is available.
  *
  * @category models
  * @since 0.1.0
@@ -25,9 +25,9 @@ export interface World<Input, Output> {
   readonly nowMs: number
   /** What the clients recorded so far. */
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
-  /** A description of each node or client that was stalled at the end. */
+  /** A description of each node or client that was stalled at the end (see `noStalls`). */
   readonly stalled: ReadonlyArray<string>
-  /** The final result of `digest` for every node, by node name. */
+  /** The final result of `Program.digest` for every node, by node name. */
   readonly digests: ReadonlyMap<string, Digest>
   /** Messages logged at level Error or Fatal, each with the machine's name. */
   readonly errors: ReadonlyArray<string>
@@ -38,11 +38,14 @@ export interface World<Input, Output> {
  * @since 0.1.0
  */
 export interface Check<in Input, in Output> {
-  /** The name in reports. Shrinking treats failures with the same name as the same failure. */
+  /**
+   * The name in reports. The search for a smaller failing run treats failures with the same name as the same
+   * failure.
+   */
   readonly rule: string
   /** Returns a description of the violation, or undefined. */
   readonly problem: (world: World<Input, Output>) => string | undefined
-  /** `always`: also every 100 ms while the run goes on. Default: at the end. */
+  /** `end` (the default) checks at the end of the run. `always` also checks every 100 simulated ms. */
   readonly when?: "always" | "end"
 }
 
@@ -97,7 +100,7 @@ export const stateMachinesAgree: Check<unknown, unknown> = {
   rule: "StateMachinesAgree",
   problem: ({ digests }) => {
     if (digests.size === 0) return "no digests to compare: the program has no digest option"
-    const said = Array.from(digests, ([name, digest]) =>
+    const descriptions = Array.from(digests, ([name, digest]) =>
       Result.match(digest, {
         onSuccess: (state) => `${name} has ${state}`,
         onFailure: (why) => `${name} has no digest, because ${why}`
@@ -106,7 +109,7 @@ export const stateMachinesAgree: Check<unknown, unknown> = {
     const states = new Set([...digests.values()].map(Result.getOrUndefined))
     return states.size === 1 && !states.has(undefined)
       ? undefined
-      : `the states differ: ${said.join(", ")}`
+      : `the states differ: ${descriptions.join(", ")}`
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * The faults that `Sim.run` can inject. Faults are plain data, so a list can be printed, parsed and shrunk.
- * Each fault holds all its parameters, so removing one leaves the others unchanged (SIM6).
+ * The faults that `Sim.run` can inject. Faults are plain data, so a list can be printed, parsed and shortened
+ * to the faults that a failure needs. Each fault holds all its parameters, so removing one leaves the others
+ * unchanged (SIM6).
  */
 import * as Schema from "effect/Schema"
 
@@ -13,7 +14,7 @@ const lasting = { ...at, forMs: ms }
 
 /**
  * Cuts links between machines, both nodes and clients. A connection over a cut link stays open until one side
- * times out. Otherwise, the data sent meanwhile arrives when the partition ends.
+ * times out. If neither does, the data sent meanwhile arrives when the partition ends.
  *
  * - `split`: `nodes` on one side, all others on the other.
  * - `oneWay`: what `nodes` send to others does not arrive; what others send to them does.
@@ -77,7 +78,8 @@ export const Reset = Schema.Struct({
 export type Reset = typeof Reset.Type
 
 /**
- * Kills the process once it has run `afterTasks` more tasks after time `at`, and restarts it `downMs` later.
+ * Kills the process once it has run `afterTasks` more tasks (scheduler, timer or network callbacks) after
+ * time `at`, and restarts it `downMs` later.
  *
  * - `isSilent`: the machine loses power too, so its connections hang instead of being closed.
  * - `losesDisk`: the node restarts with an empty disk.
@@ -113,7 +115,7 @@ export const Restart = Schema.Struct({
 export type Restart = typeof Restart.Type
 
 /**
- * Moves nodes to new addresses permanently, and restarts them after `downMs`. The address pool has twice as
+ * Moves nodes to new addresses permanently, and restarts them after `downMs`. `AddressPool` has twice as
  * many addresses as there are nodes, and each of `nodes` advances `by` positions in it. If a target address
  * is in use, the fault is skipped.
  *

@@ -13,14 +13,18 @@ import type { Fault } from "./Fault.ts"
  * @since 0.1.0
  */
 export interface FaultPlan {
-  /** Two-way, one-way and ring partitions, and isolated nodes. Clients may be cut off too. */
+  /**
+   * Two-way, one-way and ring partitions (`Partition` in `Fault.ts`), and isolated nodes. Clients may be cut
+   * off too.
+   */
   readonly partitions?: boolean
-  /** Slow links in one direction, and times in which everything is slow. */
+  /** Slow links in one direction, and periods in which all links are slow ("storms"). */
   readonly slowness?: boolean
   /** Connection resets in the middle of a message, seen by one or both sides. */
   readonly resets?: boolean
   /**
-   * Crashes of one node's process or machine. Use `canLose` to exclude those that the program cannot survive.
+   * Crashes of one node's process or machine. Use `Program.canLose` to exclude those that the program cannot
+   * survive.
    */
   readonly crashes?: boolean
   /** Simultaneous power loss on all nodes or on a majority. */
@@ -31,6 +35,7 @@ export interface FaultPlan {
   readonly restarts?: boolean
   /** One node restarts at a new address. With `blackouts`, all nodes may also move at once. */
   readonly moves?: boolean
+  /** Processes that are suspended for a while, as by SIGSTOP. */
   readonly pauses?: boolean
   /** Wall clocks that jump, forward and back. */
   readonly clocks?: boolean
@@ -38,25 +43,26 @@ export interface FaultPlan {
   readonly fromMs?: number
 }
 
+/** Machine names. `all` has the nodes and the clients. */
 interface Names {
   readonly nodes: ReadonlyArray<string>
   readonly all: ReadonlyArray<string>
 }
 
-type Draw = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
+type DrawFault = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
-const split: Draw = (random, at, { all, nodes }) => {
-  const some = random.some(random.chance(0.7) ? nodes : all, 1 + random.below(nodes.length))
+const split: DrawFault = (random, at, { all, nodes }) => {
+  const chosen = random.some(random.chance(0.7) ? nodes : all, 1 + random.below(nodes.length))
   return {
     kind: "partition",
     at,
     forMs: random.whole(300, 12_000),
     shape: random.pick(["split", "split", "oneWay"] as const),
-    nodes: [some[0]!, ...some.slice(1)]
+    nodes: [chosen[0]!, ...chosen.slice(1)]
   }
 }
 
-const isolation: Draw = (random, at, { nodes }) => ({
+const isolation: DrawFault = (random, at, { nodes }) => ({
   kind: "partition",
   at,
   forMs: random.whole(300, 12_000),
@@ -64,7 +70,7 @@ const isolation: Draw = (random, at, { nodes }) => ({
   nodes: [random.pick(nodes)]
 })
 
-const ring: Draw = (random, at, { nodes }) => {
+const ring: DrawFault = (random, at, { nodes }) => {
   const [first, ...rest] = random.some(nodes, nodes.length)
   return {
     kind: "partition",
@@ -75,7 +81,7 @@ const ring: Draw = (random, at, { nodes }) => {
   }
 }
 
-const slowLink: Draw = (random, at, { all }) => {
+const slowLink: DrawFault = (random, at, { all }) => {
   const [from, to] = random.some(all, 2)
   return {
     kind: "slowLink",
@@ -88,29 +94,29 @@ const slowLink: Draw = (random, at, { all }) => {
   }
 }
 
-const storm: Draw = (random, at) => ({
+const storm: DrawFault = (random, at) => ({
   kind: "storm",
   at,
   forMs: random.whole(200, 8_000),
   extraMs: random.pick([50, 300, 2_000])
 })
 
-const reset: Draw = (random, at, { all, nodes }) => {
+const reset: DrawFault = (random, at, { all, nodes }) => {
   const from = random.pick(nodes)
   const others = all.filter((other) => other !== from)
   const to = random.pick(others)
-  const isTurned = random.chance(0.5)
+  const isReversed = random.chance(0.5)
   return {
     kind: "reset",
     at,
-    from: isTurned ? to : from,
-    to: isTurned ? from : to,
+    from: isReversed ? to : from,
+    to: isReversed ? from : to,
     isHalf: random.chance(0.4)
   }
 }
 
 const crash =
-  (losesDisk: boolean): Draw =>
+  (losesDisk: boolean): DrawFault =>
   (random, at, { nodes }) => ({
     kind: "crash",
     at,
@@ -122,7 +128,7 @@ const crash =
   })
 
 /** A power loss on all nodes or on a majority. */
-const blackout: Draw = (random, at, { nodes }) => {
+const blackout: DrawFault = (random, at, { nodes }) => {
   const count = random.chance(0.5) ? nodes.length : 1 + (nodes.length >> 1)
   const downMs = random.whole(10, random.pick([200, 3_000]))
   return random.some(nodes, count).map((node) => ({
@@ -136,24 +142,24 @@ const blackout: Draw = (random, at, { nodes }) => {
   }))
 }
 
-const restart: Draw = (random, at, { nodes }) => ({
+const restart: DrawFault = (random, at, { nodes }) => ({
   kind: "restart",
   at,
   node: random.pick(nodes),
   downMs: random.whole(0, random.pick([100, 4_000]))
 })
 
-const rolling: Draw = (random, at, { nodes }) => {
-  const everyMs = random.whole(1_000, 5_000)
+const rollingRestart: DrawFault = (random, at, { nodes }) => {
+  const intervalMs = random.whole(1_000, 5_000)
   return nodes.map((node, index) => ({
     kind: "restart",
-    at: at + index * everyMs,
+    at: at + index * intervalMs,
     node,
     downMs: random.whole(0, 1_000)
   }))
 }
 
-const move: Draw = (random, at, { nodes }) => ({
+const move: DrawFault = (random, at, { nodes }) => ({
   kind: "move",
   at,
   nodes: [random.pick(nodes)],
@@ -163,7 +169,7 @@ const move: Draw = (random, at, { nodes }) => ({
 })
 
 /** Moves all nodes at once, to unused addresses or to each other's former addresses. */
-const moveAll: Draw = (random, at, { nodes }) => {
+const moveAll: DrawFault = (random, at, { nodes }) => {
   const [first, ...rest] = nodes
   return {
     kind: "move",
@@ -175,28 +181,29 @@ const moveAll: Draw = (random, at, { nodes }) => {
   }
 }
 
-const pause: Draw = (random, at, { all, nodes }) => ({
+const pause: DrawFault = (random, at, { all, nodes }) => ({
   kind: "pause",
   at,
   forMs: random.whole(50, random.pick([500, 4_000, 15_000])),
   node: random.pick(random.chance(0.8) ? nodes : all)
 })
 
-const clockJump: Draw = (random, at, { all }) => ({
+const clockJump: DrawFault = (random, at, { all }) => ({
   kind: "clockJump",
   at,
   node: random.pick(all),
   byMs: (random.chance(0.5) ? 1 : -1) * random.whole(1, random.pick([100, 10_000, 4_000_000]))
 })
 
-const allowed = (plan: FaultPlan, nodes: number): ReadonlyArray<Draw> => [
+/** An entry that is listed several times is drawn more often. */
+const listAllowedDraws = (plan: FaultPlan, nodes: number): ReadonlyArray<DrawFault> => [
   ...(plan.partitions === true ? [split, isolation, ...(nodes > 3 ? [ring] : [])] : []),
   ...(plan.slowness === true ? [slowLink, storm] : []),
   ...(plan.resets === true ? [reset, reset] : []),
   ...(plan.crashes === true ? [crash(false), crash(false)] : []),
   ...(plan.blackouts === true ? [blackout, blackout, blackout] : []),
   ...(plan.lostDisks === true ? [crash(true)] : []),
-  ...(plan.restarts === true ? [restart, rolling] : []),
+  ...(plan.restarts === true ? [restart, rollingRestart] : []),
   ...(plan.pauses === true ? [pause] : []),
   ...(plan.clocks === true ? [clockJump] : []),
   ...(plan.moves === true ? [move, ...(plan.blackouts === true ? [moveAll] : [])] : [])
@@ -210,7 +217,7 @@ export const drawFaults = (
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")
-  const draws = allowed(plan, names.nodes.length)
+  const draws = listAllowedDraws(plan, names.nodes.length)
   if (draws.length === 0) return []
   let weights: ReadonlyArray<number>
   let total: number
@@ -218,20 +225,20 @@ export const drawFaults = (
     weights = draws.map(() => (random.chance(0.6) ? random.next() : 0))
     total = weights.reduce((sum, weight) => sum + weight, 0)
   } while (total === 0)
-  const everyMs = random.pick([500, 1_500, 4_000])
+  const intervalMs = random.pick([500, 1_500, 4_000])
   const faults: Array<Fault> = []
   let drawn = 0
   const { fromMs = 0 } = plan
   for (
     let at = fromMs + random.next() * 1_000;
     at < durationMs;
-    at += 2 * everyMs * random.next()
+    at += 2 * intervalMs * random.next()
   ) {
     let roll = random.next() * total
     const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const own = new Random(seed, `faults/${drawn++}`)
-    faults.push(...[draws[Math.max(kind, 0)]!(own, Math.round(at), names)].flat())
+    const faultRandom = new Random(seed, `faults/${drawn++}`)
+    faults.push(...[draws[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -1,4 +1,7 @@
-/** Injects each fault at its scheduled time, and ends all faults when the liveness phase begins. */
+/**
+ * Injects each fault at its scheduled time, and ends all faults for the liveness phase, in which the nodes
+ * must recover.
+ */
 import type * as Context from "effect/Context"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 import type { SimNet } from "../net/SimNet.ts"
@@ -9,7 +12,7 @@ import type { Machine } from "./Machine.ts"
 import type { AnyOptions } from "./Options.ts"
 import type { AddressPool } from "./AddressPool.ts"
 
-type Lasting = Extract<Fault, { readonly forMs: number }>
+type LastingFault = Extract<Fault, { readonly forMs: number }>
 
 export class Faults {
   private readonly net: SimNet
@@ -17,10 +20,10 @@ export class Faults {
   private readonly machines: ReadonlyMap<string, Machine>
   private readonly addressPool: AddressPool
   private readonly canLose: AnyOptions["canLose"]
-  private readonly active = new Set<Lasting>()
+  private readonly active = new Set<LastingFault>()
   private isStopped = false
-  /** How many crashes and restarts there were. */
-  private ended = 0
+  /** How many node crashes, restarts and moves were injected so far. */
+  private terminations = 0
 
   constructor(
     net: SimNet,
@@ -65,24 +68,25 @@ export class Faults {
       case "partition":
       case "slowLink":
       case "storm":
-        return this.change(fault, 1)
+        return this.applyToLinks(fault, 1)
       case "reset":
         return this.reset(fault.from, fault.to, fault.isHalf)
       case "crash":
-        this.ended += 1
+        this.terminations += 1
         return this.machine(fault.node).crash(fault)
       case "restart":
-        this.ended += 1
+        this.terminations += 1
         return this.machine(fault.node).stop(fault.downMs)
       case "move":
         return this.move(fault)
       case "pause":
         return this.machine(fault.node).pause(fault)
       case "clockJump":
-        return this.machine(fault.node).jump(fault.byMs)
+        return this.machine(fault.node).shiftWallClock(fault.byMs)
     }
   }
 
+  /** Whether `Program.canLose` forbids stopping a node that the fault would stop. */
   private isVetoed(fault: Fault): boolean {
     if (this.canLose === undefined) return false
     if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
@@ -91,13 +95,13 @@ export class Faults {
       if (services !== undefined && !isTerminating) running.set(name, services)
     }
     const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
-    return !nodes.every((node) => this.canLose!(node, running, this.ended))
+    return !nodes.every((node) => this.canLose!(node, running, this.terminations))
   }
 
-  private end(fault: Lasting): void {
+  private end(fault: LastingFault): void {
     if (!this.active.delete(fault)) return
     if (fault.kind === "pause") this.machine(fault.node).resume(fault)
-    else this.change(fault, -1)
+    else this.applyToLinks(fault, -1)
   }
 
   private move({ by, downMs, isKilled, nodes }: Move): void {
@@ -106,7 +110,7 @@ export class Faults {
       return
     const hosts = new Map(machines.map(({ host, name }) => [name, host]))
     if (!this.addressPool.move(hosts, by, isKilled)) return
-    this.ended += nodes.length
+    this.terminations += nodes.length
     for (const machine of machines) {
       if (isKilled) machine.crash({ afterTasks: 0, downMs, isSilent: true, losesDisk: false })
       else machine.stop(downMs)
@@ -117,7 +121,8 @@ export class Faults {
     return this.machines.get(name)!
   }
 
-  private change(fault: Partition | SlowLink | Storm, sign: 1 | -1): void {
+  /** Adds the effect of a fault to the links (`sign` 1), or removes it (-1). */
+  private applyToLinks(fault: Partition | SlowLink | Storm, sign: 1 | -1): void {
     const { nowMs } = this.kernel
     const names = [...this.machines.keys()]
     if (fault.kind === "slowLink") {
@@ -125,7 +130,7 @@ export class Faults {
       link.extraMs += sign * fault.extraMs
       const { bytesPerSecond } = fault
       if (bytesPerSecond !== undefined) {
-        link.limit(sign > 0 ? bytesPerSecond / 1_000 : Infinity, nowMs)
+        link.limitBandwidth(sign > 0 ? bytesPerSecond / 1_000 : Infinity, nowMs)
       }
       return
     }

@@ -9,7 +9,7 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 import { type Journal, textOf } from "./Journal.ts"
 import type { SimClient } from "./Program.ts"
 
-/** A client's call or round that is in progress. */
+/** A client's call, or round (one repetition of `SimClient.untilEnd`), that is in progress. */
 export interface PendingCall {
   readonly client: string
   readonly what: string
@@ -18,7 +18,7 @@ export interface PendingCall {
 
 export class HistoryRecorder<Input, Output> {
   readonly history = new History<Input, Output>()
-  readonly open = new Set<PendingCall>()
+  readonly pending = new Set<PendingCall>()
   /** When true, `untilEnd` starts no further round. */
   isEnding = false
   /** The highest number of rounds that any client has begun. */
@@ -40,18 +40,18 @@ export class HistoryRecorder<Input, Output> {
       number,
       nodes,
       history: () => this.history.operations,
-      call: (input, operation, isRefused = never) =>
+      call: (input, operation, isRefused = isNeverRefused) =>
         Effect.suspend(() => {
           const call = this.history.call(name, input)
           const what = textOf(input)
           this.journal.add(name, `calls ${what}`)
-          return this.during(name, what, operation).pipe(
+          return this.trackPending(name, what, operation).pipe(
             Effect.onExit((exit) =>
               Effect.sync(() => {
                 if (Exit.isSuccess(exit)) call.returned(exit.value)
                 else if (failedWith(exit, isRefused)) call.refused()
                 else call.lost()
-                this.journal.add(name, `${what} -> ${outcomeOf(exit)}`)
+                this.journal.add(name, `${what} -> ${describeExit(exit)}`)
               })
             )
           )
@@ -61,7 +61,7 @@ export class HistoryRecorder<Input, Output> {
         return Effect.suspend(() => {
           rounds++
           this.roundsBegun = Math.max(this.roundsBegun, rounds)
-          return this.during(name, "a round", round)
+          return this.trackPending(name, "a round", round)
         }).pipe(
           Effect.repeat({ while: () => !this.isEnding && rounds < this.roundsMax }),
           Effect.when(Effect.sync(() => !this.isEnding && this.roundsMax > 0)),
@@ -71,24 +71,27 @@ export class HistoryRecorder<Input, Output> {
     }
   }
 
-  private during<A, E, R>(client: string, what: string, effect: Effect.Effect<A, E, R>) {
-    const open: PendingCall = { client, what, sinceMs: this.kernel.nowMs }
-    this.open.add(open)
+  private trackPending<A, E, R>(client: string, what: string, effect: Effect.Effect<A, E, R>) {
+    const pending: PendingCall = { client, what, sinceMs: this.kernel.nowMs }
+    this.pending.add(pending)
     return Effect.ensuring(
       effect,
-      Effect.sync(() => this.open.delete(open))
+      Effect.sync(() => this.pending.delete(pending))
     )
   }
 }
 
-const never = () => false
+const isNeverRefused = () => false
 
-const failedWith = <E>(exit: Exit.Failure<unknown, E>, is: (error: E) => boolean): boolean => {
+const failedWith = <E>(
+  exit: Exit.Failure<unknown, E>,
+  predicate: (error: E) => boolean
+): boolean => {
   const [reason, ...others] = exit.cause.reasons
-  return others.length === 0 && reason?._tag === "Fail" && is(reason.error)
+  return others.length === 0 && reason?._tag === "Fail" && predicate(reason.error)
 }
 
-const outcomeOf = (exit: Exit.Exit<unknown, unknown>): string =>
+const describeExit = (exit: Exit.Exit<unknown, unknown>): string =>
   Exit.isSuccess(exit)
     ? textOf(exit.value)
     : exit.cause.reasons

@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Logger from "effect/Logger"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 
-const kept = 50
+const keptEvents = 50
 
 export class Journal {
   /** Messages logged at level Error or Fatal. */
@@ -18,14 +18,20 @@ export class Journal {
 
   /** Oldest first. */
   get last(): ReadonlyArray<string> {
-    const first = Math.max(0, this.count - kept)
-    return Array.from({ length: this.count - first }, (_, at) => this.ring[(first + at) % kept]!)
+    const first = Math.max(0, this.count - keptEvents)
+    return Array.from(
+      { length: this.count - first },
+      (_, at) => this.ring[(first + at) % keptEvents]!
+    )
   }
 
-  /** Records an event. `what` is hashed, so rewording an event changes the hash of every run that has it. */
-  add(machine: string, what: string): void {
-    this.kernel.hash.mixText(what)
-    this.note(machine, what)
+  /**
+   * Records an event. `description` goes into the hash by which runs are compared (SIM1), so rewording an
+   * event changes the hash of every run that has it.
+   */
+  add(machine: string, description: string): void {
+    this.kernel.hash.mixText(description)
+    this.addLine(machine, description)
   }
 
   /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
@@ -35,13 +41,13 @@ export class Journal {
       const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
       const text = `${logLevel}: ${words.map(textOf).join(" ")}${trace}`
       if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
-      this.note(machine, `logs ${text}`)
+      this.addLine(machine, `logs ${text}`)
     })
   }
 
-  private note(machine: string, what: string): void {
+  private addLine(machine: string, description: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.ring[this.count++ % kept] = `${time}  ${machine.padEnd(5)} ${what}`
+    this.ring[this.count++ % keptEvents] = `${time}  ${machine.padEnd(5)} ${description}`
   }
 }
 

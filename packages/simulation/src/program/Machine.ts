@@ -32,12 +32,12 @@ interface Options {
   readonly hardware: Hardware<never> | undefined
   /** The program to run at each start. */
   readonly program: (machine: Machine) => Effect.Effect<unknown, unknown, any>
-  /** Called if the program ends without having been stopped or crashed. */
+  /** Called if the program ends by itself, and not through `stop` or `crash`. */
   readonly onExit: (machine: Machine, exit: Exit.Exit<unknown, unknown>) => void
 }
 
 /** The parameters of a crash. */
-type End = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
+type CrashOptions = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
 
 /** An upper bound on the starts per machine, used to give each process a unique number. */
 const livesMax = 10_000
@@ -87,10 +87,10 @@ export class Machine {
     this.fiber = fiber
     fiber.addObserver((exit) => {
       if (!process.isAlive || this.process !== process) return
-      const isWanted = this.restartAfterMs !== undefined
+      const wasStopped = this.restartAfterMs !== undefined
       this.endProcess(process, "has ended")
       hardware?.onEnd?.("exit")
-      if (!isWanted) onExit(this, exit)
+      if (!wasStopped) onExit(this, exit)
     })
   }
 
@@ -99,11 +99,12 @@ export class Machine {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
 
-  crash(fault: End): void {
+  /** Kills the process once it has run `fault.afterTasks` more tasks. No finalizer runs. */
+  crash(fault: CrashOptions): void {
     const { process } = this
     this.isTerminating = true
-    process?.after(fault.afterTasks, () => this.die(process, fault))
-    if (fault.afterTasks === 0 && process !== undefined) this.die(process, fault)
+    process?.after(fault.afterTasks, () => this.crashNow(process, fault))
+    if (fault.afterTasks === 0 && process !== undefined) this.crashNow(process, fault)
   }
 
   /** Asks the process to end by interrupting its program; its finalizers run. */
@@ -116,17 +117,17 @@ export class Machine {
     process.kernel.enter(() => process.deliver(() => fiber.interruptUnsafe()))
   }
 
-  pause(by: object): void {
-    this.pauses.add(by)
+  pause(cause: object): void {
+    this.pauses.add(cause)
     this.process?.pause()
   }
 
   /** Ends one pause. The process resumes when all pauses have ended. */
-  resume(by: object): void {
-    if (this.pauses.delete(by) && this.pauses.size === 0) this.process?.resume()
+  resume(cause: object): void {
+    if (this.pauses.delete(cause) && this.pauses.size === 0) this.process?.resume()
   }
 
-  jump(byMs: number): void {
+  shiftWallClock(byMs: number): void {
     this.wallOffsetMs += byMs
     if (this.process !== undefined) this.process.wallOffsetMs = this.wallOffsetMs
   }
@@ -135,26 +136,28 @@ export class Machine {
   heal(): void {
     this.process?.after(Infinity, () => {})
     this.isTerminating = this.restartAfterMs !== undefined
-    for (const by of this.pauses) this.resume(by)
+    for (const cause of this.pauses) this.resume(cause)
     if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
   }
 
   private run<A, E>(process: SimProcess, effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> {
     const { seed, net, host, hardware, journal } = this.options
-    const stream = `${this.name}#${this.life}`
-    const own: Layer.Layer<Services> = Layer.mergeAll(
+    const randomName = `${this.name}#${this.life}`
+    const simulatedServices: Layer.Layer<Services> = Layer.mergeAll(
       SimTransport.layer(net, { host, process }),
       Load.layerNoop,
       Layer.succeed(
         SecureRandom.SecureRandom,
-        simSecureRandom(new Random(seed, `${stream}/secure`))
+        simSecureRandom(new Random(seed, `${randomName}/secure`))
       )
     )
     const services =
-      hardware === undefined ? own : Layer.merge(own, hardware.services(this.life) as never)
+      hardware === undefined
+        ? simulatedServices
+        : Layer.merge(simulatedServices, hardware.services(this.life) as never)
     const references = Context.make(
       EffectRandom.Random,
-      simRandom(new Random(seed, `${stream}/random`))
+      simRandom(new Random(seed, `${randomName}/random`))
     ).pipe(Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)])))
     return process.start(
       Effect.provide(effect as Effect.Effect<A, E, Services | Scope.Scope>, services) as never,
@@ -162,7 +165,7 @@ export class Machine {
     )
   }
 
-  private die(process: SimProcess, fault: End): void {
+  private crashNow(process: SimProcess, fault: CrashOptions): void {
     if (!process.isAlive || this.process !== process) return
     const { host, hardware } = this.options
     host.isPoweredOff = fault.isSilent

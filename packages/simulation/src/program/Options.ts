@@ -21,7 +21,7 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
 > {
   /** Determines the network, the faults, and all random numbers of the programs. */
   readonly seed: number
-  /** The seed that determines which of several ready tasks runs next. Default: `seed`. */
+  /** The seed that determines which of several ready fibers or timers runs next. Default: `seed`. */
   readonly interleave?: number
   readonly nodes: number
   readonly clients: number
@@ -36,12 +36,12 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly healing?: Duration.Input
   /** The kinds of faults to draw, or an explicit list. Default: no faults. */
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
-  /** The maximum number of `untilEnd` rounds per client. Default: unlimited. */
+  /** The maximum number of repetitions of `SimClient.untilEnd` per client. Default: unlimited. */
   readonly rounds?: number
   /** Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
   readonly budget?: Partial<Budget>
-  /** Overrides the values drawn from the seed. */
+  /** Overrides the network's properties, which are otherwise drawn from the seed. */
   readonly network?: Partial<NetProfile>
 }
 
@@ -64,13 +64,13 @@ export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
   }
 }
 
-export const numbered = (letter: string, count: number): ReadonlyArray<string> =>
+export const makeNames = (letter: string, count: number): ReadonlyArray<string> =>
   Array.from({ length: count }, (_, number) => `${letter}${number + 1}`)
 
 /** The names of the nodes, and of all nodes and clients together. */
 export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients">) => ({
-  nodes: numbered("n", nodes),
-  all: [...numbered("n", nodes), ...numbered("c", clients)]
+  nodes: makeNames("n", nodes),
+  all: [...makeNames("n", nodes), ...makeNames("c", clients)]
 })
 
 export const durationMs = ({ duration = "60 seconds" }: Pick<AnyOptions, "duration">): number =>
@@ -92,10 +92,10 @@ export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
 }
 
 /** Returns an error message if the options are invalid. */
-export const problemOf = (options: AnyOptions): string | undefined => {
+export const optionsProblem = (options: AnyOptions): string | undefined => {
   const { seed, interleave = seed, nodes, clients, faults, rounds = Infinity } = options
-  const whole = { seed, interleave, clients }
-  for (const [name, value] of Object.entries(whole)) {
+  const wholeNumbers = { seed, interleave, clients }
+  for (const [name, value] of Object.entries(wholeNumbers)) {
     if (!Number.isSafeInteger(value) || value < 0) {
       return `${name} has to be a whole number of 0 or more, and is ${value}`
     }

@@ -30,7 +30,7 @@ export type Services = Transport | Load | SecureRandom.SecureRandom
 export interface SimNode {
   /** n1, n2, ... */
   readonly name: string
-  /** The address to listen on. Only the `move` fault changes it between restarts. */
+  /** The address to listen on. Only the `move` fault (`Fault.ts`) changes it between restarts. */
   readonly address: string
   /** The addresses of the other nodes. */
   readonly others: ReadonlyArray<string>
@@ -62,8 +62,8 @@ export interface SimClient<in out Input, in out Output> {
     isRefused?: (error: E) => boolean
   ) => Effect.Effect<A, E, R>
   /**
-   * Repeats `round` until the run asks clients to stop. A round must take simulated time, or the run
-   * livelocks.
+   * Repeats `round` until the run asks clients to stop. A round must take simulated time, or the clock never
+   * advances and the run fails with `Livelock`.
    */
   readonly untilEnd: <A, E, R>(round: Effect.Effect<A, E, R>) => Effect.Effect<void, E, R>
 }
@@ -75,7 +75,7 @@ export interface SimClient<in out Input, in out Output> {
  * @since 0.1.0
  */
 export interface Hardware<Extra> {
-  /** Provides the services at each start of the process. */
+  /** Provides the services at each start of the process. `life` counts the starts from 1. */
   readonly services: (life: number) => Layer.Layer<Extra>
   /**
    * Called when the process ends: normally (`exit`), killed while the machine keeps running (`kill`), by a
@@ -96,20 +96,21 @@ export interface Program<in out Input, in out Output, Extra = never> {
     client: SimClient<Input, Output>
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
   /**
-   * A final client that runs after the liveness phase, once all others have ended. If it fails, the run
-   * fails.
+   * A final client that runs after the nodes have had `Options.livenessPhase` to recover from the faults,
+   * once all other clients have ended. If it fails, the run fails.
    */
   readonly verify?: (
     client: SimClient<Input, Output>
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
   /**
-   * Computes a digest of a node's state for `stateMachinesAgree`. Runs at the end, with each node's services.
+   * Computes a summary of a node's state, such as a hash, for `Sim.stateMachinesAgree` to compare. Runs at
+   * the end, with each node's services.
    */
   readonly digest?: Effect.Effect<string, unknown, any>
   /**
    * Called before a crash, restart or move of `node`. Return false to skip a fault that the program is not
    * designed to survive. `running`: the services of each running node, by name. `ended`: the number of
-   * earlier crashes and restarts. Default: no fault is skipped.
+   * earlier crashes, restarts and moves. Default: no fault is skipped.
    */
   readonly canLose?: (
     node: string,

@@ -3,7 +3,7 @@ import type { Operation } from "../checker/Operation.ts"
 import type { Fault } from "./Fault.ts"
 
 /**
- * A rule that did not hold.
+ * A violation. `rule` names the failed check, or a built-in failure such as "Livelock".
  *
  * @category models
  * @since 0.1.0
@@ -21,18 +21,20 @@ export interface Broken {
  */
 export interface Report<Input = unknown, Output = unknown> {
   readonly seed: number
+  /** The seed that chose the order of ready fibers and timers. */
   readonly interleave: number
   readonly nodes: number
   readonly clients: number
   /** The violations. Empty if the run passed. */
   readonly broken: ReadonlyArray<Broken>
-  /** The hash of all events, in order. Runs with equal hashes are considered identical. */
+  /** The hash of what happened in the run, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
+  /** The number of scheduler callbacks and timers that were dispatched. */
   readonly events: number
   readonly simulatedMs: number
-  /** The most rounds of `untilEnd` that one client began. */
+  /** The most repetitions of `SimClient.untilEnd` that one client began. */
   readonly rounds: number
-  /** The last 50 lines of the journal: calls, faults, process starts and ends, and log messages. */
+  /** The last 50 lines of the run's trace: calls, faults, process starts and ends, and log messages. */
   readonly lastEvents: ReadonlyArray<string>
   /** What the clients recorded. */
   readonly history: ReadonlyArray<Operation<Input, Output>>

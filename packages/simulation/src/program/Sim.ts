@@ -21,10 +21,10 @@ import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { describeFailure, describeSmallest, inTests, type RepeatLine } from "./describe.ts"
+import { describeFailure, describeSmallest, vitestCommand, type RepeatLine } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
 import type { FaultPlan } from "./FaultPlan.ts"
-import { InvalidRun, type Options, problemOf } from "./Options.ts"
+import { InvalidRun, type Options, optionsProblem } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { shrinkRun, type Smallest } from "./shrinkRun.ts"
 import { simulate } from "./Simulation.ts"
@@ -76,11 +76,11 @@ export const run = <Input, Output, Extra = never>(
   options: Options<Input, Output, Extra>
 ): Effect.Effect<Report<Input, Output>, InvalidRun> =>
   Effect.gen(function* () {
-    const problem = problemOf(options)
+    const problem = optionsProblem(options)
     if (problem !== undefined) return yield* new InvalidRun({ problem })
     const { report, strays } = yield* Effect.sync(() => simulate(options))
     // Let the real event loop tick, so that fibers waiting for a settled promise or finished I/O wake up and
-    // are detected as strays.
+    // are detected as "strays": fibers woken from outside the simulation.
     yield* Effect.repeat(Effect.yieldNow, { times: 3 })
     return withStrays(report, strays())
   })
@@ -93,7 +93,8 @@ const withStrays = (report: Report<any, any>, strays: ReadonlyArray<string>): Re
 }
 
 /**
- * A failed run and its shrunk version. `smallest` is undefined if the cause was outside the simulation.
+ * A failed run and its shrunk version: the same failure with as few faults, machines and operations as the
+ * search could reach. `smallest` is undefined if the cause was outside the simulation.
  *
  * @category models
  * @since 0.1.0
@@ -124,11 +125,11 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
   readonly repeat?: RepeatLine
 }
 
-/** One in this many seeds is run twice, and both runs must have the same hash (SIM1). */
-const twiceEvery = 20
+/** One in this many seeds is run twice, and both runs must have the same `Report.hash` (SIM1). */
+const runTwiceEvery = 20
 
 /**
- * Runs the seeds until one violates a rule, then shrinks that run.
+ * Runs the seeds until a run reports a violation, then shrinks that run.
  *
  * @category constructors
  * @since 0.1.0
@@ -137,12 +138,12 @@ export const search = <Input, Output, Extra = never>(
   options: SearchOptions<Input, Output, Extra>
 ): Effect.Effect<Failure<Input, Output> | undefined, InvalidRun> =>
   Effect.gen(function* () {
-    const { seeds: all, shrinkRunsMax, repeat = inTests, ...rest } = options
-    const seed = yield* fromEnvironment("SEED")
-    const interleave = yield* fromEnvironment("INTERLEAVE")
+    const { seeds: all, shrinkRunsMax, repeat = vitestCommand, ...rest } = options
+    const seed = yield* readEnvironmentInt("SEED")
+    const interleave = yield* readEnvironmentInt("INTERLEAVE")
     for (const [at, next] of (seed === undefined ? all : [seed]).entries()) {
       const chosen = { ...rest, seed: next, ...(interleave === undefined ? {} : { interleave }) }
-      const report = yield* at % twiceEvery === 0 ? runTwice(chosen) : run(chosen)
+      const report = yield* at % runTwiceEvery === 0 ? runTwice(chosen) : run(chosen)
       if (report.broken.length === 0) continue
       const text = describeFailure(report, repeat)
       const smallest = shrinkRun(chosen, report, shrinkRunsMax)
@@ -170,7 +171,7 @@ export const runTwice = <Input, Output, Extra = never>(
   })
 
 /**
- * Some seed broke a rule.
+ * The run of one seed reported a violation. `text` is that of its `Failure`.
  *
  * @category errors
  * @since 0.1.0
@@ -196,7 +197,7 @@ export const passes = <Input, Output, Extra = never>(
     failure === undefined ? Effect.void : Effect.fail(new SimulationFailed({ text: failure.text }))
   )
 
-const fromEnvironment = (name: string) =>
+const readEnvironmentInt = (name: string) =>
   Config.option(Config.Int(name)).pipe(
     Effect.map(Option.getOrUndefined),
     Effect.mapError(({ message }) => new InvalidRun({ problem: `${name}: ${message}` }))

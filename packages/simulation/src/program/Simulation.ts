@@ -7,7 +7,8 @@
  *    duration   | livenessPhase  | 2 * livenessPhase | livenessPhase |
  * ```
  *
- * A run depends only on its options (SIM1). The real clock is read only to enforce the budget.
+ * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
+ * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
@@ -16,7 +17,7 @@ import { Faults } from "./Faults.ts"
 import { type AnyOptions, durationMs, faultsOf, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { World } from "./World.ts"
-import { stalled } from "./stalls.ts"
+import { findStalls } from "./stalls.ts"
 
 const checkEveryMs = 100
 
@@ -42,12 +43,13 @@ export const simulate = (options: AnyOptions): RunResult => {
   }
   runPhases(world, options, faultList, check, view)
   if (!world.hasFailed) {
-    const { isVerified, ...ended } = conclude(world, options)
-    if (!world.hasFailed) runChecks(world, check, { ...view, ...ended })
+    const { isVerified, ...finalState } = collectFinalState(world, options)
+    if (!world.hasFailed) runChecks(world, check, { ...view, ...finalState })
     if (!world.hasFailed && !isVerified)
-      world.breakRule("Verify", "verify did not run, because a client has not ended")
+      world.recordViolation("Verify", "verify did not run, because a client has not ended")
   }
-  if (kernel.stopped !== undefined) world.breakRule(kernel.stopped.rule, kernel.stopped.detail)
+  if (kernel.stopped !== undefined)
+    world.recordViolation(kernel.stopped.rule, kernel.stopped.detail)
   const report: Report<any, any> = {
     seed: options.seed,
     interleave: options.interleave ?? options.seed,
@@ -75,7 +77,7 @@ const runPhases = (
 ): void => {
   const { net, journal, recorder, nodes, clients, addressPool } = world
   // Without clients, the nodes run for the full duration.
-  const areDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
+  const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
   const faults = new Faults(net, journal, machines, addressPool, faultList, options.canLose)
   checkPeriodically(
@@ -83,20 +85,20 @@ const runPhases = (
     check.filter(({ when }) => when === "always"),
     view
   )
-  start(world, options)
-  world.advance(durationMs(options), areDone)
+  scheduleBoots(world, options)
+  world.advance(durationMs(options), areClientsDone)
   faults.heal()
   world.advance(livenessPhaseMs(options))
   recorder.isEnding = true
-  // A node that crashed repeatedly may have to wait before the cluster admits it again.
+  // A node that crashed repeatedly may have to wait before the cloud admits it again.
   world.advance(
     2 * livenessPhaseMs(options),
-    () => areDone() && nodes.every(({ services }) => services !== undefined)
+    () => areClientsDone() && nodes.every(({ services }) => services !== undefined)
   )
 }
 
 /** Starts the machines at random times, so that the start order depends on the seed. */
-const start = ({ net, kernel, nodes, clients }: World, { seed }: AnyOptions): void => {
+const scheduleBoots = ({ net, kernel, nodes, clients }: World, { seed }: AnyOptions): void => {
   const random = new Random(seed, "start")
   for (const machine of [...nodes, ...clients]) {
     kernel.setTimer(net.process, random.between(0, 50), () => machine.boot())
@@ -117,12 +119,12 @@ const checkPeriodically = (
   kernel.setTimer(net.process, checkEveryMs, poll)
 }
 
-/** Finds stalls, runs `verify` and collects the digests, for the final checks. */
-const conclude = (
+/** Finds stalled nodes and clients, runs `verify` and collects the digests, for the final checks. */
+const collectFinalState = (
   world: World,
   options: AnyOptions
 ): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerified: boolean } => {
-  const stalls = stalled(world)
+  const stalls = findStalls(world)
   const isVerified = verify(world, options)
   const { digest } = options
   const digests = digest === undefined || world.hasFailed ? new Map() : digestsOf(world, digest)
@@ -137,12 +139,12 @@ const verify = (world: World, options: AnyOptions): boolean => {
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false
   const { length } = clients
-  const last = world.makeClient(`c${length + 1}`, length, options.verify, "Verify")
+  const verifier = world.makeClient(`c${length + 1}`, length, options.verify, "Verify")
   recorder.isEnding = false
-  last.boot()
-  world.advance(livenessPhaseMs(options), () => last.isDone)
-  if (!world.hasFailed && !last.isDone) {
-    world.breakRule("Verify", `verify did not end within ${livenessPhaseMs(options)} ms`)
+  verifier.boot()
+  world.advance(livenessPhaseMs(options), () => verifier.isDone)
+  if (!world.hasFailed && !verifier.isDone) {
+    world.recordViolation("Verify", `verify did not end within ${livenessPhaseMs(options)} ms`)
   }
   return true
 }
@@ -154,6 +156,6 @@ const runChecks = (
 ): void => {
   for (const { rule, problem } of check) {
     const detail = problem(view)
-    if (detail !== undefined) world.breakRule(rule, detail)
+    if (detail !== undefined) world.recordViolation(rule, detail)
   }
 }

@@ -1,4 +1,7 @@
-/** Builds and holds the parts of one run: kernel, network, machines, journal and history recorder. */
+/**
+ * Builds and holds the parts of one run: kernel (the event loop), network, machines, journal (the last
+ * events, as text) and the recorder of the clients' calls.
+ */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -11,7 +14,7 @@ import { SimNet } from "../net/SimNet.ts"
 import { Random } from "../random/Random.ts"
 import { Journal } from "./Journal.ts"
 import { Machine } from "./Machine.ts"
-import { type AnyOptions, faultsOf, numbered } from "./Options.ts"
+import { type AnyOptions, faultsOf, makeNames } from "./Options.ts"
 import { ipOf, AddressPool } from "./AddressPool.ts"
 import { HistoryRecorder } from "./HistoryRecorder.ts"
 import type { Broken } from "./Report.ts"
@@ -26,10 +29,11 @@ export class World {
   readonly recorder: HistoryRecorder<any, any>
   readonly nodes: ReadonlyArray<Machine>
   readonly clients: ReadonlyArray<Machine>
+  /** The violations so far. */
   readonly broken: Array<Broken> = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
-  /** The node addresses that clients are given. */
+  /** The node addresses that clients are given: the whole pool, if a fault moves nodes to other addresses. */
   private readonly addresses: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
@@ -44,12 +48,14 @@ export class World {
     this.net = new SimNet(this.kernel, seed, { ...profile, ...options.network })
     this.journal = new Journal(this.kernel)
     this.recorder = new HistoryRecorder(this.kernel, this.journal, rounds)
-    const names = numbered("n", options.nodes)
+    const names = makeNames("n", options.nodes)
     this.addressPool = new AddressPool(this.net, names)
-    const isMoved = faultsOf(options).some(({ kind }) => kind === "move")
-    this.addresses = isMoved ? this.addressPool.all : names.map((name) => this.addressPool.of(name))
+    const hasMoveFault = faultsOf(options).some(({ kind }) => kind === "move")
+    this.addresses = hasMoveFault
+      ? this.addressPool.all
+      : names.map((name) => this.addressPool.of(name))
     this.nodes = names.map((name, number) => this.makeNode(name, number))
-    this.clients = numbered("c", options.clients).map((name, number) =>
+    this.clients = makeNames("c", options.clients).map((name, number) =>
       this.makeClient(name, number, options.client)
     )
   }
@@ -58,14 +64,14 @@ export class World {
     return this.broken.length > 0 || this.kernel.stopped !== undefined
   }
 
-  breakRule(rule: string, detail: string): void {
+  recordViolation(rule: string, detail: string): void {
     this.broken.push({ rule, detail, atMs: Math.round(this.kernel.nowMs) })
   }
 
-  /** Advances simulated time by `ms`. Returns early if `isEnough` returns true or the run has failed. */
-  advance(ms: number, isEnough: () => boolean = () => false): void {
+  /** Advances simulated time by `ms`. Returns early if `isDone` returns true or the run has failed. */
+  advance(ms: number, isDone: () => boolean = () => false): void {
     const { kernel } = this
-    kernel.runUntil(kernel.nowMs + ms, () => this.hasFailed || isEnough())
+    kernel.runUntil(kernel.nowMs + ms, () => this.hasFailed || isDone())
   }
 
   /** `rule`: the name under which a failure of this client is reported. */
@@ -79,7 +85,8 @@ export class World {
       program: () =>
         Effect.suspend(() => program(this.recorder.client(name, number, this.addresses))),
       onExit: (_, exit) => {
-        if (Exit.isFailure(exit)) this.breakRule(rule, `${name} failed: ${text(exit)}`)
+        if (Exit.isFailure(exit))
+          this.recordViolation(rule, `${name} failed: ${describeExit(exit)}`)
       }
     })
   }
@@ -102,7 +109,7 @@ export class World {
           ),
           Effect.andThen(Effect.never)
         ),
-      onExit: (_, exit) => this.breakRule("NodeEnded", `${name} ended: ${text(exit)}`)
+      onExit: (_, exit) => this.recordViolation("NodeEnded", `${name} ended: ${describeExit(exit)}`)
     })
   }
 
@@ -129,5 +136,5 @@ export class World {
   }
 }
 
-const text = (exit: Exit.Exit<unknown, unknown>): string =>
+const describeExit = (exit: Exit.Exit<unknown, unknown>): string =>
   Exit.isSuccess(exit) ? "by itself" : Cause.pretty(exit.cause)

@@ -4,14 +4,17 @@ import { textOf } from "./Journal.ts"
 import type { Report } from "./Report.ts"
 import type { Smallest } from "./shrinkRun.ts"
 
-/** How to run a failing seed again. */
+/** Formats the command line that reproduces a failed run. */
 export type RepeatLine = (report: Report<any, any>) => string
 
-/** For a test: `Sim.search` and `Sim.passes` take the seed from the environment. */
-export const inTests: RepeatLine = ({ seed, interleave }) =>
+/** The default command. `Sim.search` and `Sim.passes` take the seed from the environment. */
+export const vitestCommand: RepeatLine = ({ seed, interleave }) =>
   `SEED=${seed} INTERLEAVE=${interleave} npx vitest run`
 
-export const describeFailure = (report: Report<any, any>, repeat: RepeatLine = inTests): string =>
+export const describeFailure = (
+  report: Report<any, any>,
+  repeat: RepeatLine = vitestCommand
+): string =>
   report.broken.length === 0
     ? `seed ${report.seed} breaks no rule`
     : [
@@ -27,16 +30,16 @@ const describeTrace = ({ nodes, clients, faults, lastEvents }: Report<any, any>)
   ...lastEvents
 ]
 
-/** Formats the result of shrinking a failure. */
+/** Formats the smallest failing run that `shrinkRun` found. */
 export const describeSmallest = ({ options: { rounds }, report, runs }: Smallest): string =>
   [
     `the smallest failing run, of ${runs} tried:`,
-    `Sim.run({ ...options, ${textOf({ ...choices(report), rounds }).slice(1, -1)} })`,
+    `Sim.run({ ...options, ${textOf({ ...replayOptions(report), rounds }).slice(1, -1)} })`,
     ...report.broken.map(({ rule, detail }) => `${rule}: ${detail}`),
     ...describeTrace(report)
   ].join("\n")
 
-const choices = ({ seed, interleave, nodes, clients, faults }: Report<any, any>) => ({
+const replayOptions = ({ seed, interleave, nodes, clients, faults }: Report<any, any>) => ({
   seed,
   interleave,
   nodes,

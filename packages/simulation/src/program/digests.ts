@@ -1,4 +1,7 @@
-/** Collects the state digest of every node at the end of a run, retrying while the digests differ. */
+/**
+ * Collects every node's summary of its state (`Program.digest`) at the end of a run, retrying while the
+ * digests differ.
+ */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -9,16 +12,16 @@ import type { Machine } from "./Machine.ts"
 import type { World } from "./World.ts"
 
 /** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
-const triesMax = 10
+const attemptsMax = 10
 
 export const digestsOf = (
   world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
-  let digests = once(world, digest)
-  for (let tries = 1; tries < triesMax && !allEqual(digests); tries++) {
+  let digests = collectOnce(world, digest)
+  for (let attempts = 1; attempts < attemptsMax && !allEqual(digests); attempts++) {
     world.advance(1_000)
-    digests = once(world, digest)
+    digests = collectOnce(world, digest)
   }
   return digests
 }
@@ -28,19 +31,19 @@ const allEqual = (digests: ReadonlyMap<string, Digest>): boolean => {
   return all.every(Result.isSuccess) && new Set(all.map(Result.getOrThrow)).size === 1
 }
 
-const once = (
+const collectOnce = (
   world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
-  const asked = world.nodes.map((node) => ({ name: node.name, answer: ask(node, digest) }))
-  world.advance(1_000, () => asked.every(({ answer }) => answer() !== undefined))
+  const pending = world.nodes.map((node) => ({ name: node.name, poll: startDigest(node, digest) }))
+  world.advance(1_000, () => pending.every(({ poll }) => poll() !== undefined))
   return new Map(
-    asked.map(({ name, answer }) => [name, answer() ?? Result.fail("it does not answer")])
+    pending.map(({ name, poll }) => [name, poll() ?? Result.fail("it does not answer")])
   )
 }
 
 /** Starts `digest` on the node. Returns a function that polls for the result. */
-const ask = (
+const startDigest = (
   node: Machine,
   digest: NonNullable<AnyOptions["digest"]>
 ): (() => Digest | undefined) => {

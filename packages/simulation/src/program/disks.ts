@@ -7,18 +7,19 @@ import * as SimDisk from "../disk/SimDisk.ts"
 import type { Random } from "../random/Random.ts"
 import type { Hardware } from "./Program.ts"
 
-const syncsMaxMs = [0, 5, 40, 300, 300]
+const syncMaxMsChoices = [0, 5, 40, 300, 300]
 
 /**
- * The `hardware` option for programs that use `Disk`. The seed determines the sync latency. In most runs all
- * disks are equally fast, because one fast disk would preserve acknowledged writes and hide a missing wait
- * for the slower disks.
+ * The `hardware` option of `Sim.run` for programs that use `Disk`. The seed determines the sync latency. In
+ * most runs all disks are equally fast, because one fast disk would preserve acknowledged writes and hide a
+ * missing wait for the slower disks. `random` is specific to the machine; `ofRun` yields the same numbers on
+ * every machine.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const disks = (_name: string, random: Random, ofRun: Random): Hardware<Disk> =>
-  diskOf(random, (ofRun.chance(0.7) ? ofRun : random).pick(syncsMaxMs))
+  makeDisk(random, (ofRun.chance(0.7) ? ofRun : random).pick(syncMaxMsChoices))
 
 /**
  * Like `disks`, but each sync takes up to `syncMaxMs`.
@@ -29,9 +30,9 @@ export const disks = (_name: string, random: Random, ofRun: Random): Hardware<Di
 export const disksThatSyncWithin =
   (syncMaxMs: number) =>
   (_name: string, random: Random): Hardware<Disk> =>
-    diskOf(random, syncMaxMs)
+    makeDisk(random, syncMaxMs)
 
-const diskOf = (random: Random, syncMaxMs: number): Hardware<Disk> => {
+const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
   const image = new DiskImage()
   const delayMs = (operation: string): number =>
     operation === "sync" || operation === "syncDirectory" ? random.between(0, syncMaxMs) : 0

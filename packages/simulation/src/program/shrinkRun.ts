@@ -1,6 +1,6 @@
 /**
- * Shrinks a failing run to fewer faults, clients, nodes and rounds that still violate the same rule. The seed
- * is kept, so the remaining parts draw the same random numbers (SIM6).
+ * Shrinks a failing run to fewer faults, clients, nodes and rounds (repetitions of `SimClient.untilEnd`) that
+ * still violate the same rule. The seed is kept, so the remaining parts draw the same random numbers (SIM6).
  */
 import { type Axis, count, items, shrink } from "../fault/shrink.ts"
 import { type Fault, machinesOf } from "./Fault.ts"
@@ -8,7 +8,7 @@ import { type AnyOptions, faultsOf, namesOf } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { simulate } from "./Simulation.ts"
 
-type Failing = AnyOptions & {
+type FailingRun = AnyOptions & {
   readonly faults: ReadonlyArray<Fault>
   readonly rounds: number
 }
@@ -21,7 +21,7 @@ export interface Smallest {
 }
 
 /** Lowers the number of nodes or clients, and drops the faults that name a removed machine. */
-const fewer = (failing: Failing, machines: Partial<Failing>): Failing => {
+const withFewerMachines = (failing: FailingRun, machines: Partial<FailingRun>): FailingRun => {
   const smaller = { ...failing, ...machines }
   const { all } = namesOf(smaller)
   const faults = smaller.faults.filter((fault) =>
@@ -30,42 +30,43 @@ const fewer = (failing: Failing, machines: Partial<Failing>): Failing => {
   return { ...smaller, faults }
 }
 
-const nodes: Axis<Failing> = (failing, breaks) => {
+const shrinkNodeCount: Axis<FailingRun> = (failing, stillFails) => {
   for (const size of [1, 3, 5]) {
-    const smaller = fewer(failing, { nodes: size })
-    if (size < failing.nodes && breaks(smaller)) return smaller
+    const smaller = withFewerMachines(failing, { nodes: size })
+    if (size < failing.nodes && stillFails(smaller)) return smaller
   }
   return failing
 }
 
 /**
- * These violations are detected after `simulate` returns, or by comparing two runs, so they cannot be shrunk.
+ * `simulate` alone cannot detect these: a fiber woken from outside the simulation ("Stray") shows only after
+ * it returns, and nondeterminism (SIM1) only in a second run.
  */
-const fromOutside = ["Stray", "SIM1"]
+const unshrinkableRules = ["Stray", "SIM1"]
 
 /**
  * Searches upwards from 1: short runs are fast, and the result of a long run does not predict shorter ones.
  */
-const rounds: Axis<Failing> = (failing, breaks) => {
-  for (let few = 1; few < failing.rounds; few = Math.ceil(few * 1.5)) {
-    const smaller = { ...failing, rounds: few }
-    if (breaks(smaller)) return smaller
+const shrinkRounds: Axis<FailingRun> = (failing, stillFails) => {
+  for (let roundCount = 1; roundCount < failing.rounds; roundCount = Math.ceil(roundCount * 1.5)) {
+    const smaller = { ...failing, rounds: roundCount }
+    if (stillFails(smaller)) return smaller
   }
   return failing
 }
 
-const axes: ReadonlyArray<Axis<Failing>> = [
-  items<Failing, Fault>(
+const axes: ReadonlyArray<Axis<FailingRun>> = [
+  items<FailingRun, Fault>(
     ({ faults }) => faults,
     (from, faults) => ({ ...from, faults })
   ),
-  count<Failing>(
+  count<FailingRun>(
     ({ clients }) => clients,
-    (from, clients) => fewer(from, { clients }),
+    (from, clients) => withFewerMachines(from, { clients }),
     1
   ),
-  nodes,
-  rounds
+  shrinkNodeCount,
+  shrinkRounds
 ]
 
 /**
@@ -78,21 +79,21 @@ export const shrinkRun = (
   runsMax = 100
 ): Smallest | undefined => {
   const rule = report.broken[0]?.rule
-  if (rule === undefined || fromOutside.includes(rule)) return undefined
-  const failing: Failing = {
+  if (rule === undefined || unshrinkableRules.includes(rule)) return undefined
+  const failing: FailingRun = {
     ...options,
     faults: faultsOf(options),
     // Replace "unlimited" with the actual count, which can be lowered.
     rounds: options.rounds ?? Math.max(1, report.rounds)
   }
   let last = report
-  const breaks = (candidate: Failing): boolean => {
+  const stillFails = (candidate: FailingRun): boolean => {
     const found = simulate(candidate).report
     const isSame = found.broken.some((broken) => broken.rule === rule)
     if (isSame) last = found
     return isSame
   }
-  if (!breaks(failing)) return undefined
-  const { smallest, runs } = shrink(failing, axes, breaks, runsMax - 1)
+  if (!stillFails(failing)) return undefined
+  const { smallest, runs } = shrink(failing, axes, stillFails, runsMax - 1)
   return { options: smallest, report: last, runs: runs + 1 }
 }

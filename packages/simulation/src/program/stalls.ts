@@ -8,25 +8,27 @@ import type { Machine } from "./Machine.ts"
 import type { World } from "./World.ts"
 
 /** Describes each node that has not finished starting and each stalled client. Called at the end of a run. */
-export const stalled = (world: World): ReadonlyArray<string> =>
+export const findStalls = (world: World): ReadonlyArray<string> =>
   [
-    ...world.nodes.map(unbuilt),
-    ...world.clients.map((client) => (client.isDone ? undefined : stallOf(world, client)))
+    ...world.nodes.map(describeNodeStall),
+    ...world.clients.map((client) =>
+      client.isDone ? undefined : describeClientStall(world, client)
+    )
   ].filter((problem) => problem !== undefined)
 
-const unbuilt = ({ fiber, name, services }: Machine): string | undefined =>
+const describeNodeStall = ({ fiber, name, services }: Machine): string | undefined =>
   fiber === undefined || services !== undefined
     ? undefined
     : `${name} is still not built, in ${innermostName(fiber)}`
 
-const stallOf = ({ kernel, recorder }: World, client: Machine): string | undefined => {
+const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
   if (fiber === undefined || process === undefined) return undefined
   const where = `in ${innermostName(fiber)}`
-  const open = [...recorder.open].findLast((one) => one.client === name)
-  if (open !== undefined) {
-    const sinceMs = Math.round(open.sinceMs)
-    return `${name} has been waiting since ${sinceMs} ms for the end of ${open.what}, ${where}`
+  const pending = [...recorder.pending].findLast((one) => one.client === name)
+  if (pending !== undefined) {
+    const sinceMs = Math.round(pending.sinceMs)
+    return `${name} has been waiting since ${sinceMs} ms for the end of ${pending.what}, ${where}`
   }
   // A client may be designed to run forever. It is stalled only if it has no pending timer.
   if (kernel.hasTimer(process)) return undefined

@@ -195,7 +195,7 @@ describe("SimNet", () => {
   it("limits the bandwidth of one direction", () => {
     const { dial, kernel, serve, there } = makeTwo()
     serve(echo)
-    there.limit(1, 0)
+    there.limitBandwidth(1, 0)
     const { fiber } = dial(ask("x".repeat(1_000)))
     kernel.runUntil(1_000)
     assert.strictEqual(outcome(fiber), "waits")
