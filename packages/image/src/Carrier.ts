@@ -1,5 +1,6 @@
 /**
- * Hides an encrypted ("sealed") body in the low bits of a picture (the "cover"), and extracts it again.
+ * Hides encrypted ("sealed") content, the "body", in the low bits of a picture (the "cover"), and extracts it
+ * again.
  *
  * Only the encryption protects the content. The picture is a disguise: steganalysis can detect and extract
  * the encrypted bytes. The body survives lossless re-encoding, but not the JPEG compression or resizing that
@@ -10,7 +11,7 @@
  * ```
  *
  * With the default options a request neither decodes nor compresses, so time and file size depend on the
- * payload, not on the cover.
+ * body, not on the cover. A sample is one colour byte of a pixel. A job is one `hide` or `find`.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
@@ -25,7 +26,7 @@ import * as Admission from "./internal/admission.ts"
 import * as Cover from "./internal/cover.ts"
 import * as CoverCache from "./internal/coverCache.ts"
 import * as Find from "./internal/find.ts"
-import { storedPng, storedPngBytes } from "./internal/pngWriter.ts"
+import { writeStoredPng, storedPngBytes } from "./internal/pngWriter.ts"
 import * as Sliced from "./internal/sliced.ts"
 import * as Vips from "./internal/vips.ts"
 import * as CoverSize from "./pure/CoverSize.ts"
@@ -49,8 +50,9 @@ export interface CarrierOptions {
   /** The cover for calls without one: a JPEG, PNG, WebP, TIFF or AVIF file. Default: a generated landscape. */
   readonly cover?: Uint8Array
   /**
-   * Restricts libvips to the cover formats, disables its cache and uses one thread per job. This affects the
-   * whole process, so enable it only if no other code uses sharp. Default false.
+   * Restricts libvips, the image library behind sharp, to the cover formats, disables its cache and uses one
+   * thread per job. This affects the whole process, so enable it only if no other code uses sharp. Default
+   * false.
    */
   readonly hardenSharp?: boolean
 }
@@ -62,13 +64,13 @@ export interface CarrierOptions {
 export class Carrier extends Context.Service<
   Carrier,
   {
-    /** Returns a PNG that contains the body, or with carrier `none` the sealed bytes. Needs no key. */
+    /** Returns a PNG that contains the body, or with `carrier: "none"` the sealed bytes. Needs no key. */
     readonly hide: (
       sealed: Envelope.SealedBody,
       options?: HideOptions
     ) => Effect.Effect<Uint8Array, ImageError>
 
-    /** Extracts the body from a file that `hide` made, with either carrier. */
+    /** Extracts the body from a file that `hide` made, be it a PNG or the sealed bytes. */
     readonly find: (file: Uint8Array) => Effect.Effect<Envelope.SealedBody, ImageError>
   }
   // If the service is missing, Effect prints only this key, so the key includes the fix.
@@ -86,7 +88,7 @@ const bytesOf = (size: ByteSize.Input | undefined, otherwise: number) =>
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   if (options.hardenSharp === true) yield* Vips.harden
   yield* Vips.fitToPool
-  const covers = yield* makeCovers(options.cover)
+  const resolveCover = yield* makeCoverResolver(options.cover)
   const fileMaxBytes = Math.min(bytesOf(options.fileMax, Find.fileMaxBytes), Find.fileMaxBytes)
   const admission = Admission.make({
     concurrency: options.concurrency ?? 2,
@@ -96,34 +98,38 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
 
   const hideInPicture = Effect.fnUntraced(function* (
     sealed: Envelope.SealedBody,
-    { bits = 2, compression, cover: wanted = {} }: HideOptions,
+    { bits = 2, compression, cover: coverOptions = {} }: HideOptions,
     reserve: Admission.Reserve
   ): Effect.fn.Return<Uint8Array, ImageError> {
     const { body } = sealed
-    const policy = wanted.size ?? "crop"
-    const cover = yield* covers(wanted.bytes)
-    const size = CoverSize.target(cover, CoverSize.samplesFor(body.length, bits), policy)
-    const store = storedPngBytes(size) <= fileMaxBytes && compression !== "small"
-    if (CoverSize.pixelsOf(size) > CoverSize.pixelsMax || (!store && compression === "store")) {
-      return yield* tooLarge(body, size, fileMaxBytes, bits)
+    const policy = coverOptions.size ?? "crop"
+    const cover = yield* resolveCover(coverOptions.bytes)
+    const size = CoverSize.outputSize(cover, CoverSize.samplesFor(body.length, bits), policy)
+    const isUncompressed = storedPngBytes(size) <= fileMaxBytes && compression !== "small"
+    if (
+      CoverSize.pixelsOf(size) > CoverSize.pixelsMax ||
+      (!isUncompressed && compression === "store")
+    ) {
+      return yield* tooLargeError(body, size, fileMaxBytes, bits)
     }
     yield* reserve(cover.decodeBytes + 4 * CoverSize.pixelsOf(size) + 5 * body.length)
-    const samples = aligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
+    const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
     yield* Sliced.run(LowBits.embed(samples, 0, header, 1))
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
-    if (store) return yield* Sliced.run(storedPng(samples, size))
-    const spare = samples.subarray(CoverSize.samplesFor(body.length, bits))
-    // Row filters halve a photograph, but only cost time where most samples carry noise.
-    for (const isFiltered of 2 * spare.length > samples.length
+    if (isUncompressed) return yield* Sliced.run(writeStoredPng(samples, size))
+    const unusedSamples = samples.subarray(CoverSize.samplesFor(body.length, bits))
+    // PNG row filters halve the size of a photograph, but do not help with encrypted bits. So they are tried
+    // first only if the body leaves most samples unused.
+    for (const isFiltered of 2 * unusedSamples.length > samples.length
       ? [true, true, false]
       : [false, true]) {
-      const file = yield* smallPng(samples, size, isFiltered)
+      const file = yield* compressPng(samples, size, isFiltered)
       if (file.length <= fileMaxBytes) return file
       // Clearing the unused low bits removes sensor noise, which makes a photograph a third smaller.
-      yield* Sliced.run(LowBits.clear(spare, bits))
+      yield* Sliced.run(LowBits.clear(unusedSamples, bits))
     }
-    return yield* tooLarge(body, size, fileMaxBytes, bits)
+    return yield* tooLargeError(body, size, fileMaxBytes, bits)
   })
 
   return Carrier.of({
@@ -140,11 +146,11 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   })
 })
 
-interface AvailableCover extends Cover.Inspected {
+interface AvailableCover extends Cover.CoverInfo {
   readonly pixels: Effect.Effect<Cover.Pixels, CoverError>
 }
 
-const decoded = (pixels: Cover.Pixels): AvailableCover => ({
+const fromPixels = (pixels: Cover.Pixels): AvailableCover => ({
   width: pixels.width,
   height: pixels.height,
   decodeBytes: 0,
@@ -152,22 +158,22 @@ const decoded = (pixels: Cover.Pixels): AvailableCover => ({
 })
 
 /** Returns a function that resolves the cover of a call: the default, a cached one, or one to decode. */
-const makeCovers = Effect.fnUntraced(function* (ownFile: Uint8Array | undefined) {
+const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Array | undefined) {
   const digest = yield* Digest.Digest
   const cache = CoverCache.make(coverCacheMaxBytes)
-  const own = decoded(
-    ownFile === undefined
+  const fallback = fromPixels(
+    configuredFile === undefined
       ? yield* defaultCover
-      : yield* Effect.andThen(Cover.inspect(ownFile), Cover.decode(ownFile))
+      : yield* Effect.andThen(Cover.inspect(configuredFile), Cover.decode(configuredFile))
   )
   return Effect.fnUntraced(function* (
     file: Uint8Array | undefined
   ): Effect.fn.Return<AvailableCover, CoverError> {
-    if (file === undefined) return own
+    if (file === undefined) return fallback
     const size = yield* Cover.inspect(file)
     const hash = yield* digest.digestHex(Digest.sha256, file)
     const known = cache.get(hash)
-    if (known !== undefined) return decoded(known)
+    if (known !== undefined) return fromPixels(known)
     return {
       ...size,
       pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
@@ -185,11 +191,11 @@ const defaultCover: Effect.Effect<Cover.Pixels> = Effect.suspend(() => {
 
 /**
  * Builds the error for an oversized result. Capacity is bounded by the pixel limit, and by the size limit of
- * the uncompressed file less 64 KiB.
+ * the uncompressed file minus 64 KiB for PNG overhead.
  */
-const tooLarge = (
+const tooLargeError = (
   body: Uint8Array,
-  picture: CoverSize.Size,
+  outputSize: CoverSize.Size,
   fileMaxBytes: number,
   bits: CoverSize.Bits
 ) => {
@@ -201,15 +207,15 @@ const tooLarge = (
   )
   if (need > max) return new Envelope.PayloadTooLarge({ need, max })
   // The body would fit, so the cause is a large cover with the size policy `keep`.
-  const found = CoverSize.pixelsOf(picture)
+  const found = CoverSize.pixelsOf(outputSize)
   return new CoverTooLarge({ found, max: Math.floor(samplesMax / 3), unit: "pixels" })
 }
 
 /** Embedding needs 4-byte alignment, but sharp may return an unaligned slice of a buffer pool. */
-const aligned = (samples: Uint8Array) =>
+const ensureAligned = (samples: Uint8Array) =>
   samples.byteOffset % 4 === 0 ? samples : new Uint8Array(samples)
 
-const smallPng = (
+const compressPng = (
   samples: Uint8Array,
   { height, width }: CoverSize.Size,
   adaptiveFiltering: boolean

@@ -1,5 +1,6 @@
 /**
- * The errors of hiding data in pictures and extracting it.
+ * The errors of hiding data in pictures and extracting it. A cover is the input picture in which data is to
+ * be hidden.
  *
  * These errors are sent to clients, so they contain no paths and no library messages (IM10). `ImageError`
  * also includes the format errors of `@distri/core/peer/Envelope`.
@@ -58,7 +59,7 @@ export class CoverDamaged extends Schema.TaggedError<CoverDamaged>()("CoverDamag
 }
 
 /**
- * The picture to open is truncated or does not decode.
+ * The picture from which data is to be extracted is truncated or does not decode.
  *
  * @category errors
  * @since 0.1.0
@@ -84,8 +85,8 @@ export class ImageTimedOut extends Schema.TaggedError<ImageTimedOut>()("ImageTim
 }
 
 /**
- * The job needs more memory than the budget of all jobs together, and did not start. Retrying does not help;
- * use a smaller cover or payload.
+ * The job (one call of `Carrier.hide` or `Carrier.find`) needs more memory than the budget of all jobs
+ * together, and did not start. Retrying does not help; use a smaller cover or payload.
  *
  * @category errors
  * @since 0.1.0
@@ -114,7 +115,7 @@ export const CoverError = Schema.Union([
 export type CoverError = typeof CoverError.Type
 
 /**
- * Everything that hiding and finding may fail with.
+ * Everything that `Carrier.hide` and `Carrier.find` may fail with.
  *
  * @category schemas
  * @since 0.1.0

@@ -1,7 +1,8 @@
 /**
- * The two services of a node that hides pictures: `Encrypt` and `Hide`.
+ * The two services that hide encrypted content in a picture (the "cover") and return it as a PNG: `Encrypt`
+ * and `Hide`.
  *
- * `Encrypt` is more convenient: the node sees the picture and the key, but neither stores nor logs them.
+ * `Encrypt` is more convenient: the node sees the content and the key, but neither stores nor logs them.
  * `Hide` is safer: the caller encrypts, and the node sees only ciphertext.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
@@ -18,9 +19,9 @@ import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
 
 /**
- * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the picture, which is four times as
- * large, fits in a reply. With `bits: 4` the limit doubles. With carrier `none` only the reply size limits
- * the content.
+ * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the resulting PNG, which is four times as
+ * large, fits in a reply. With `bits: 4` the limit doubles. With `carrier: "none"` there is no PNG, and only
+ * the reply size limits the content.
  *
  * @category constants
  * @since 0.1.0
@@ -28,13 +29,13 @@ import { type CoverError, ImageError } from "./ImageError.ts"
 export const contentMaxBytes = 4 * 1024 * 1024
 
 // A reply is limited to 16 MiB, including the key and the framing.
-const answerMaxBytes = 16 * 1024 * 1024 - 4096
+const replyMaxBytes = 16 * 1024 * 1024 - 4096
 
 /**
- * Most covers are too large for a parameter, so `cover.bytes` may be the length of a cover appended to the
- * data.
+ * The options as a string parameter of `sendData`. Most covers exceed the size limit of such a parameter, so
+ * `cover.bytes` may be the length of a cover appended to the data.
  */
-const Parameter = Schema.Struct({
+const OptionsParameter = Schema.Struct({
   ...HideOptions.fields,
   cover: Schema.optionalKey(
     Schema.Struct({
@@ -44,10 +45,10 @@ const Parameter = Schema.Struct({
   )
 })
 
-const parse = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(Parameter)))
+const parse = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(OptionsParameter)))
 
 /** Decodes a `sendData` request. Its optional parameter holds the options as JSON. */
-const fromBytes = Effect.fnUntraced(function* (
+const decodeRequest = Effect.fnUntraced(function* (
   data: Uint8Array,
   [parameter]: ReadonlyArray<string>
 ): Effect.fn.Return<{ readonly data: Uint8Array; readonly options: HideOptions }, string> {
@@ -65,9 +66,10 @@ const fromBytes = Effect.fnUntraced(function* (
 })
 
 /**
- * Encrypts a picture and hides it. **The node sees the picture and the key**; use `Hide` to avoid that.
+ * Encrypts content and hides it in a PNG, the `file` of the reply. **The node sees the content and the key**;
+ * use `Hide` to avoid that.
  *
- * As bytes: the data is the picture, or any non-empty content; the reply is the key (32 bytes)
+ * With `sendData`: the data is any non-empty content; the reply is the key (32 bytes)
  * and then the file, which `Envelope.split` takes apart. An optional parameter holds the options
  * as JSON: `{"bits":4}`. With `{"cover":{"bytes":90000}}` the last 90,000 bytes of the data are the cover.
  *
@@ -85,15 +87,16 @@ export class Encrypt extends Service.make("Encrypt", {
   repeat: "pure",
   concurrency: "cores",
   bytes: {
-    decode: fromBytes,
+    decode: decodeRequest,
     encode: ({ file, key }) => Effect.sync(() => Envelope.join(key, file))
   }
 }) {}
 
 /**
- * Hides what the caller has sealed. The node sees no content and no key.
+ * Hides an envelope that the caller has encrypted, the `file` of the request, in a PNG. The node sees no
+ * content and no key.
  *
- * As bytes: the data is what `Envelope.toBytes` gives; the reply is the picture. An optional
+ * With `sendData`: the data is what `Envelope.toBytes` gives; the reply is the PNG. An optional
  * parameter holds the options as JSON.
  *
  * @category services
@@ -107,7 +110,7 @@ export class Hide extends Service.make("Hide", {
   concurrency: "cores",
   bytes: {
     decode: (bytes, params) =>
-      Effect.map(fromBytes(bytes, params), ({ data, options }) => ({ file: data, options }))
+      Effect.map(decodeRequest(bytes, params), ({ data, options }) => ({ file: data, options }))
   }
 }) {}
 
@@ -123,7 +126,7 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
     options: Omit<CarrierOptions, "fileMax"> = {}
   ): Layer.Layer<Layer.Success<typeof handlers>, CoverError> =>
     handlers.pipe(
-      Layer.provide(Carrier.layer({ ...options, fileMax: answerMaxBytes })),
+      Layer.provide(Carrier.layer({ ...options, fileMax: replyMaxBytes })),
       Layer.provide(Aead.layerWebCrypto),
       Layer.provide(SecureRandom.layerWebCrypto)
     )
@@ -137,7 +140,7 @@ const handlers = ImageServices.toLayer(
     const crypto = yield* Effect.context<Aead.Aead | SecureRandom.SecureRandom>()
     return {
       Encrypt: Effect.fnUntraced(function* ({ data, options }) {
-        yield* withinLimit(data.length, options)
+        yield* checkContentSize(data.length, options)
         const { key, ...sealed } = yield* sealing.withPermit(
           Effect.provideContext(Envelope.seal(data), crypto)
         )
@@ -145,7 +148,7 @@ const handlers = ImageServices.toLayer(
         return { file, key, sealId: sealed.sealId }
       }),
       Hide: Effect.fnUntraced(function* ({ file, options }) {
-        yield* withinLimit(file.length - sealedOverheadBytes, options)
+        yield* checkContentSize(file.length - sealedOverheadBytes, options)
         return yield* carrier.hide(yield* Envelope.fromBytes(file), options)
       })
     }
@@ -154,8 +157,8 @@ const handlers = ImageServices.toLayer(
 
 const sealedOverheadBytes = 60 // header, nonce and tag
 
-const withinLimit = (need: number, { bits = 2, carrier }: HideOptions = {}) => {
+const checkContentSize = (need: number, { bits = 2, carrier }: HideOptions = {}) => {
   const max =
-    carrier === "none" ? answerMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
+    carrier === "none" ? replyMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
   return need <= max ? Effect.void : Effect.fail(new Envelope.PayloadTooLarge({ need, max }))
 }

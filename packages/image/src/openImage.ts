@@ -6,10 +6,10 @@ import { Carrier } from "./Carrier.ts"
 import type { ImageError } from "./ImageError.ts"
 
 /**
- * The content that was sealed into `file`, bit for bit, whatever the carrier.
+ * Returns the original content of `file`, a PNG or a bare envelope that `Carrier.hide` made.
  *
- * A picture that was recompressed or resized is `NotDistri`. `WrongKeyOrTampered`: the key belongs
- * to another file, or the body was altered; no bytes come out.
+ * A picture that was recompressed or resized fails with `NotDistri`. If the key belongs to another file, or
+ * the encrypted bytes were altered, it fails with `WrongKeyOrTampered`.
  *
  * @category functions
  * @since 0.1.0

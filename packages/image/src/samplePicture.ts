@@ -2,7 +2,7 @@
  * Generates pictures for demos and load tests, so that no photograph has to be licensed or shipped.
  */
 import * as Effect from "effect/Effect"
-import { storedPng } from "./internal/pngWriter.ts"
+import { writeStoredPng } from "./internal/pngWriter.ts"
 import * as Sliced from "./internal/sliced.ts"
 import * as Vips from "./internal/vips.ts"
 import { landscape } from "./pure/Landscape.ts"
@@ -38,5 +38,5 @@ export const distinctPicture = (seed: number): Uint8Array => {
   const samples = Sliced.runSync(landscape({ ...size, seed, grain: 6 }))
   // Two seeds could produce the same noise, so the seed itself is written into the first pixels.
   new DataView(samples.buffer).setFloat64(0, seed)
-  return Sliced.runSync(storedPng(samples, size))
+  return Sliced.runSync(writeStoredPng(samples, size))
 }

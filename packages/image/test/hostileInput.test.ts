@@ -4,7 +4,7 @@ import { crc32 } from "@distri/core/crc32"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
 import * as Effect from "effect/Effect"
 import { Carrier } from "../src/Carrier.ts"
-import { storedPng } from "../src/internal/pngWriter.ts"
+import { writeStoredPng } from "../src/internal/pngWriter.ts"
 import * as Sliced from "../src/internal/sliced.ts"
 import { openImage } from "../src/openImage.ts"
 import * as LowBits from "../src/pure/LowBits.ts"
@@ -75,7 +75,7 @@ layer(carrierLayer())("a hostile file to open", (it) => {
   const pictureWith = (header: Uint8Array, width = 64, height = 64) => {
     const samples = noise(width * height * 3)
     Sliced.runSync(LowBits.embed(samples, 0, header, 1))
-    return Sliced.runSync(storedPng(samples, { width, height }))
+    return Sliced.runSync(writeStoredPng(samples, { width, height }))
   }
 
   it.effect.each<readonly [string, Uint8Array]>([
@@ -84,7 +84,7 @@ layer(carrierLayer())("a hostile file to open", (it) => {
     ["random bytes", noise(1000)],
     ["an SVG", text("<svg xmlns='http://www.w3.org/2000/svg'/>")],
     ["a picture of ours with no header", pictureWith(noise(32))],
-    ["too small for a header", Sliced.runSync(storedPng(noise(255), { width: 85, height: 1 }))]
+    ["too small for a header", Sliced.runSync(writeStoredPng(noise(255), { width: 85, height: 1 }))]
   ])("[IM7] that is %s is NotDistri", ([, file]) =>
     Effect.gen(function* () {
       assert.strictEqual(yield* tagOf(find(file)), "NotDistri")
@@ -169,7 +169,7 @@ layer(carrierLayer())("a hostile file to open", (it) => {
       for (let at = 0; at < 256 + 68 * 4; at++) {
         const samples = Uint8Array.from(original)
         samples[at]! ^= 1
-        const file = Sliced.runSync(storedPng(samples, size))
+        const file = Sliced.runSync(writeStoredPng(samples, size))
         const found = yield* tagOf(openImage(file, sealed.key))
         const expected = at < 32 ? "NotDistri" : at < 256 ? "HeaderDamaged" : "WrongKeyOrTampered"
         assert.strictEqual(found, expected, `sample ${at}`)

@@ -1,5 +1,6 @@
 /**
- * Bounds how many jobs run, how many wait, and how much memory they take together (IM8).
+ * Bounds how many image jobs (calls of `Carrier.hide` and `Carrier.find`) run, how many wait, and how much
+ * memory they take together (IM8).
  *
  * A job counts until its last step ends. A decoder cannot be interrupted, so this may be after the caller has
  * cancelled. Memory is reserved in two parts: the input size on admission, and the working memory once the
@@ -22,12 +23,12 @@ export type Reserve = (bytes: number) => Effect.Effect<void, Overloaded | JobToo
 
 export interface Admission {
   readonly run: <A, E, R>(
-    heldBytes: number,
+    inputBytes: number,
     job: (reserve: Reserve) => Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | Overloaded | JobTooLarge, R>
 
   /** The current number of jobs and reserved bytes. */
-  readonly taken: () => { readonly jobs: number; readonly bytes: number }
+  readonly usage: () => { readonly jobs: number; readonly bytes: number }
 }
 
 const retryMinMs = 50
@@ -52,39 +53,39 @@ export const make = (limits: Limits): Admission => {
       })
     )
 
-  interface Ticket {
+  interface Reservation {
     bytes: number
   }
 
-  const reserveFor = (ticket: Ticket, more: number) =>
+  const reserveFor = (reservation: Reservation, more: number) =>
     Effect.suspend((): Effect.Effect<void, Overloaded | JobTooLarge> => {
-      const needBytes = ticket.bytes + more
+      const needBytes = reservation.bytes + more
       if (needBytes > limits.memoryMaxBytes) {
         return Effect.fail(new JobTooLarge({ needBytes, maxBytes: limits.memoryMaxBytes }))
       }
       if (bytes + more > limits.memoryMaxBytes) return refuse("memory")
       bytes += more
-      ticket.bytes += more
+      reservation.bytes += more
       return Effect.void
     })
 
-  const enter = (heldBytes: number) =>
-    Effect.suspend((): Effect.Effect<Ticket, Overloaded | JobTooLarge> => {
+  const admit = (inputBytes: number) =>
+    Effect.suspend((): Effect.Effect<Reservation, Overloaded | JobTooLarge> => {
       if (jobs >= jobsMax) return refuse("queue")
-      const ticket: Ticket = { bytes: 0 }
-      return Effect.map(reserveFor(ticket, heldBytes), () => {
+      const reservation: Reservation = { bytes: 0 }
+      return Effect.map(reserveFor(reservation, inputBytes), () => {
         jobs++
-        return ticket
+        return reservation
       })
     })
 
-  const leave = (ticket: Ticket) =>
+  const release = (reservation: Reservation) =>
     Effect.sync(() => {
       jobs--
-      bytes -= ticket.bytes
+      bytes -= reservation.bytes
     })
 
-  const timed = <A, E, R>(job: Effect.Effect<A, E, R>) =>
+  const recordDuration = <A, E, R>(job: Effect.Effect<A, E, R>) =>
     Effect.gen(function* () {
       const start = yield* Clock.monotonicTimeNanos
       const result = yield* job
@@ -94,12 +95,13 @@ export const make = (limits: Limits): Admission => {
     })
 
   return {
-    taken: () => ({ jobs, bytes }),
-    run: (heldBytes, job) =>
+    usage: () => ({ jobs, bytes }),
+    run: (inputBytes, job) =>
       Effect.acquireUseRelease(
-        enter(heldBytes),
-        (ticket) => running.withPermit(timed(job((more) => reserveFor(ticket, more)))),
-        leave
+        admit(inputBytes),
+        (reservation) =>
+          running.withPermit(recordDuration(job((more) => reserveFor(reservation, more)))),
+        release
       )
   }
 }

@@ -18,25 +18,26 @@ import { formatOf } from "../pure/MagicBytes.ts"
 import * as Sliced from "./sliced.ts"
 import * as Vips from "./vips.ts"
 
-/** RGB, 8 bits a sample, row after row. */
+/** RGB, one byte (a "sample") per colour, row after row. */
 export interface Pixels extends Size {
   readonly samples: Uint8Array
 }
 
 const bytesMax = 16 * 1024 * 1024
 const pixelsMax = 24_000_000
-const allowed = ["jpeg", "png", "webp", "tiff", "avif", ...(Vips.readsHeic ? ["heic"] : [])]
+const allowedFormats = ["jpeg", "png", "webp", "tiff", "avif", ...(Vips.readsHeic ? ["heic"] : [])]
 
-export interface Inspected extends Size {
+export interface CoverInfo extends Size {
   /** The memory that decoding takes. */
   readonly decodeBytes: number
 }
 
 /** Validates a cover from its header alone, and returns its size after applying its orientation. */
-export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError> =
+export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError> =
   Effect.fnUntraced(function* (bytes) {
     const format = formatOf(bytes)
-    if (!allowed.includes(format)) return yield* new UnsupportedCover({ found: format, allowed })
+    if (!allowedFormats.includes(format))
+      return yield* new UnsupportedCover({ found: format, allowed: allowedFormats })
     if (bytes.length > bytesMax) {
       return yield* new CoverTooLarge({ found: bytes.length, max: bytesMax, unit: "bytes" })
     }
@@ -46,20 +47,23 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<Inspected, CoverError
     )
     const isHeif = format === "avif" || format === "heic"
     if (header.format !== (isHeif ? "heif" : format)) {
-      return yield* new UnsupportedCover({ found: "something else", allowed })
+      return yield* new UnsupportedCover({ found: "something else", allowed: allowedFormats })
     }
     const found = pixelsOf(header)
     if (found > pixelsMax)
       return yield* new CoverTooLarge({ found, max: pixelsMax, unit: "pixels" })
-    // libheif holds the whole picture, where other decoders hold some rows.
+    // Bytes per pixel: the HEIF decoder buffers the whole picture, the other decoders only some rows.
     return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * found }
   })
 
 /** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */
 export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
-  Effect.catchTag(pixelsIn(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (damaged) =>
-    // Some cameras leave out the end marker. If more is missing, the decoder warns.
-    formatOf(bytes) === "jpeg" ? pixelsIn(withEndMarker(bytes), "warning") : Effect.fail(damaged)
+  Effect.catchTag(decodePixels(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (damaged) =>
+    // Some cameras leave out the JPEG end marker, so retry with one. If pixel data is missing too, the
+    // decoder warns, and the retry fails on that warning.
+    formatOf(bytes) === "jpeg"
+      ? decodePixels(withEndMarker(bytes), "warning")
+      : Effect.fail(damaged)
   )
 
 const withEndMarker = (jpeg: Uint8Array) => {
@@ -69,13 +73,13 @@ const withEndMarker = (jpeg: Uint8Array) => {
   return whole
 }
 
-const pixelsIn = (bytes: Uint8Array, failOn: "error" | "warning") =>
+const decodePixels = (bytes: Uint8Array, failOn: "error" | "warning") =>
   Vips.run(
     () =>
       Vips.open(bytes, { ...Vips.untrustedInput, failOn, limitInputPixels: pixelsMax })
         .autoOrient()
         .toColourspace("srgb")
-        // Without this, sharp outputs P3 for a 16-bit picture with a colour profile.
+        // Without this, sharp outputs the P3 colour space for a 16-bit picture with a colour profile.
         .withIccProfile("srgb", { attach: false })
         .flatten({ background: "white" })
         .raw()
@@ -97,7 +101,9 @@ export const cropOrResize = (
 ): Effect.Effect<Uint8Array, ImageTimedOut> => {
   const inside = to.width <= cover.width && to.height <= cover.height
   const same = to.width === cover.width && to.height === cover.height
-  return same || (inside && policy === "crop") ? Sliced.run(centre(cover, to)) : resize(cover, to)
+  return same || (inside && policy === "crop")
+    ? Sliced.run(cropCentre(cover, to))
+    : resize(cover, to)
 }
 
 const resize = ({ height, samples, width }: Pixels, to: Size) =>
@@ -109,7 +115,7 @@ const resize = ({ height, samples, width }: Pixels, to: Size) =>
   )
 
 /** Copies the centre of the cover, and yields after about every megabyte. */
-function* centre(cover: Pixels, to: Size): Generator<void, Uint8Array> {
+function* cropCentre(cover: Pixels, to: Size): Generator<void, Uint8Array> {
   const stride = to.width * 3
   const samples = new Uint8Array(stride * to.height)
   const left = ((cover.width - to.width) >> 1) * 3

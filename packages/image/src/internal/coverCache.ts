@@ -1,5 +1,6 @@
 /**
- * An LRU cache of decoded covers, so that a cover sent with every call is decoded only once.
+ * An LRU cache of decoded covers (the pictures in which data is hidden), so that a cover sent with every call
+ * is decoded only once.
  *
  * The key is the SHA-256 of the file, so a caller cannot get another caller's cover.
  */

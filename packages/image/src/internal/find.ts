@@ -1,5 +1,6 @@
 /**
- * Extracts an encrypted body from an untrusted picture file.
+ * Extracts encrypted content (the "body") from the low bits of an untrusted picture's samples (colour bytes).
+ * `pure/CoverSize.ts` describes the layout.
  *
  * Declared sizes are checked before allocating: an incompressible body cannot be longer than its file, and a
  * PNG cannot expand beyond deflate's best ratio (IM7). Only the rows that carry data are decoded.
@@ -16,11 +17,11 @@ import type { Reserve } from "./admission.ts"
 import * as Sliced from "./sliced.ts"
 import * as Vips from "./vips.ts"
 
-/** The largest picture that is opened, and so the largest that is written. */
+/** The largest file that `Carrier.find` reads, and therefore the largest that `Carrier.hide` writes. */
 export const fileMaxBytes = 128 * 1024 * 1024
 
 const deflateRatioMax = 1032
-const lossless = ["png", "webp"]
+const losslessFormats = ["png", "webp"]
 
 export const inPicture = Effect.fnUntraced(function* (
   file: Uint8Array,
@@ -28,41 +29,44 @@ export const inPicture = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SealedBody, ImageError> {
   const size = yield* inspect(file)
   yield* reserve(4 * CoverSize.pixelsOf(size))
-  const capacity = size.width * size.height * 3
-  const top = yield* firstSamples(file, size, CoverSize.headerSamples)
+  const sampleCount = size.width * size.height * 3
+  const top = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
   const header = EnvelopeHeader.read(
     yield* Sliced.run(LowBits.extract(top, 0, EnvelopeHeader.headerBytes, 1)),
     (bits, bodyBytes) =>
-      bits !== 0 && bodyBytes <= CoverSize.capacityBytes(capacity, bits) && bodyBytes <= file.length
+      bits !== 0 &&
+      bodyBytes <= CoverSize.capacityBytes(sampleCount, bits) &&
+      bodyBytes <= file.length
   )
   if (header._tag !== "EnvelopeHeader") return yield* header
   const { bits, bodyBytes, sealId } = header
   if (bits === 0) return yield* new HeaderDamaged()
   yield* reserve(2 * bodyBytes)
-  const samples = yield* firstSamples(file, size, CoverSize.samplesFor(bodyBytes, bits))
+  const samples = yield* decodeFirstSamples(file, size, CoverSize.samplesFor(bodyBytes, bits))
   const body = yield* Sliced.run(LowBits.extract(samples, CoverSize.headerSamples, bodyBytes, bits))
   return { sealId, body }
 })
 
 /**
- * Checks that the picture is lossless RGB, and returns its size. An editor may have added alpha or bit depth.
+ * Checks that the picture is lossless RGB, and returns its size. Accepts an alpha channel and a greater bit
+ * depth, which an image editor may have added.
  */
 const inspect = Effect.fnUntraced(function* (
   file: Uint8Array
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
   const format = formatOf(file)
-  if (!lossless.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
+  if (!losslessFormats.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
   const header = yield* Vips.run(
     () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
   )
   const pixels = CoverSize.pixelsOf(header)
-  const ours =
+  const canHoldBody =
     header.format === format &&
     header.channels >= 3 &&
     pixels <= CoverSize.pixelsMax &&
     pixels * 3 >= CoverSize.headerSamples
-  if (!ours) return yield* new NotDistri()
+  if (!canHoldBody) return yield* new NotDistri()
   if (format === "png" && pixels * 3 > file.length * deflateRatioMax) {
     return yield* new ImageDamaged()
   }
@@ -70,7 +74,7 @@ const inspect = Effect.fnUntraced(function* (
 })
 
 /** Decodes the top rows that contain the first `samples` samples, without colour conversion. */
-const firstSamples = (file: Uint8Array, size: CoverSize.Size, samples: number) =>
+const decodeFirstSamples = (file: Uint8Array, size: CoverSize.Size, samples: number) =>
   Vips.run(
     () =>
       Vips.open(file, {

@@ -1,9 +1,9 @@
 /**
- * Writes RGB samples as a PNG without compressing them.
+ * Writes RGB samples (one byte per colour) as a PNG without compressing them.
  *
  * Encrypted bytes do not compress, yet a general encoder spends most of its time trying. So the rows go
- * unfiltered into "stored" blocks of one zlib stream. The overhead is one byte per row and 5 bytes per 64
- * KiB.
+ * unfiltered into "stored" (uncompressed) blocks of one zlib stream. The overhead is a filter byte per row
+ * and a 5-byte block header per 64 KiB.
  *
  * Source: "PNG Specification (Third Edition)"; RFC 1950 (zlib) and RFC 1951 §3.2.4.
  */
@@ -15,25 +15,26 @@ const sliceBytes = 1 << 19
 const signature = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 const chunkOverhead = 12 // length, type, checksum
 const headerLength = 13
-// signature, IHDR, IDAT's length and type
-const streamAt = signature.length + chunkOverhead + headerLength + 8
+// The zlib stream follows the signature, the IHDR chunk, and the length and type of the IDAT chunk.
+const zlibOffset = signature.length + chunkOverhead + headerLength + 8
 
 const zlibBytes = ({ height, width }: Size): number => {
   const rows = (width * 3 + 1) * height
   return 2 + rows + 5 * Math.ceil(rows / blockMax) + 4
 }
 
-/** The exact size of the file that `storedPng` writes. */
-export const storedPngBytes = (size: Size): number => streamAt + zlibBytes(size) + 4 + chunkOverhead
+/** The exact size of the file that `writeStoredPng` writes. */
+export const storedPngBytes = (size: Size): number =>
+  zlibOffset + zlibBytes(size) + 4 + chunkOverhead
 
-/** `samples`: 3 bytes a pixel, row after row, nothing else. Yields every half MiB. */
-export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uint8Array> {
+/** `samples`: 3 bytes per pixel, row after row, without padding. Yields every half MiB. */
+export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void, Uint8Array> {
   const stride = size.width * 3
   const file = new Uint8Array(storedPngBytes(size))
   const view = new DataView(file.buffer)
-  writeFront(file, view, size)
+  writeHeaders(file, view, size)
 
-  let at = streamAt + 2
+  let at = zlibOffset + 2
   let left = (stride + 1) * size.height // bytes of rows still to write
   let room = 0 // free bytes in the current block
   const openBlock = () => {
@@ -43,12 +44,12 @@ export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uin
     view.setUint16(at + 3, ~room & 0xffff, true)
     at += 5
   }
-  const sum = new Adler()
-  let checked = streamAt - 4 // the checksum of a chunk covers its type
-  let checksum = 0
-  const check = () => {
-    checksum = crc32(file.subarray(checked, at), checksum)
-    checked = at
+  const adler = new Adler()
+  let crcEnd = zlibOffset - 4 // the checksum of a chunk covers its type
+  let crc = 0
+  const updateCrc = () => {
+    crc = crc32(file.subarray(crcEnd, at), crc)
+    crcEnd = at
   }
 
   for (let y = 0; y < size.height; y++) {
@@ -57,41 +58,41 @@ export function* storedPng(samples: Uint8Array, size: Size): Generator<void, Uin
     at++
     room--
     left--
-    sum.addZero()
+    adler.addZero()
     const end = (y + 1) * stride
     for (let from = end - stride; from < end;) {
       if (room === 0) openBlock()
       const length = Math.min(room, end - from, sliceBytes)
       file.set(samples.subarray(from, from + length), at)
-      sum.add(samples, from, from + length)
+      adler.add(samples, from, from + length)
       at += length
       room -= length
       left -= length
       from += length
-      if (at - checked >= sliceBytes) {
-        check()
+      if (at - crcEnd >= sliceBytes) {
+        updateCrc()
         yield
       }
     }
   }
-  view.setUint32(at, sum.value)
+  view.setUint32(at, adler.value)
   at += 4
-  check()
-  view.setUint32(at, checksum)
+  updateCrc()
+  view.setUint32(at, crc)
   writeChunk(file, view, at + 4, "IEND", [])
   return file
 }
 
-const writeFront = (file: Uint8Array, view: DataView, size: Size) => {
+const writeHeaders = (file: Uint8Array, view: DataView, size: Size) => {
   file.set(signature)
   const dimensions = new Uint8Array(headerLength)
   new DataView(dimensions.buffer).setUint32(0, size.width)
   new DataView(dimensions.buffer).setUint32(4, size.height)
-  dimensions.set([8, 2], 8) // 8 bits a sample, RGB; deflate, the usual filters, not interlaced
+  dimensions.set([8, 2], 8) // 8 bits per sample, RGB; deflate, the usual filters, not interlaced
   writeChunk(file, view, signature.length, "IHDR", dimensions)
-  view.setUint32(streamAt - 8, zlibBytes(size))
-  writeType(file, streamAt - 4, "IDAT")
-  file.set([0x78, 0x01], streamAt)
+  view.setUint32(zlibOffset - 8, zlibBytes(size))
+  writeType(file, zlibOffset - 4, "IDAT")
+  file.set([0x78, 0x01], zlibOffset)
 }
 
 const writeType = (file: Uint8Array, at: number, type: string) => {

@@ -10,18 +10,21 @@ import * as Semaphore from "effect/Semaphore"
 import sharp, { type Sharp, type SharpOptions } from "sharp"
 import { ImageTimedOut } from "../ImageError.ts"
 
-const seconds = 20
+const timeoutSeconds = 20
 
 const poolDefault = 4
 const threadsForDisk = 2
 
 /** sharp shares libuv's thread pool with file I/O. A process has one pool, so the permits are global. */
-const threads = Semaphore.makeUnsafe(poolDefault - threadsForDisk)
+const threadPermits = Semaphore.makeUnsafe(poolDefault - threadsForDisk)
 
-/** Leaves two threads of the pool free, or a sync of the log would wait for a picture (LI3). */
+/**
+ * Sizes the permits to leave two threads of the pool free. Otherwise an fsync of the database's log could
+ * wait behind image work (LI3).
+ */
 export const fitToPool = Config.Int("UV_THREADPOOL_SIZE").pipe(
   Effect.orElseSucceed(() => poolDefault),
-  Effect.flatMap((size) => threads.resize(Math.max(1, size - threadsForDisk)))
+  Effect.flatMap((size) => threadPermits.resize(Math.max(1, size - threadsForDisk)))
 )
 
 /** HEIC needs a libvips with an HEVC decoder, which the build bundled with sharp lacks. */
@@ -35,31 +38,32 @@ export const untrustedInput = {
 } as const satisfies SharpOptions
 
 /**
- * Runs a pipeline. An exception other than a timeout becomes `damaged()`, or a defect without that callback.
+ * Runs a pipeline. An exception other than a timeout becomes `onDamaged()`, or a defect without that
+ * callback.
  */
 export const run = <A, E = never>(
   pipeline: () => Promise<A>,
-  damaged?: () => E
+  onDamaged?: () => E
 ): Effect.Effect<A, E | ImageTimedOut> =>
   Effect.tryPromise({ try: pipeline, catch: (cause) => cause }).pipe(
     Effect.catch((cause): Effect.Effect<never, E | ImageTimedOut> => {
       if (cause instanceof Error && /^timeout: /m.test(cause.message)) {
-        return Effect.fail(new ImageTimedOut({ seconds }))
+        return Effect.fail(new ImageTimedOut({ seconds: timeoutSeconds }))
       }
-      return damaged === undefined ? Effect.die(cause) : Effect.fail(damaged())
+      return onDamaged === undefined ? Effect.die(cause) : Effect.fail(onDamaged())
     }),
     Effect.uninterruptible,
-    threads.withPermits(1)
+    threadPermits.withPermits(1)
   )
 
 /** Creates a sharp pipeline with a timeout. */
 export const open = (input: Uint8Array, options: SharpOptions): Sharp =>
-  sharp(input, options).timeout({ seconds })
+  sharp(input, options).timeout({ seconds: timeoutSeconds })
 
 let hardened = false
 
 /**
- * Restricts libvips to the cover formats, disables its cache and uses one thread per job.
+ * Restricts libvips to JPEG, PNG, WebP, TIFF and HEIF, disables its cache and uses one thread per job.
  *
  * By default libvips decodes SVG, PDF and dozens of other formats. Blocking them affects the whole process,
  * so use this only if no other code uses sharp.

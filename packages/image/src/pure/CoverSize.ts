@@ -1,8 +1,10 @@
 /**
- * Decides how large a picture must be to carry a body.
+ * Decides the size of the output picture, which is made from an input picture (the "cover") and hides
+ * encrypted bytes (the "body") in its low bits.
  *
- * An RGB pixel has three samples. The header uses one bit of each of the first 256 samples, and the body uses
- * `bits` bits of each sample after that. By default the picture has just enough pixels for both.
+ * An RGB pixel has three samples, one byte per colour. A header, which gives the body's length and `bits`,
+ * uses one bit of each of the first 256 samples, and the body uses `bits` bits of each sample after that. By
+ * default the output has just enough pixels for both.
  */
 
 /** @category models */
@@ -11,22 +13,28 @@ export interface Size {
   readonly height: number
 }
 
-/** Low bits of a sample that carry the body. @category models */
+/** How many low bits of each sample hold the body. @category models */
 export type Bits = 1 | 2 | 4
 
-/** @category models */
+/**
+ * How the cover becomes the output: `crop` cuts out its centre, `fit` scales all of it, and `keep` leaves its
+ * size. A cover that is too small is always enlarged.
+ *
+ * @category models
+ */
 export type SizePolicy = "crop" | "fit" | "keep"
 
-/** Samples that carry the header: 32 bytes at one bit per sample. @category constants */
+/** Samples that hold the header: 32 bytes at one bit per sample. @category constants */
 export const headerSamples = 256
 /** The pixel limit for pictures that are written or read. @category constants */
 export const pixelsMax = 40_000_000
-/** Neither side of a cover is made smaller than this. @category constants */
+/** Neither side of a cover is made smaller than this many pixels. @category constants */
 export const sideMin = 64
-// Limits the aspect ratio (IM12): a tall picture costs one byte per row, and a wide one pads its last row.
-const proportionMax = 16
+// Extreme shapes would make the file too large (IM12): PNG adds a filter byte per row, and the unused rest of
+// a long row is stored too.
+const aspectRatioMax = 16
 
-/** @category functions */
+/** The number of samples that the header and the body need. @category functions */
 export const samplesFor = (bodyBytes: number, bits: Bits): number =>
   headerSamples + (bodyBytes * 8) / bits
 
@@ -38,24 +46,23 @@ export const capacityBytes = (samples: number, bits: Bits): number =>
 export const pixelsOf = ({ height, width }: Size): number => width * height
 
 /**
- * The size of the picture that carries a body on this cover. It may have more than `pixelsMax`
- * pixels: the caller refuses those.
+ * The size of an output with at least `samples` samples. The caller must check it against `pixelsMax`.
  *
- * `keep` is the cover's own size when the body fits. Otherwise the proportions stay, up to 16 to
- * 1, and the area is what the body needs.
+ * `keep` is the cover's own size when the body fits. Otherwise the output has the cover's aspect ratio, up to
+ * 16 to 1, and the area is what the body needs.
  *
  * @category functions
  * @since 0.1.0
  */
-export const target = (cover: Size, samples: number, policy: SizePolicy): Size => {
+export const outputSize = (cover: Size, samples: number, policy: SizePolicy): Size => {
   const pixels = Math.ceil(samples / 3)
   if (policy === "keep" && pixels <= pixelsOf(cover)) return cover
   const wide = cover.width >= cover.height
   const long = wide ? cover.width : cover.height
   const short = wide ? cover.height : cover.width
-  // The short side is rounded first: then the long one exceeds the need by less than one short row.
-  const exact = Math.sqrt(pixels / Math.min(long / short, proportionMax))
-  const shortSide = Math.max(Math.ceil(exact - 1e-9), Math.min(sideMin, short))
+  // The long side is derived from the rounded short side, so rounding wastes fewer than `shortSide` pixels.
+  const exactShortSide = Math.sqrt(pixels / Math.min(long / short, aspectRatioMax))
+  const shortSide = Math.max(Math.ceil(exactShortSide - 1e-9), Math.min(sideMin, short))
   const longSide = Math.max(Math.ceil(pixels / shortSide), Math.min(sideMin, long))
   return wide ? { width: longSide, height: shortSide } : { width: shortSide, height: longSide }
 }

@@ -1,8 +1,9 @@
 /**
- * Writes bytes into the low bits of samples, and reads them back.
+ * Writes bytes into the low bits of samples (the colour bytes of a picture), and reads them back.
  *
- * A byte becomes 8, 4 or 2 samples, its highest bits first. A table holds those samples for each
- * of the 256 bytes, so one mask and one "or" on a machine word place up to four samples.
+ * At 1, 2 or 4 bits per sample, a byte is spread over 8, 4 or 2 samples, its highest bits first. A table
+ * holds those samples for each of the 256 bytes, so one mask and one "or" on a machine word place up to four
+ * samples.
  *
  * The functions are generators that yield about every millisecond, so that `internal/sliced.ts` can keep the
  * event loop responsive.
@@ -13,15 +14,16 @@ import type { Bits } from "./CoverSize.ts"
 
 const sliceSamples = 1 << 20
 
+/** How to spread bytes over samples, for one value of `Bits`. */
 interface Spread {
   /** The samples of byte `b` are the words at `b << shift` and, with shift 1, the next. */
   readonly table: Uint32Array | Uint16Array
   readonly shift: 0 | 1
-  readonly keep: number
+  readonly keepMask: number
   readonly words: (samples: Uint8Array, from: number) => Uint32Array | Uint16Array
 }
 
-const spreadBytes = (bits: Bits): ArrayBuffer => {
+const buildTable = (bits: Bits): ArrayBuffer => {
   const perByte = 8 / bits
   const samples = new Uint8Array(256 * perByte)
   for (let byte = 0; byte < 256; byte++) {
@@ -32,15 +34,15 @@ const spreadBytes = (bits: Bits): ArrayBuffer => {
   return samples.buffer
 }
 
-const quads = (samples: Uint8Array, from: number) =>
+const view32 = (samples: Uint8Array, from: number) =>
   new Uint32Array(samples.buffer, samples.byteOffset + from, (samples.length - from) >> 2)
-const pairs = (samples: Uint8Array, from: number) =>
+const view16 = (samples: Uint8Array, from: number) =>
   new Uint16Array(samples.buffer, samples.byteOffset + from, (samples.length - from) >> 1)
 
 const spreads: Readonly<Record<Bits, Spread>> = {
-  1: { table: new Uint32Array(spreadBytes(1)), shift: 1, keep: 0xfefefefe, words: quads },
-  2: { table: new Uint32Array(spreadBytes(2)), shift: 0, keep: 0xfcfcfcfc, words: quads },
-  4: { table: new Uint16Array(spreadBytes(4)), shift: 0, keep: 0xf0f0, words: pairs }
+  1: { table: new Uint32Array(buildTable(1)), shift: 1, keepMask: 0xfefefefe, words: view32 },
+  2: { table: new Uint32Array(buildTable(2)), shift: 0, keepMask: 0xfcfcfcfc, words: view32 },
+  4: { table: new Uint16Array(buildTable(4)), shift: 0, keepMask: 0xf0f0, words: view16 }
 }
 
 /**
@@ -56,14 +58,14 @@ export function* embed(
   bytes: Uint8Array,
   bits: Bits
 ): Generator<void, void> {
-  const { keep, shift, table, words } = spreads[bits]
+  const { keepMask, shift, table, words } = spreads[bits]
   const target = words(samples, from)
   const count = bytes.length << shift
   const slice = sliceSamples / target.BYTES_PER_ELEMENT
   for (let start = 0; start < count; start += slice) {
     const end = Math.min(start + slice, count)
     for (let at = start; at < end; at++) {
-      target[at] = (target[at]! & keep) | table[(bytes[at >> shift]! << shift) | (at & shift)]!
+      target[at] = (target[at]! & keepMask) | table[(bytes[at >> shift]! << shift) | (at & shift)]!
     }
     yield
   }
@@ -89,7 +91,8 @@ export function* extract(
     const end = Math.min(start + slice, length)
     for (let nth = start; nth < end; nth++) {
       let byte = 0
-      for (let taken = 0; taken < 8; taken += bits) byte = (byte << bits) | (samples[at++]! & mask)
+      for (let bitsRead = 0; bitsRead < 8; bitsRead += bits)
+        byte = (byte << bits) | (samples[at++]! & mask)
       bytes[nth] = byte
     }
     yield

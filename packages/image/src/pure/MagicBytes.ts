@@ -20,11 +20,13 @@ export type Format =
   | "nothing"
   | "something else"
 
-const starts = (bytes: Uint8Array, at: number, ...expected: ReadonlyArray<number>): boolean =>
+const hasBytesAt = (bytes: Uint8Array, at: number, ...expected: ReadonlyArray<number>): boolean =>
   expected.every((byte, nth) => bytes[at + nth] === byte)
 
-/** AVIF and HEIC share a container, whose first box lists what is inside. */
-const brandOf = (bytes: Uint8Array): Format => {
+/**
+ * AVIF and HEIC share the HEIF container. Its header lists "brands": four-letter codes of the formats inside.
+ */
+const heifFormatOf = (bytes: Uint8Array): Format => {
   const brands = String.fromCharCode(...bytes.subarray(8, bytes[3]))
   if (/avi[fs]/.test(brands)) return "avif"
   return /he[iv][cxms]/.test(brands) ? "heic" : "something else"
@@ -36,24 +38,34 @@ const brandOf = (bytes: Uint8Array): Format => {
  */
 export const formatOf = (bytes: Uint8Array): Format => {
   if (bytes.length === 0) return "nothing"
-  if (starts(bytes, 0, 0xff, 0xd8, 0xff)) return "jpeg"
-  if (starts(bytes, 0, 0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a)) return "png"
-  if (starts(bytes, 0, 0x52, 0x49, 0x46, 0x46) && starts(bytes, 8, 0x57, 0x45, 0x42, 0x50)) {
+  if (hasBytesAt(bytes, 0, 0xff, 0xd8, 0xff)) return "jpeg"
+  if (hasBytesAt(bytes, 0, 0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a)) return "png"
+  if (
+    hasBytesAt(bytes, 0, 0x52, 0x49, 0x46, 0x46) &&
+    hasBytesAt(bytes, 8, 0x57, 0x45, 0x42, 0x50)
+  ) {
     return "webp"
   }
-  if (starts(bytes, 0, 0x47, 0x49, 0x46, 0x38)) return "gif"
-  if (starts(bytes, 4, 0x66, 0x74, 0x79, 0x70)) return brandOf(bytes)
-  // In both byte orders; 43 is BigTIFF.
+  if (hasBytesAt(bytes, 0, 0x47, 0x49, 0x46, 0x38)) return "gif"
+  if (hasBytesAt(bytes, 4, 0x66, 0x74, 0x79, 0x70)) return heifFormatOf(bytes)
+  // TIFF starts with its byte order ("II" or "MM") and its version: 42, or 43 for BigTIFF.
   for (const version of [42, 43])
-    if (starts(bytes, 0, 0x49, 0x49, version, 0) || starts(bytes, 0, 0x4d, 0x4d, 0, version))
+    if (
+      hasBytesAt(bytes, 0, 0x49, 0x49, version, 0) ||
+      hasBytesAt(bytes, 0, 0x4d, 0x4d, 0, version)
+    )
       return "tiff"
-  if (starts(bytes, 0, 0x42, 0x4d) && starts(bytes, 6, 0, 0, 0, 0)) return "bmp"
-  if (starts(bytes, 0, 0xff, 0x0a) || starts(bytes, 4, 0x4a, 0x58, 0x4c, 0x20)) return "jxl"
+  if (hasBytesAt(bytes, 0, 0x42, 0x4d) && hasBytesAt(bytes, 6, 0, 0, 0, 0)) return "bmp"
+  if (hasBytesAt(bytes, 0, 0xff, 0x0a) || hasBytesAt(bytes, 4, 0x4a, 0x58, 0x4c, 0x20)) return "jxl"
   return bytes.subarray(0, 64).every((byte) => byte >= 0x20 || (byte >= 0x09 && byte <= 0x0d))
     ? "text"
     : "something else"
 }
 
-/** Whether the bytes start like an envelope that travels without a picture. @category functions */
+/**
+ * Whether the bytes start with "DSTI", like an envelope that is not hidden in a picture.
+ *
+ * @category functions
+ */
 export const isBareEnvelope = (bytes: Uint8Array): boolean =>
-  starts(bytes, 0, 0x44, 0x53, 0x54, 0x49)
+  hasBytesAt(bytes, 0, 0x44, 0x53, 0x54, 0x49)

@@ -30,11 +30,11 @@ describe("admission", () => {
       if (refused._tag !== "Overloaded") return
       assert.strictEqual(refused.reason, "queue")
       assert.isTrue(refused.retryAfterMs >= 50 && refused.retryAfterMs <= 5000)
-      assert.deepStrictEqual(admission.taken(), { jobs: 5, bytes: 50 })
+      assert.deepStrictEqual(admission.usage(), { jobs: 5, bytes: 50 })
       yield* Deferred.succeed(gate, undefined)
       yield* Fiber.awaitAll(fibers)
       assert.strictEqual(most, 2)
-      assert.deepStrictEqual(admission.taken(), { jobs: 0, bytes: 0 })
+      assert.deepStrictEqual(admission.usage(), { jobs: 0, bytes: 0 })
     })
   )
 
@@ -57,7 +57,7 @@ describe("admission", () => {
         assert.strictEqual(yield* tagOf(admission.run(1001, () => Effect.void)), "JobTooLarge")
         const grows = admission.run(400, (reserve) => reserve(601))
         assert.strictEqual(yield* tagOf(grows), "JobTooLarge")
-        assert.deepStrictEqual(admission.taken(), { jobs: 0, bytes: 0 })
+        assert.deepStrictEqual(admission.usage(), { jobs: 0, bytes: 0 })
       })
   )
 
@@ -72,9 +72,9 @@ describe("admission", () => {
           { startImmediately: true }
         )
       )
-      assert.strictEqual(admission.taken().jobs, 4)
+      assert.strictEqual(admission.usage().jobs, 4)
       yield* Fiber.interruptAll(waiting)
-      assert.deepStrictEqual(admission.taken(), { jobs: 0, bytes: 0 })
+      assert.deepStrictEqual(admission.usage(), { jobs: 0, bytes: 0 })
       yield* admission.run(1, () => Effect.void)
     })
   )

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { decode } from "fast-png"
-import { storedPng, storedPngBytes } from "../../src/internal/pngWriter.ts"
+import { writeStoredPng, storedPngBytes } from "../../src/internal/pngWriter.ts"
 import * as Sliced from "../../src/internal/sliced.ts"
 import { noise, same, samplesOf } from "../support.ts"
 
@@ -28,7 +28,7 @@ describe("a stored PNG", () => {
     ([width, height]) =>
       Effect.gen(function* () {
         const samples = noise(width * height * 3)
-        const file = Sliced.runSync(storedPng(samples, { width, height }))
+        const file = Sliced.runSync(writeStoredPng(samples, { width, height }))
         assert.strictEqual(file.length, storedPngBytes({ width, height }))
         const { data, info } = yield* samplesOf(file)
         assert.deepStrictEqual([info.width, info.height, info.channels], [width, height, 3])
@@ -41,7 +41,7 @@ describe("a stored PNG", () => {
 
   it("[IM8] pauses about twice a megabyte", () => {
     const size = { width: 1000, height: 1000 }
-    const work = storedPng(noise(3_000_000), size)
+    const work = writeStoredPng(noise(3_000_000), size)
     let slices = 0
     while (work.next().done !== true) slices++
     assert.isAtLeast(slices, 5)

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { storedPng } from "../../src/internal/pngWriter.ts"
+import { writeStoredPng } from "../../src/internal/pngWriter.ts"
 import * as Sliced from "../../src/internal/sliced.ts"
 import * as LowBits from "../../src/pure/LowBits.ts"
 
@@ -23,7 +23,7 @@ describe("work in slices", () => {
   it.effect.each<readonly [string, () => Generator<void, unknown>]>([
     ["embedding", () => LowBits.embed(samples, 0, new Uint8Array(samples.length / 4), 2)],
     ["extracting", () => LowBits.extract(samples, 0, samples.length / 4, 2)],
-    ["writing", () => storedPng(samples, size)]
+    ["writing", () => writeStoredPng(samples, size)]
   ])("[IM8] %s yields after every megabyte", ([, work]) =>
     Effect.gen(function* () {
       assert.isAtLeast(yield* turnsDuring(work()), megabytes - 1)

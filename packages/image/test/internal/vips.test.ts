@@ -18,11 +18,11 @@ describe("a libvips call", () => {
         startImmediately: true
       })
       yield* Effect.yieldNow
-      assert.deepStrictEqual(admission.taken(), { jobs: 1, bytes: 10 })
+      assert.deepStrictEqual(admission.usage(), { jobs: 1, bytes: 10 })
       assert.strictEqual(yield* tagOf(admission.run(1, () => Effect.void)), "Overloaded")
       yield* Deferred.succeed(gate, undefined)
       yield* Fiber.join(interrupting)
-      assert.deepStrictEqual(admission.taken(), { jobs: 0, bytes: 0 })
+      assert.deepStrictEqual(admission.usage(), { jobs: 0, bytes: 0 })
     })
   )
 

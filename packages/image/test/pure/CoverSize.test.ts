@@ -20,7 +20,7 @@ describe("the size of a picture", () => {
         FastCheck.constantFrom("crop", "fit", "keep"),
         (cover, bits, bytes, policy) => {
           const need = CoverSize.samplesFor(bytes, bits)
-          const target = CoverSize.target(cover, need, policy)
+          const target = CoverSize.outputSize(cover, need, policy)
           const samples = CoverSize.pixelsOf(target) * 3
           assert.isAtLeast(samples, need)
           assert.isAtLeast(CoverSize.capacityBytes(samples, bits), bytes)
@@ -39,7 +39,7 @@ describe("the size of a picture", () => {
         content,
         FastCheck.constantFrom("crop", "fit"),
         (cover, bits, bytes, policy) => {
-          const target = CoverSize.target(cover, CoverSize.samplesFor(bytes + 28, bits), policy)
+          const target = CoverSize.outputSize(cover, CoverSize.samplesFor(bytes + 28, bits), policy)
           if (CoverSize.pixelsOf(target) > CoverSize.pixelsMax) return
           assert.isAtMost(storedPngBytes(target), (8 / bits) * bytes + 65_536)
         }
@@ -49,23 +49,23 @@ describe("the size of a picture", () => {
   })
 
   it("[IM12] keeps the proportions of an ordinary cover", () => {
-    const { height, width } = CoverSize.target({ width: 960, height: 640 }, 320_000, "crop")
+    const { height, width } = CoverSize.outputSize({ width: 960, height: 640 }, 320_000, "crop")
     assert.approximately(width / height, 1.5, 0.01)
   })
 
   it("[IM6] never makes a side smaller than 64, and a kept cover keeps its size", () => {
     const tiny = CoverSize.samplesFor(29, 2)
     const cover = { width: 500, height: 300 }
-    assert.deepStrictEqual(CoverSize.target(cover, tiny, "crop"), { width: 64, height: 64 })
-    assert.deepStrictEqual(CoverSize.target(cover, tiny, "keep"), cover)
-    const row = CoverSize.target({ width: 1000, height: 1 }, tiny, "crop")
+    assert.deepStrictEqual(CoverSize.outputSize(cover, tiny, "crop"), { width: 64, height: 64 })
+    assert.deepStrictEqual(CoverSize.outputSize(cover, tiny, "keep"), cover)
+    const row = CoverSize.outputSize({ width: 1000, height: 1 }, tiny, "crop")
     assert.isAtLeast(row.width, 64)
   })
 
   it("[IM6] takes a cover of exactly the right size as it is", () => {
     const cover = { width: 101, height: 67 }
-    assert.deepStrictEqual(CoverSize.target(cover, 101 * 67 * 3, "fit"), cover)
-    const larger = CoverSize.target(cover, 101 * 67 * 3 + 1, "keep")
+    assert.deepStrictEqual(CoverSize.outputSize(cover, 101 * 67 * 3, "fit"), cover)
+    const larger = CoverSize.outputSize(cover, 101 * 67 * 3 + 1, "keep")
     assert.isAbove(CoverSize.pixelsOf(larger), CoverSize.pixelsOf(cover))
   })
 })
