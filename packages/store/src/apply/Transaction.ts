@@ -6,8 +6,9 @@
  *
  * **Gotchas**
  *
- * Tree nodes created under `edit` are mutated in place, including those of earlier transactions that share
- * the edit. An operation that can be refused after it has written must call `savepoint` first.
+ * Tree nodes created under `edit`, an ownership token (see `tree/Tree.ts`), are mutated in place, including
+ * those of earlier transactions that share the edit. An operation that can be refused after it has written
+ * must call `savepoint` first.
  */
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
@@ -50,7 +51,7 @@ export const savepoint = (tx: Transaction): void => {
 }
 
 /** @category getters */
-export const collection = ({ state }: Transaction, name: string): Collection | undefined =>
+export const getCollection = ({ state }: Transaction, name: string): Collection | undefined =>
   Tree.get(state.collections, name)
 
 /** Replaces `before` with `changed`, and updates the totals of the state. @category combinators */
@@ -92,8 +93,8 @@ export const recordChange = (
   else changes.push({ index, op, collection, uid, id, kind, before, after })
 }
 
-/** @category constructors */
-export const written = (
+/** The result of a successful operation. `command/Result.ts` explains the counts. @category constructors */
+export const writtenResult = (
   { state: { index } }: Transaction,
   matched: number,
   modified: number,
@@ -104,7 +105,7 @@ export const written = (
     : { _tag: "Written", version: index, matched, modified, id }
 
 /** @category constructors */
-export const noCollection = (name: string): OperationRefused => ({
+export const collectionNotFound = (name: string): OperationRefused => ({
   _tag: "CollectionNotFound",
   collection: name
 })

@@ -54,12 +54,13 @@ export interface Applied extends Effects {
 export const apply = (before: State, entry: Entry): Applied =>
   Work.finish(applyIsolated(before, entry))
 
+/** Applies one entry under its own `Tree.Edit`, so that an exception leaves `before` intact. */
 const applyIsolated = (before: State, entry: Entry): Work.Work<Applied> =>
   Work.orElse(
-    () => step(before, entry, Tree.makeEdit()),
+    () => applyEntry(before, entry, Tree.makeEdit()),
     (defect) => {
       rethrowFatal(defect)
-      return failed(before, entry, defect)
+      return recordDefect(before, entry, defect)
     }
   )
 
@@ -70,7 +71,8 @@ export interface AppliedBatch {
 }
 
 /**
- * Like calling `apply` for each entry, but tree nodes copied for one entry are reused for the next.
+ * Like calling `apply` for each entry, but faster: the entries share a `Tree.Edit`, so a tree node is copied
+ * once and then changed in place. Unrelated to the atomic `Batch` operation.
  *
  * @category combinators
  * @since 0.1.0
@@ -79,7 +81,8 @@ export const applyBatch = (before: State, entries: ReadonlyArray<Entry>): Applie
   Work.finish(applyInSteps(before, entries))
 
 /**
- * Like `applyBatch`, with pauses between entries and inside them. `before` stays readable meanwhile.
+ * Like `applyBatch`, with pauses (see `Work.ts`) between entries and inside them. `before` stays readable
+ * meanwhile.
  *
  * @category combinators
  * @since 0.1.0
@@ -90,7 +93,7 @@ export const applyInSteps = (
 ): Work.Work<AppliedBatch> => {
   const edit = Tree.makeEdit()
   return Work.orElse(
-    () => applyAll(before, entries, (state, entry) => step(state, entry, edit)),
+    () => applyAll(before, entries, (state, entry) => applyEntry(state, entry, edit)),
     (defect) => {
       rethrowFatal(defect)
       // The exception may have interrupted an in-place change. Start over with a separate edit per entry.
@@ -116,7 +119,7 @@ const applyAll = (
   )
 }
 
-const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
+const applyEntry = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
   const tx = Transaction.make(before, entry, edit)
   const { command } = entry
   if (command === undefined) return { state: tx.state, changes: [] }
@@ -125,15 +128,15 @@ const step = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> 
   if (invalidSender !== undefined) return { state: tx.state, result: invalidSender, changes: [] }
   const early = earlyResult(tx.state, sender)
   if (early !== undefined) return { state: tx.state, result: early, changes: [] }
-  return Work.andThen(run(tx, command), (result): Applied => {
-    if (result._tag !== "Written") return refused(before, entry, sender, result, edit)
+  return Work.andThen(applyCommand(tx, command), (result): Applied => {
+    if (result._tag !== "Written") return recordRefusal(before, entry, sender, result, edit)
     remember(tx, sender, result)
     return { state: tx.state, result, changes: tx.changes }
   })
 }
 
-/** Stores the refusal in a fresh transaction, because the command's own may hold partial writes. */
-const refused = (
+/** Stores the refusal in a fresh transaction, because the command's transaction may hold partial writes. */
+const recordRefusal = (
   before: State,
   entry: Entry,
   sender: Sender,
@@ -145,12 +148,12 @@ const refused = (
   return { state: tx.state, result, changes: [] }
 }
 
-const failed = (before: State, entry: Entry, defect: unknown): Applied => {
+const recordDefect = (before: State, entry: Entry, defect: unknown): Applied => {
   const { command } = entry
   if (command === undefined) throw defect
   // The exception's message is not stored: it can differ between runtime versions.
   const result: Result = { _tag: "ApplyFailed", issue: "this release has a defect" }
-  return { ...refused(before, entry, command.sender, result, Tree.makeEdit()), defect }
+  return { ...recordRefusal(before, entry, command.sender, result, Tree.makeEdit()), defect }
 }
 
 /**
@@ -161,7 +164,10 @@ const rethrowFatal = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
-const run = (tx: Transaction.Transaction, { language, operation }: Command): Work.Work<Result> => {
+const applyCommand = (
+  tx: Transaction.Transaction,
+  { language, operation }: Command
+): Work.Work<Result> => {
   if (language > tx.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
   const refused = checkOutside(operation)
@@ -177,7 +183,7 @@ const run = (tx: Transaction.Transaction, { language, operation }: Command): Wor
       return expireDocuments(tx)
     case "SetLanguage":
       tx.state.language = Math.max(tx.state.language, operation.language)
-      return Transaction.written(tx, 0, 0)
+      return Transaction.writtenResult(tx, 0, 0)
     default:
       return applySingle(tx, operation)
   }
@@ -223,5 +229,5 @@ const applyBatchOperation = Work.fn(function* (
     matched += outcome.matched
     modified += outcome.modified
   }
-  return Transaction.written(tx, matched, modified)
+  return Transaction.writtenResult(tx, matched, modified)
 })

@@ -11,7 +11,7 @@ import type { IndexDefinition } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
-import { countPresent, expireUntil } from "./expiry.ts"
+import { countUnexpired, expireUntil } from "./expiry.ts"
 
 /** @category combinators */
 export const create = (
@@ -20,13 +20,13 @@ export const create = (
 ): Transaction.Outcome => {
   const { collections, index: uid } = tx.state
   const { collection: name, indexes = [] } = op
-  if (Transaction.collection(tx, name) !== undefined)
+  if (Transaction.getCollection(tx, name) !== undefined)
     return { _tag: "CollectionExists", collection: name }
   if (collections.size >= collectionsMax)
     return { _tag: "LimitReached", what: "collections", max: collectionsMax }
-  const shape = { uid, name, options: optionsOf(op), indexes: indexes.map(definition) }
+  const shape = { uid, name, options: optionsOf(op), indexes: indexes.map(toIndexDefinition) }
   Transaction.putCollection(tx, undefined, Collections.make(shape))
-  return Transaction.written(tx, 0, 0)
+  return Transaction.writtenResult(tx, 0, 0)
 }
 
 /** @category combinators */
@@ -34,11 +34,11 @@ export const remove = Work.fn(function* (
   tx: Transaction.Transaction,
   op: typeof DeleteCollection.Type
 ): Work.Steps<Transaction.Outcome> {
-  const before = Transaction.collection(tx, op.collection)
-  if (before === undefined) return Transaction.noCollection(op.collection)
-  const present = yield* Work.wait(countPresent(before, tx.state))
+  const before = Transaction.getCollection(tx, op.collection)
+  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+  const present = yield* Work.wait(countUnexpired(before, tx.state))
   Transaction.drop(tx, before)
-  return Transaction.written(tx, present, present)
+  return Transaction.writtenResult(tx, present, present)
 })
 
 /** @category combinators */
@@ -46,23 +46,24 @@ export const createIndex = Work.fn(function* (
   tx: Transaction.Transaction,
   op: typeof CreateIndex.Type
 ): Work.Steps<Transaction.Outcome> {
-  const before = Transaction.collection(tx, op.collection)
-  if (before === undefined) return Transaction.noCollection(op.collection)
-  const requested = definition(op.index)
+  const before = Transaction.getCollection(tx, op.collection)
+  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+  const requested = toIndexDefinition(op.index)
   const { keys, name, unique } = requested
-  const same = Collections.ownIndexes(before).find((index) => index.name === name)
+  const existing = Collections.ownIndexes(before).find((index) => index.name === name)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (same?.unique === unique && equals(same.keys, keys)) return Transaction.written(tx, 0, 0)
+  if (existing?.unique === unique && equals(existing.keys, keys))
+    return Transaction.writtenResult(tx, 0, 0)
   const refused =
     Collections.indexRefusal(before, requested) ??
-    Collections.buildRefusal(yield* Work.wait(countPresent(before, tx.state)))
+    Collections.buildRefusal(yield* Work.wait(countUnexpired(before, tx.state)))
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
   const present = yield* Work.wait(expireUntil(tx, before, () => false))
   const built = yield* Work.wait(Collections.withIndex(present, requested))
   if (built._tag !== "Put") return built
   Transaction.putCollection(tx, before, built.collection)
-  return Transaction.written(tx, 0, 0)
+  return Transaction.writtenResult(tx, 0, 0)
 })
 
 /** @category combinators */
@@ -70,16 +71,16 @@ export const removeIndex = (
   tx: Transaction.Transaction,
   op: typeof DeleteIndex.Type
 ): Transaction.Outcome => {
-  const before = Transaction.collection(tx, op.collection)
-  if (before === undefined) return Transaction.noCollection(op.collection)
+  const before = Transaction.getCollection(tx, op.collection)
+  if (before === undefined) return Transaction.collectionNotFound(op.collection)
   const { collection, index } = op
   if (!Collections.ownIndexes(before).some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
   Transaction.putCollection(tx, before, Collections.withoutIndex(before, index))
-  return Transaction.written(tx, 0, 0)
+  return Transaction.writtenResult(tx, 0, 0)
 }
 
-const definition = (index: (typeof CreateIndex.Type)["index"]): IndexDefinition => ({
+const toIndexDefinition = (index: (typeof CreateIndex.Type)["index"]): IndexDefinition => ({
   name: index.name,
   keys: index.keys,
   unique: index.unique === true

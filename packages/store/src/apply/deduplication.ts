@@ -2,9 +2,10 @@
  * Stores the result of each command, so that a command delivered twice takes effect once and returns the
  * same result.
  *
- * A session numbers its commands from 1. They may arrive in any order, and each acknowledges the results up
- * to some number. A one-shot command carries an idempotency key instead. The results are part of the
- * replicated state, so they survive restarts and are the same on every node.
+ * A session numbers its commands from 1 (`seq`). They may arrive in any order, and each acknowledges the
+ * results up to some number (`ack`). A one-shot command has no session, and carries an idempotency key
+ * instead. The results are part of the replicated state, so they survive restarts and are the same on every
+ * node.
  */
 import type { Sender } from "../command/Command.ts"
 import { unacknowledgedMax } from "../command/Limits.ts"
@@ -77,7 +78,8 @@ export const earlyResult = (state: State, sender: Sender): Result | undefined =>
 
 /**
  * Whether the command acknowledges at least one stored result, or its session's results take at most
- * `shareBytes`. The proposing node uses this to limit the memory of stored results.
+ * `shareBytes`. While stored results are at their memory limit, a node appends a session's command to the log
+ * only if this is true.
  *
  * @category predicates
  */
@@ -103,10 +105,10 @@ const rememberKey = (tx: Transaction, sender: KeySender, result: Result) => {
   const { edit, state } = tx
   const { index, time } = state
   const name = keyName(sender)
-  const kept: Remembered = { index, time, fingerprint: sender.fingerprint, result }
-  state.keys = Tree.set(state.keys, name, kept, edit)
+  const remembered: Remembered = { index, time, fingerprint: sender.fingerprint, result }
+  state.keys = Tree.set(state.keys, name, remembered, edit)
   state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
-  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, kept))
+  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, remembered))
 }
 
 const rememberInSession = (
@@ -118,9 +120,9 @@ const rememberInSession = (
   const before = Tree.get(state.sessions, id)
   // The command may have ended its own session.
   if (before === undefined) return
-  const kept: Remembered = { index: state.index, time: state.time, fingerprint: 0, result }
-  let results = Tree.set(before.results, seq, kept, edit)
-  let bytes = state.resultBytes + bytesOfResult(kept)
+  const remembered: Remembered = { index: state.index, time: state.time, fingerprint: 0, result }
+  let results = Tree.set(before.results, seq, remembered, edit)
+  let bytes = state.resultBytes + bytesOfResult(remembered)
   let first = Tree.first(results)
   while (first !== undefined && first[0] <= ack) {
     bytes -= bytesOfResult(first[1])
@@ -145,8 +147,8 @@ const countAfter = (results: Session["results"], ack: number) => {
 const overheadBytes = 200
 
 /**
- * Estimates the memory of a stored result, at one byte per character of its strings. The proposing node
- * limits the total, which is not part of the digest or of snapshots.
+ * Estimates the memory of a stored result, at one byte per character of its strings. A node checks the total
+ * before it appends a command. The estimate is in neither snapshots nor `state/Digest.ts`.
  *
  * @category getters
  */
@@ -157,6 +159,6 @@ export const bytesOfResult = ({ result }: Remembered): number =>
 /** Estimates the memory of all unacknowledged results of a session. @category getters */
 export const bytesOfSession = ({ results }: Session): number => {
   let all = 0
-  for (const [, kept] of Tree.entries(results)) all += bytesOfResult(kept)
+  for (const [, remembered] of Tree.entries(results)) all += bytesOfResult(remembered)
   return all
 }

@@ -30,12 +30,12 @@ export const add = (
   tx: Transaction.Transaction,
   op: typeof AddDocument.Type
 ): Work.Work<Transaction.Outcome> => {
-  const collection = Transaction.collection(tx, op.collection)
-  if (collection === undefined) return Transaction.noCollection(op.collection)
+  const collection = Transaction.getCollection(tx, op.collection)
+  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
   const document = documentOf(op) as Document
   const { _id: id } = document
   const found = Tree.get(collection.documents, id)
-  if (unlessExpired(tx, found) !== undefined) return duplicate(collection, "_id", id)
+  if (unlessExpired(tx, found) !== undefined) return duplicateKey(collection, "_id", id)
   const made = toStored(tx, collection, document)
   return made._tag === "Stored" ? put(tx, collection, made.stored, found) : made
 }
@@ -46,20 +46,20 @@ export const update = (
   op: typeof UpdateDocument.Type
 ): Work.Work<Transaction.Outcome> => {
   const { collection: name, id, ifRev, upsert } = op
-  const collection = Transaction.collection(tx, name)
-  if (collection === undefined) return Transaction.noCollection(name)
+  const collection = Transaction.getCollection(tx, name)
+  if (collection === undefined) return Transaction.collectionNotFound(name)
   const found = Tree.get(collection.documents, id)
   const before = unlessExpired(tx, found)
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
-  const refused = mismatch(name, id, ifRev, before?.rev ?? start)
+  const refused = checkRevision(name, id, ifRev, before?.rev ?? start)
   if (refused !== undefined) return refused
   Work.spend(before?.bytes ?? 0)
   return Work.andThen(applyUpdate(tx, collection, before?.document ?? { _id: id }, op), (made) => {
     if (made._tag !== "Stored") return made
     // An update that changes nothing keeps the revision and emits no change.
     if (before !== undefined && isSame(before, made.stored))
-      return Transaction.written(tx, 1, 0, id)
+      return Transaction.writtenResult(tx, 1, 0, id)
     return put(tx, collection, made.stored, found)
   })
 }
@@ -70,15 +70,15 @@ export const remove = (
   op: typeof DeleteDocument.Type
 ): Work.Work<Transaction.Outcome> => {
   const { collection: name, id, ifRev } = op
-  const collection = Transaction.collection(tx, name)
-  if (collection === undefined) return Transaction.noCollection(name)
+  const collection = Transaction.getCollection(tx, name)
+  if (collection === undefined) return Transaction.collectionNotFound(name)
   const before = unlessExpired(tx, Tree.get(collection.documents, id))
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
-  const refused = mismatch(name, id, ifRev, before.rev)
+  const refused = checkRevision(name, id, ifRev, before.rev)
   if (refused !== undefined) return refused
-  return Work.andThen(removeStored(tx, collection, before), (left) => {
-    Transaction.putCollection(tx, collection, left)
-    return Transaction.written(tx, 1, 1, id)
+  return Work.andThen(removeStored(tx, collection, before), (remaining) => {
+    Transaction.putCollection(tx, collection, remaining)
+    return Transaction.writtenResult(tx, 1, 1, id)
   })
 }
 
@@ -87,8 +87,8 @@ export const removeMatches = Work.fn(function* (
   tx: Transaction.Transaction,
   op: typeof DeleteDocuments.Type
 ): Work.Steps<Transaction.Outcome> {
-  const collection = Transaction.collection(tx, op.collection)
-  if (collection === undefined) return Transaction.noCollection(op.collection)
+  const collection = Transaction.getCollection(tx, op.collection)
+  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
   const filter = Filter.parse(op.filter)
   if (filter._tag !== "Filter") return filter
   Work.spend(Work.entryCost * filter.text.length)
@@ -96,16 +96,19 @@ export const removeMatches = Work.fn(function* (
   const matches = yield* Work.wait(find(collection, filter.node, tx.state.time, max))
   const count = matches.length
   if (count > matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
-  const taken = Work.reduce(matches, collection, (left, stored) => removeStored(tx, left, stored))
-  if (count > 0) Transaction.putCollection(tx, collection, yield* Work.wait(taken))
-  return Transaction.written(tx, count, count)
+  const removal = Work.reduce(matches, collection, (remaining, stored) =>
+    removeStored(tx, remaining, stored)
+  )
+  if (count > 0) Transaction.putCollection(tx, collection, yield* Work.wait(removal))
+  return Transaction.writtenResult(tx, count, count)
 })
 
 /** The document that was found, unless it has expired. */
 const unlessExpired = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
   found === undefined || isExpired(found, state) ? undefined : found
 
-const mismatch = (
+/** Compare-and-set: a document's revision is the log index of its last change, or 0 if it is absent. */
+const checkRevision = (
   collection: string,
   id: string,
   expected: LogIndex | undefined,
@@ -115,7 +118,7 @@ const mismatch = (
     ? undefined
     : { _tag: "RevisionMismatch", collection, id, expected, actual }
 
-const duplicate = ({ name }: Collection, index: string, id: string): OperationRefused => ({
+const duplicateKey = ({ name }: Collection, index: string, id: string): OperationRefused => ({
   _tag: "DuplicateKey",
   collection: name,
   index,
@@ -128,7 +131,7 @@ const removeStored = (
   stored: Stored
 ): Work.Work<Collection> => {
   Transaction.recordChange(tx, from, { kind: "deleted", before: stored })
-  return Collections.take(from, stored, tx.edit)
+  return Collections.remove(from, stored, tx.edit)
 }
 
 /** Returns the stored form of `before` after the update `op`. */
@@ -141,13 +144,15 @@ const applyUpdate = (
   const { _id } = before
   if (op.replace !== undefined) return toStored(tx, collection, { ...op.replace, _id })
   return Work.andThen(updateInSteps(before, op), (after) =>
-    after._tag === "Updated" ? Collections.store(collection, after.document, tx.state.index) : after
+    after._tag === "Updated"
+      ? Collections.toStored(collection, after.document, tx.state.index)
+      : after
   )
 }
 
 /** Validates a document from a command and, only if it is valid, copies it into its stored form. */
 const toStored = (tx: Transaction.Transaction, collection: Collection, document: Document) =>
-  Collections.store(collection, document, tx.state.index, normalize)
+  Collections.toStored(collection, document, tx.state.index, normalize)
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)
@@ -166,26 +171,32 @@ const put = (
     const holders = Collections.holders(collection, stored.document, growth)
     const holder = holders.find((each) => !isExpired(each.stored, tx.state))
     if (holder !== undefined)
-      return duplicate(collection, holder.index, holder.stored.document["_id"])
+      return duplicateKey(collection, holder.index, holder.stored.document["_id"])
     const expired = holders.map((each) => each.stored)
     if (found !== undefined && found !== before) expired.unshift(found)
-    const isFree = expired.length === 0 && hasRoom(collection, growth)
-    return Work.andThen(isFree ? collection : makeRoom(tx, collection, expired, growth), (free) => {
-      const done = Collections.put(free, before, stored, growth, tx.edit)
-      if (done._tag !== "Put") return done
-      if (before === undefined)
-        Transaction.recordChange(tx, collection, { kind: "added", after: stored })
-      else Transaction.recordChange(tx, collection, { kind: "updated", before, after: stored })
-      Transaction.putCollection(tx, collection, done.collection)
-      return Transaction.written(tx, before === undefined ? 0 : 1, 1, id)
-    })
+    const canWriteNow = expired.length === 0 && hasRoom(collection, growth)
+    return Work.andThen(
+      canWriteNow ? collection : makeRoom(tx, collection, expired, growth),
+      (withRoom) => {
+        const done = Collections.put(withRoom, before, stored, growth, tx.edit)
+        if (done._tag !== "Put") return done
+        if (before === undefined)
+          Transaction.recordChange(tx, collection, { kind: "added", after: stored })
+        else Transaction.recordChange(tx, collection, { kind: "updated", before, after: stored })
+        Transaction.putCollection(tx, collection, done.collection)
+        return Transaction.writtenResult(tx, before === undefined ? 0 : 1, 1, id)
+      }
+    )
   })
 }
 
 const hasRoom = (collection: Collection, growth: Collections.Growth) =>
   Collections.refusalToGrow(collection, growth) === undefined
 
-/** Removes the `expired` documents, then further expired ones until the collection has room for `growth`. */
+/**
+ * Removes the `expired` documents, then further expired ones until the collection has room for `growth`, the
+ * size that a write adds.
+ */
 const makeRoom = (
   tx: Transaction.Transaction,
   collection: Collection,
@@ -194,9 +205,14 @@ const makeRoom = (
 ): Work.Work<Collection> => {
   Transaction.savepoint(tx)
   return Work.andThen(
-    // A document that holds several of the keys is listed several times, but is removed once.
-    Work.reduce([...new Set(expired)], collection, (left, stored) => expire(tx, left, stored)),
-    (free) =>
-      hasRoom(free, growth) ? free : expireUntil(tx, free, (left) => hasRoom(left, growth))
+    // A document that holds several of the new document's unique keys is listed several times, but is removed
+    // once.
+    Work.reduce([...new Set(expired)], collection, (remaining, stored) =>
+      expire(tx, remaining, stored)
+    ),
+    (withRoom) =>
+      hasRoom(withRoom, growth)
+        ? withRoom
+        : expireUntil(tx, withRoom, (remaining) => hasRoom(remaining, growth))
   )
 }

@@ -1,8 +1,10 @@
 /**
- * Expires documents (TTL) by log time, which is the same on every node.
+ * Expires documents (TTL) by log time: the timestamp of the last applied entry, which is the same on every
+ * node.
  *
  * From its expiry time on, a document counts as absent for both commands and reads. It takes up space until
- * a write needs its id, key or room, or until the leader proposes `ExpireDocuments`.
+ * a write needs its id, one of its unique keys or its space in a full collection, or until the leader
+ * proposes `ExpireDocuments`.
  */
 import { expireMax } from "../command/Limits.ts"
 import type { Written } from "../command/Result.ts"
@@ -24,7 +26,7 @@ export const expire = (
   stored: Stored
 ): Work.Work<Collection> => {
   Transaction.recordChange(tx, from, { kind: "expired", before: stored })
-  return Collections.take(from, stored, tx.edit)
+  return Collections.remove(from, stored, tx.edit)
 }
 
 /**
@@ -35,20 +37,20 @@ export const expire = (
 export const expireUntil = Work.fn(function* (
   tx: Transaction.Transaction,
   from: Collection,
-  isEnough: (left: Collection) => boolean
+  isEnough: (remaining: Collection) => boolean
 ): Work.Steps<Collection> {
   const { time } = tx.state
   // Removals must not mutate the tree that is being scanned.
   Transaction.savepoint(tx)
   const entry = scanExpired(from, time)
-  let left = from
-  while (!isEnough(left) && entry?.next() === true)
-    left = yield* Work.wait(expire(tx, left, entry.value))
-  return left
+  let remaining = from
+  while (!isEnough(remaining) && entry?.next() === true)
+    remaining = yield* Work.wait(expire(tx, remaining, entry.value))
+  return remaining
 })
 
 /** How many documents of a collection have not expired. @category getters */
-export const countPresent = Work.fn(function* (
+export const countUnexpired = Work.fn(function* (
   collection: Collection,
   { time }: State
 ): Work.Steps<number> {
@@ -74,15 +76,15 @@ export const expireDocuments = Work.fn(function* (
   // Removals must not mutate the tree that is being scanned.
   Transaction.savepoint(tx)
   for (const [, before] of Tree.entries(tx.state.collections)) {
-    const least = before.documents.size - (expireMax - count)
+    const sizeMin = before.documents.size - (expireMax - count)
     const changed = yield* Work.wait(
-      expireUntil(tx, before, (left) => left.documents.size <= least)
+      expireUntil(tx, before, (remaining) => remaining.documents.size <= sizeMin)
     )
     if (changed === before) continue
     count += before.documents.size - changed.documents.size
     Transaction.putCollection(tx, before, changed)
   }
-  return Transaction.written(tx, count, count)
+  return Transaction.writtenResult(tx, count, count)
 })
 
 /** When the next document expires; `Infinity` if none does. @category getters */

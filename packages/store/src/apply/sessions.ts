@@ -19,10 +19,10 @@ export const open = (
   const known = Tree.get(state.sessions, id)
   if (known !== undefined && known.owner !== owner)
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
-  if (known !== undefined) return Transaction.written(tx, 0, 0)
+  if (known !== undefined) return Transaction.writtenResult(tx, 0, 0)
   const session: Session = { owner, lowest: 1, results: emptyResults, seen: state.time }
   state.sessions = Tree.set(state.sessions, id, session, edit)
-  return Transaction.written(tx, 0, 0)
+  return Transaction.writtenResult(tx, 0, 0)
 }
 
 /**
@@ -39,25 +39,25 @@ export const expire = (
   Transaction.savepoint(tx)
   const { edit, state } = tx
   let { keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions } = state
-  let forgotten = 0
+  let deletedCount = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
-    if (forgotten >= forgetMax) break
+    if (deletedCount >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
-    forgotten += 1 + session.results.size
+    deletedCount += 1 + session.results.size
     bytes -= bytesOfSession(session)
     sessions = Tree.remove(sessions, id, edit)
   }
   const keysMin = keys.size - forgetMax
   for (const [index, name] of Tree.entries(state.keyOrder)) {
     if (keys.size <= keysMin) break
-    const kept = Tree.get(keys, name)!
+    const remembered = Tree.get(keys, name)!
     // Log time never decreases, so none of the remaining keys has expired.
-    if (kept.time > op.keysBefore) break
-    sum = Fingerprint.subtract(sum, ofKey(name, kept))
+    if (remembered.time > op.keysBefore) break
+    sum = Fingerprint.subtract(sum, ofKey(name, remembered))
     keys = Tree.remove(keys, name, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
   Work.spend(forgetMax * Work.entryCost)
   tx.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
-  return Transaction.written(tx, 0, 0)
+  return Transaction.writtenResult(tx, 0, 0)
 }
