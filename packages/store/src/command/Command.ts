@@ -1,7 +1,8 @@
 /**
  * Defines the commands in the log: a write operation together with its sender.
  *
- * The proposer generates ids and timestamps, because applying a command must be deterministic.
+ * Ids and timestamps are generated before a command enters the log, because applying it must be
+ * deterministic. The "language" is the version of the rules for filters and updates.
  */
 import * as Schema from "effect/Schema"
 import { isFields } from "../value/Compare.ts"
@@ -9,7 +10,8 @@ import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /**
- * Accepts any object. `Canonical` validates the contents later, and reports the path of an invalid value.
+ * Accepts any object. `value/Canonical.ts` validates the contents later, and reports the path of an invalid
+ * value.
  *
  * @category schemas
  */
@@ -18,11 +20,11 @@ export const FieldsSchema = Schema.declare(isFields, { expected: "an object" })
 /** Deeper than any filter may be. */
 const depthMax = 128
 
-const isDefined = (value: unknown, depth = 0): boolean => {
+const survivesJson = (value: unknown, depth = 0): boolean => {
   if (value === undefined || (typeof value === "number" && !Number.isFinite(value))) return false
   if (typeof value !== "object" || value === null) return true
   const members = Array.isArray(value) ? Array.from(value) : Object.values(value)
-  return depth < depthMax && members.every((member) => isDefined(member, depth + 1))
+  return depth < depthMax && members.every((member) => survivesJson(member, depth + 1))
 }
 
 /**
@@ -32,11 +34,11 @@ const isDefined = (value: unknown, depth = 0): boolean => {
  * @category schemas
  */
 export const FilterSchema = Schema.declare(
-  (value: unknown): value is Fields => isFields(value) && isDefined(value),
+  (value: unknown): value is Fields => isFields(value) && survivesJson(value),
   { expected: "a filter without undefined and with finite numbers" }
 )
 
-/** @category schemas */
+/** An index definition. `keys` are the dotted paths of the indexed fields. @category schemas */
 export const IndexSchema = Schema.Struct({
   name: Schema.String,
   keys: Schema.Array(Schema.String),
@@ -71,7 +73,8 @@ export const DeleteIndex = Schema.TaggedStruct("DeleteIndex", {
 })
 
 /**
- * Adds a document. `newId` becomes its `_id` if it has none. Deduplication ignores `newId`.
+ * Adds a document. `newId` becomes its `_id` if it has none. A retry with another `newId` still counts as the
+ * same command.
  *
  * @category models
  */
@@ -84,7 +87,8 @@ export const AddDocument = Schema.TaggedStruct("AddDocument", {
 /**
  * Changes the document `id`: either all of it (`replace`), or the fields under dotted paths.
  *
- * `upsert` adds the document if it is missing. With `ifRev`, the document must be at that revision.
+ * `upsert` adds the document if it is missing. With `ifRev`, the document must be at that revision, the log
+ * index of its last change.
  *
  * @category models
  */
@@ -113,7 +117,7 @@ export const DeleteDocuments = Schema.TaggedStruct("DeleteDocuments", {
   limit: Schema.optionalKey(Schema.Natural)
 })
 
-const single = [
+const singleOperations = [
   CreateCollection,
   DeleteCollection,
   CreateIndex,
@@ -125,7 +129,7 @@ const single = [
 ] as const
 
 /** An operation that a batch may contain. @category schemas */
-export const SingleOperation = Schema.Union(single)
+export const SingleOperation = Schema.Union(singleOperations)
 /** @category models */
 export type SingleOperation = typeof SingleOperation.Type
 
@@ -134,7 +138,11 @@ export const Batch = Schema.TaggedStruct("Batch", {
   operations: Schema.Array(SingleOperation)
 })
 
-/** Opens a session. The proposer generates the `session` id. @category models */
+/**
+ * Opens a session. `session` is a newly generated id, and `owner` identifies the caller that may use it.
+ *
+ * @category models
+ */
 export const OpenSession = Schema.TaggedStruct("OpenSession", {
   session: Schema.String,
   owner: Schema.String
@@ -158,7 +166,7 @@ export const ExpireDocuments = Schema.TaggedStruct("ExpireDocuments", {})
 export const SetLanguage = Schema.TaggedStruct("SetLanguage", { language: Schema.Natural })
 
 /** The operations that applications may send. @category schemas */
-export const UserOperation = Schema.Union([...single, Batch])
+export const UserOperation = Schema.Union([...singleOperations, Batch])
 /** @category models */
 export type UserOperation = typeof UserOperation.Type
 
@@ -172,7 +180,7 @@ export const isUserOperation = (operation: { readonly _tag: string }): operation
 
 /** @category schemas */
 export const Operation = Schema.Union([
-  ...single,
+  ...singleOperations,
   Batch,
   OpenSession,
   ExpireSessions,
@@ -186,8 +194,9 @@ export type Operation = typeof Operation.Type
  * Identifies the sender of a command, and determines how the command is deduplicated.
  *
  * - `Session`: command number `seq` of an open session. Results up to `ack` may be deleted.
- * - `Key`: a one-shot command of `owner` with the idempotency key `key`. `fingerprint` is a hash of the
- *   operation without generated ids, and detects reuse of the key for a different command.
+ * - `Key`: a command outside any session, from the caller `owner`, with the idempotency key `key`.
+ *   `fingerprint` is a hash of the operation without generated ids, and detects reuse of the key for a
+ *   different command.
  * - `System`: a maintenance command of the leader, which is safe to apply twice.
  *
  * @category models

@@ -1,15 +1,16 @@
 /**
- * The fixed limits of the database. They are part of language version 1, so they are the same on every
- * node. A node's configuration can only add stricter limits, which it checks before proposing.
+ * The fixed limits of the database. They are part of version 1 of the command language (`language` in
+ * `Command.ts`), so they are the same on every node. A node's configuration can only add stricter limits,
+ * which it checks before it appends a command to the log.
  */
 
-/** Canonical size of a document. @category configuration */
+/** Size of a document as JSON (`value/Canonical.ts`). @category configuration */
 export const documentMaxBytes = 512 * 1024
 /** Levels of arrays and objects in a value. @category configuration */
 export const depthMax = 100
 /** Bytes of a command in the log. @category configuration */
 export const commandMaxBytes = 900 * 1024
-/** @category configuration */
+/** Operations in a batch. @category configuration */
 export const batchMax = 100
 /** @category configuration */
 export const collectionsMax = 1000
@@ -41,7 +42,7 @@ export const expireMax = 1000
 export const forgetMax = 10_000
 /** Results that a session may leave unacknowledged. @category configuration */
 export const unacknowledgedMax = 1024
-/** Canonical size of a filter. @category configuration */
+/** Size of a filter as JSON. @category configuration */
 export const filterMaxBytes = 16 * 1024
 /** @category configuration */
 export const filterDepthMax = 20
@@ -49,7 +50,7 @@ export const filterDepthMax = 20
 export const filterClausesMax = 200
 /** Values of `$in`, `$nin` and `$all`. @category configuration */
 export const filterListMax = 1000
-/** Segments of a path. @category configuration */
+/** Segments of a dotted path. @category configuration */
 export const pathMax = 16
 /** Documents on a page, at most; the default is 100. @category configuration */
 export const pageMax = 1000
@@ -59,7 +60,12 @@ export const pageDefault = 100
 export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index. @category configuration */
 export const sortMax = 10_000
-/** Characters of one index key. The key for an array as a whole is exempt. @category configuration */
+/**
+ * Characters of one index key. An array has a key per element and one for the whole array; the latter is
+ * exempt.
+ *
+ * @category configuration
+ */
 export const indexKeyMax = 4 * 1024
 /** Bytes of one document's keys in one index. @category configuration */
 export const indexEntriesMaxBytes = 256 * 1024

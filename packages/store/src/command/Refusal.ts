@@ -2,8 +2,8 @@
  * Defines the errors of commands, reads and watches. A refused command changes only the database version
  * and the result stored for its sender.
  *
- * Inside the state a refusal is plain data (`Refused`): an error object carries a stack, which
- * differs from node to node.
+ * The replicated state stores a refusal as plain data (`Refused`), because an error object carries a stack,
+ * which differs from node to node.
  */
 import * as Schema from "effect/Schema"
 import { LogIndex } from "../value/LogIndex.ts"
@@ -48,8 +48,8 @@ export class IndexNotFound extends Schema.TaggedError<IndexNotFound>()("IndexNot
 }
 
 /**
- * Another document holds the key. `index` is `_id`, or the name of a unique index; `id` is the
- * document that holds it.
+ * Another document already has this id or unique value. `index` is `_id`, or the name of a unique index; `id`
+ * is the document that has it.
  *
  * @category errors @since 0.1.0
  */
@@ -100,7 +100,7 @@ export class InvalidDocument extends Schema.TaggedError<InvalidDocument>()("Inva
   issue: Schema.String
 }) {
   override get message() {
-    return `the document cannot be stored: ${at(this)}`
+    return `the document cannot be stored: ${formatIssue(this)}`
   }
 }
 
@@ -120,7 +120,7 @@ export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("Invali
   issue: Schema.String
 }) {
   override get message() {
-    return at(this)
+    return formatIssue(this)
   }
 }
 
@@ -130,7 +130,7 @@ export class FilterError extends Schema.TaggedError<FilterError>()("FilterError"
   issue: Schema.String
 }) {
   override get message() {
-    return `invalid filter: ${at(this)}`
+    return `invalid filter: ${formatIssue(this)}`
   }
 }
 
@@ -227,7 +227,7 @@ export class ApplyFailed extends Schema.TaggedError<ApplyFailed>()("ApplyFailed"
   }
 }
 
-const single = [
+const operationRefusals = [
   CollectionExists,
   CollectionNotFound,
   IndexExists,
@@ -245,7 +245,7 @@ const single = [
 ] as const
 
 /** Why one operation is refused. @category schemas */
-export const OperationRefusal = Schema.Union(single)
+export const OperationRefusal = Schema.Union(operationRefusals)
 
 /**
  * The operation at the zero-based `position` was refused, so the whole batch had no effect.
@@ -264,7 +264,7 @@ export class BatchRefused extends Schema.TaggedError<BatchRefused>()("BatchRefus
 
 /** Why a command is refused. @category schemas */
 export const Refusal = Schema.Union([
-  ...single,
+  ...operationRefusals,
   BatchRefused,
   SessionExpired,
   Stale,
@@ -309,7 +309,7 @@ export class InvalidQuery extends Schema.TaggedError<InvalidQuery>()("InvalidQue
   issue: Schema.String
 }) {
   override get message() {
-    return at(this)
+    return formatIssue(this)
   }
 }
 
@@ -324,5 +324,5 @@ export const ReadRefusal = Schema.Union([
 /** @category models */
 export type ReadRefused = typeof ReadRefusal.Encoded
 
-const at = ({ issue, path }: { readonly issue: string; readonly path: string }) =>
+const formatIssue = ({ issue, path }: { readonly issue: string; readonly path: string }) =>
   path === "" ? issue : `${path}: ${issue}`

@@ -1,8 +1,8 @@
 /**
  * Validates an operation without reading the state: names, ids, sizes and contents.
  *
- * The proposer validates a command to keep invalid ones out of the log. Every node validates it again when
- * applying it, so that the result depends on the log alone.
+ * A node validates a command before appending it, to keep invalid ones out of the log. Every node validates
+ * it again when applying it, so that the result depends on the log alone.
  */
 import { parse as parseFilter } from "../filter/Filter.ts"
 import { own, parsePath } from "../filter/Path.ts"
@@ -21,25 +21,29 @@ import type { OperationRefused, Refused } from "./Refusal.ts"
 export const check = (operation: Command.Operation): Refused | undefined =>
   Work.finish(checkInSteps(operation))
 
-/** Like `check`, with pauses. @category predicates */
+/** Like `check`, with pauses (see `Work.ts`). @category predicates */
 export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | undefined> =>
-  run(operation, "all")
+  checkOperation(operation, "all")
 
 /**
- * Like `check`, but skips the parts that applying the operation validates anyway: document contents
- * (`Collections.store`), update paths and values (`update`) and filters (`Filter.parse`).
+ * Like `check`, but only for the "outside" of the operation, such as names and ids. Skips the parts that
+ * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and values
+ * (`update`) and filters (`Filter.parse`).
  *
  * @category predicates
  */
 export const checkOutside = (operation: Command.Operation): Refused | undefined =>
-  Work.finish(run(operation, "outside"))
+  Work.finish(checkOperation(operation, "outside"))
 
-type Depth = "all" | "outside"
+type Scope = "all" | "outside"
 
-const run = (operation: Command.Operation, depth: Depth): Work.Work<Refused | undefined> => {
+const checkOperation = (
+  operation: Command.Operation,
+  scope: Scope
+): Work.Work<Refused | undefined> => {
   switch (operation._tag) {
     case "Batch":
-      return checkBatch(operation, depth)
+      return checkBatch(operation, scope)
     case "OpenSession":
       return checkId("session", operation.session) ?? checkId("owner", operation.owner)
     case "ExpireSessions":
@@ -50,11 +54,16 @@ const run = (operation: Command.Operation, depth: Depth): Work.Work<Refused | un
         ? undefined
         : invalid("language", "the first language version is 1")
     default:
-      return checkSingle(operation, depth)
+      return checkSingle(operation, scope)
   }
 }
 
-/** Returns a refusal if the sender's ids or its `ack` are invalid. @category predicates */
+/**
+ * Returns a refusal if the sender's ids are invalid, or if it acknowledges (`ack`) this command or a later
+ * one.
+ *
+ * @category predicates
+ */
 export const checkSender = (sender: Command.Sender): OperationRefused | undefined => {
   switch (sender._tag) {
     case "Session":
@@ -86,7 +95,7 @@ export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type)
 
 const checkBatch = (
   { operations }: typeof Command.Batch.Type,
-  depth: Depth
+  scope: Scope
 ): Work.Work<Refused | undefined> => {
   if (operations.length > batchMax)
     return { _tag: "LimitReached", what: "operations in a batch", max: batchMax }
@@ -97,7 +106,7 @@ const checkBatch = (
     const checked =
       onceInBatch.has(_tag) && seen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
-        : checkSingle(operation, depth)
+        : checkSingle(operation, scope)
     seen.add(_tag)
     return Work.andThen(
       checked,
@@ -114,7 +123,7 @@ const onceInBatch: ReadonlySet<Command.SingleOperation["_tag"]> = new Set([
 
 const checkSingle = (
   operation: Command.SingleOperation,
-  depth: Depth
+  scope: Scope
 ): Work.Work<OperationRefused | undefined> => {
   if (!Canonical.isName(operation.collection))
     return invalid(
@@ -133,13 +142,13 @@ const checkSingle = (
         ? undefined
         : invalid("index", "the name of an index is not right")
     case "AddDocument":
-      return checkDocument(documentOf(operation), depth)
+      return checkDocument(documentOf(operation), scope)
     case "UpdateDocument":
-      return checkId("id", operation.id) ?? checkUpdate(operation, depth)
+      return checkId("id", operation.id) ?? checkUpdate(operation, scope)
     case "DeleteDocument":
       return checkId("id", operation.id)
     case "DeleteDocuments": {
-      const filter = depth === "all" ? parseFilter(operation.filter) : undefined
+      const filter = scope === "all" ? parseFilter(operation.filter) : undefined
       return filter?._tag === "FilterError" ? filter : undefined
     }
   }
@@ -162,8 +171,8 @@ const checkCollection = ({
     if (refused !== undefined) return refused
     if (names.has(index.name)) return { _tag: "IndexExists", collection, index: index.name }
     names.add(index.name)
-    const copy = IndexKeys.copyRefusal(indexes.slice(0, at), index, place)
-    if (copy !== undefined) return copy
+    const duplicate = IndexKeys.checkDuplicatePaths(indexes.slice(0, at), index, place)
+    if (duplicate !== undefined) return duplicate
   }
   return undefined
 }
@@ -172,7 +181,7 @@ const checkIndex = (
   { keys, name, unique = false }: typeof Command.IndexSchema.Type,
   place: string
 ): OperationRefused | undefined => {
-  const refused = IndexKeys.refusalOf({ name, keys, unique })
+  const refused = IndexKeys.checkDefinition({ name, keys, unique })
   return refused?._tag === "InvalidCommand"
     ? invalid(`${place}.${refused.path}`, refused.issue)
     : refused
@@ -180,26 +189,27 @@ const checkIndex = (
 
 const checkUpdate = (
   op: typeof Command.UpdateDocument.Type,
-  depth: Depth
+  scope: Scope
 ): Work.Work<OperationRefused | undefined> => {
   const { id, inc, replace, set, unset } = op
-  const changes = set !== undefined || unset !== undefined || inc !== undefined
+  const hasFieldChanges = set !== undefined || unset !== undefined || inc !== undefined
   if (replace === undefined) {
-    if (!changes) return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
-    if (depth === "outside") return undefined
+    if (!hasFieldChanges)
+      return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
+    if (scope === "outside") return undefined
     return Work.andThen(Changes.of(op), (found) => (found._tag === "Branch" ? undefined : found))
   }
-  if (changes) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
-  const before = own(replace, "_id")
-  if (before !== undefined && before !== id)
+  if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
+  const replacementId = own(replace, "_id")
+  if (replacementId !== undefined && replacementId !== id)
     return invalid("replace._id", "the _id of a document never changes")
-  return checkDocument({ ...replace, _id: id }, depth)
+  return checkDocument({ ...replace, _id: id }, scope)
 }
 
-const checkDocument = (document: Fields, depth: Depth): OperationRefused | undefined => {
+const checkDocument = (document: Fields, scope: Scope): OperationRefused | undefined => {
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
-  if (depth === "outside") return undefined
+  if (scope === "outside") return undefined
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
     const { issue, path } = measured
