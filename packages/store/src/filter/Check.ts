@@ -51,16 +51,16 @@ const equalTo = (operand: Value): Predicate => {
     Object.keys(value).length === members.length
 }
 
-/** @category constructors */
+/** `$in`: the value equals one of `operands`. A missing value equals null. @category constructors */
 export const among = (operands: ReadonlyArray<Value>): Check => {
   if (operands.length === 1) return equal(operands[0]!)
   if (operands.some((value) => typeof value === "object" && value !== null)) {
     const { find } = ValueSet.make(operands)
     return { self: (value) => find(value) !== undefined, elements: true }
   }
-  const plain = new Set<Value | undefined>(operands)
-  if (plain.has(null)) plain.add(undefined)
-  return { self: (value) => plain.has(value), elements: true }
+  const primitives = new Set<Value | undefined>(operands)
+  if (primitives.has(null)) primitives.add(undefined)
+  return { self: (value) => primitives.has(value), elements: true }
 }
 
 /** @category constructors */
@@ -94,7 +94,7 @@ export const elemMatch = (element: Predicate): Check => ({
 export const elemFields = (element: Predicate): Check =>
   elemMatch((item) => isFields(item) && element(item))
 
-/** Bounds of one type. @category models */
+/** A range with at least one bound. Both bounds have the same value type. @category models */
 export interface Interval {
   readonly low?: Bound
   readonly high?: Bound
@@ -102,39 +102,44 @@ export interface Interval {
 
 interface Bound {
   readonly value: RangeValue
+  /** Whether `value` itself is excluded. */
   readonly open: boolean
 }
 
 /** @category constructors */
 export const range = (op: RangeOperator, value: RangeValue): Check => {
   const bound = { value, open: op === "$gt" || op === "$lt" }
-  return inside(op === "$gt" || op === "$gte" ? { low: bound } : { high: bound })
+  return inInterval(op === "$gt" || op === "$gte" ? { low: bound } : { high: bound })
 }
 
 /** Intersects two intervals. Returns undefined if their bounds have different types. @category combinators */
 export const intersection = (a: Interval, b: Interval): Interval | undefined => {
   if (rank((a.low ?? a.high)?.value) !== rank((b.low ?? b.high)?.value)) return undefined
-  const low = tighter(a.low, b.low, 1)
-  const high = tighter(a.high, b.high, -1)
+  const low = tighterBound(a.low, b.low, 1)
+  const high = tighterBound(a.high, b.high, -1)
   return { ...(low && { low }), ...(high && { high }) }
 }
 
-const tighter = (a: Bound | undefined, b: Bound | undefined, sign: 1 | -1): Bound | undefined => {
+const tighterBound = (
+  a: Bound | undefined,
+  b: Bound | undefined,
+  sign: 1 | -1
+): Bound | undefined => {
   if (a === undefined || b === undefined) return a ?? b
   const order = compare(a.value, b.value) * sign
   return order > 0 || (order === 0 && a.open) ? a : b
 }
 
 /** @category constructors */
-export const inside = (interval: Interval): Check => ({
-  self: insideOf(interval),
+export const inInterval = (interval: Interval): Check => ({
+  self: intervalPredicate(interval),
   elements: true,
   interval
 })
 
-const insideOf = ({ high, low }: Interval): Predicate => {
-  const aboveLow = low?.open === true
-  const belowHigh = high?.open === true
+const intervalPredicate = ({ high, low }: Interval): Predicate => {
+  const excludesLow = low?.open === true
+  const excludesHigh = high?.open === true
   const operand = (low ?? high)!.value
   if (typeof operand === "number") {
     // Numbers in documents are finite, so an infinity can replace a missing bound.
@@ -142,15 +147,15 @@ const insideOf = ({ high, low }: Interval): Predicate => {
     const most = (high?.value ?? Infinity) as number
     return (value) =>
       typeof value === "number" &&
-      (aboveLow ? value > least : value >= least) &&
-      (belowHigh ? value < most : value <= most)
+      (excludesLow ? value > least : value >= least) &&
+      (excludesHigh ? value < most : value <= most)
   }
   const type = rank(operand)
   return (value) => {
     if (rank(value) !== type) return false
     const toLow = low === undefined ? 1 : compare(value, low.value)
-    if (aboveLow ? toLow <= 0 : toLow < 0) return false
+    if (excludesLow ? toLow <= 0 : toLow < 0) return false
     const toHigh = high === undefined ? -1 : compare(value, high.value)
-    return belowHigh ? toHigh < 0 : toHigh <= 0
+    return excludesHigh ? toHigh < 0 : toHigh <= 0
   }
 }

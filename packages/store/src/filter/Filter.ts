@@ -6,8 +6,9 @@
  *
  * **Gotchas**
  *
- * A released language version must never change. Filters decide which documents a command modifies, so all
- * nodes must match the same documents (ST9).
+ * The meaning of a filter must never change within a version of the language (`language` in
+ * `command/Command.ts`). Filters decide which documents a command modifies, so all nodes must match the same
+ * documents (ST9).
  */
 import { filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
@@ -41,32 +42,34 @@ export interface Filter {
  */
 export const parse = (filter: unknown): Filter | FilterRefused => {
   const canonical = Canonical.ofFilter(filter)
-  if (canonical._tag === "Issue") return refused(canonical)
+  if (canonical._tag === "Issue") return toFilterError(canonical)
   if (canonical.bytes > filterMaxBytes)
-    return refused(Issue.make(`a filter has at most ${filterMaxBytes} bytes`))
+    return toFilterError(Issue.make(`a filter has at most ${filterMaxBytes} bytes`))
   const node = readFilter(filter, 1, { clauses: 0 })
-  return node._tag === "Issue" ? refused(node) : { _tag: "Filter", node, text: canonical.text }
+  return node._tag === "Issue"
+    ? toFilterError(node)
+    : { _tag: "Filter", node, text: canonical.text }
 }
 
-const refused = ({ issue, path }: Issue.Issue): FilterRefused => ({
+const toFilterError = ({ issue, path }: Issue.Issue): FilterRefused => ({
   _tag: "FilterError",
   path,
   issue
 })
 
 /** Counts clauses: one per field operator, and one per field that has a plain value. */
-interface Count {
+interface ClauseCount {
   clauses: number
 }
 
 // Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
-const readFilter = (filter: unknown, depth: number, count: Count): Node | Issue.Issue => {
+const readFilter = (filter: unknown, depth: number, count: ClauseCount): Node | Issue.Issue => {
   if (!isFields(filter)) return Issue.make("a filter is an object")
   if (depth > filterDepthMax)
     return Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
   const nodes: Array<Node> = []
   for (const name of sortedNames(filter)) {
-    const read = name.startsWith("$") ? readList : readField
+    const read = name.startsWith("$") ? readLogicalOperator : readField
     const found = read(name, filter[name], depth, count)
     if (found._tag === "Issue") return Issue.inField(found, name)
     if (found._tag === "And") nodes.push(...found.nodes)
@@ -78,11 +81,11 @@ const readFilter = (filter: unknown, depth: number, count: Count): Node | Issue.
 const and = (nodes: ReadonlyArray<Node>): Node =>
   nodes.length === 1 ? nodes[0]! : { _tag: "And", nodes }
 
-const readList = (
+const readLogicalOperator = (
   name: string,
   filters: unknown,
   depth: number,
-  count: Count
+  count: ClauseCount
 ): Node | Issue.Issue => {
   const tag = name === "$and" ? "And" : name === "$or" ? "Or" : name === "$nor" ? "Nor" : undefined
   if (tag === undefined) return Issue.make("it is not an operator on filters")
@@ -102,18 +105,20 @@ const readField = (
   name: string,
   value: unknown,
   depth: number,
-  count: Count
+  count: ClauseCount
 ): Node | Issue.Issue => {
   const path = parsePath(name)
   if (path._tag === "Issue") return Issue.make(path.issue)
   const tests = hasOperators(value)
     ? readTests(value, depth, count)
-    : (countClause(count) ?? Operand.value(value) ?? equal(value as Value))
+    : (countClause(count) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
   if ("_tag" in tests) return tests
   return and(tests.map((test): Node => ({ _tag: "Field", path, test })))
 }
 
-const equal = (value: Value): ReadonlyArray<Test> => [{ _tag: "Eq", value: normalizeValue(value) }]
+const equalityTests = (value: Value): ReadonlyArray<Test> => [
+  { _tag: "Eq", value: normalizeValue(value) }
+]
 
 const hasOperators = (value: unknown): value is Fields =>
   isFields(value) && Object.keys(value).some((name) => name.startsWith("$"))
@@ -122,7 +127,7 @@ const hasOperators = (value: unknown): value is Fields =>
 const readTests = (
   operators: Fields,
   depth: number,
-  count: Count
+  count: ClauseCount
 ): ReadonlyArray<Test> | Issue.Issue => {
   const tests: Array<Test> = []
   for (const name of sortedNames(operators)) {
@@ -137,7 +142,7 @@ const readTest = (
   name: string,
   operand: unknown,
   depth: number,
-  count: Count
+  count: ClauseCount
 ): Test | Issue.Issue => {
   if (!name.startsWith("$")) return Issue.make("a plain field stands beside operators")
   switch (name) {
@@ -146,18 +151,18 @@ const readTest = (
     case "$elemMatch":
       return readElemMatch(operand, depth, count)
     default:
-      return Operand.test(name, operand)
+      return Operand.parseTest(name, operand)
   }
 }
 
-const readNot = (operand: unknown, depth: number, count: Count): Test | Issue.Issue => {
+const readNot = (operand: unknown, depth: number, count: ClauseCount): Test | Issue.Issue => {
   if (!hasOperators(operand)) return Issue.make("it takes an object of operators")
   const tests = checkDepth(depth) ?? readTests(operand, depth + 1, count)
   return "_tag" in tests ? tests : { _tag: "Not", tests }
 }
 
-const readElemMatch = (operand: unknown, depth: number, count: Count): Test | Issue.Issue => {
-  if (!hasOperators(operand) || Object.keys(operand).some(isList)) {
+const readElemMatch = (operand: unknown, depth: number, count: ClauseCount): Test | Issue.Issue => {
+  if (!hasOperators(operand) || Object.keys(operand).some(isLogicalOperator)) {
     const node = readFilter(operand, depth + 1, count)
     return node._tag === "Issue" ? node : { _tag: "ElemMatch", node }
   }
@@ -165,14 +170,14 @@ const readElemMatch = (operand: unknown, depth: number, count: Count): Test | Is
   return "_tag" in tests ? tests : { _tag: "ElemMatch", tests }
 }
 
-const isList = (name: string) => name === "$and" || name === "$or" || name === "$nor"
+const isLogicalOperator = (name: string) => name === "$and" || name === "$or" || name === "$nor"
 
 const checkDepth = (depth: number): Issue.Issue | undefined =>
   depth < filterDepthMax
     ? undefined
     : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
 
-const countClause = (count: Count): Issue.Issue | undefined => {
+const countClause = (count: ClauseCount): Issue.Issue | undefined => {
   count.clauses += 1
   return count.clauses > filterClausesMax
     ? Issue.make(`a filter has at most ${filterClausesMax} clauses`)

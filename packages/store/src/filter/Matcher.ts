@@ -1,10 +1,11 @@
 /**
- * Matches stored documents against a filter, and charges the cost to the current `Work` step.
+ * Matches stored documents against a filter, and charges the cost to the current step: the slice of work
+ * between two pauses (see `Work.ts`).
  *
- * A clause traverses a document at most once, so a filter costs at most its clauses times the document's
- * bytes. If that fits into a step, the compiled filter runs. Otherwise the clauses run one by one, with
- * pauses between them. Inside `$elemMatch`, each clause filters all elements at once, so it is one
- * traversal too.
+ * A clause (one operator on one field) traverses a document at most once, so a filter costs at most its
+ * number of clauses times the document's bytes. If that fits into a step, the compiled filter runs. Otherwise
+ * the clauses run one by one, with pauses between them. Inside `$elemMatch`, each clause filters all elements
+ * at once, so it is one traversal too.
  */
 import type { Stored } from "../state/State.ts"
 import { isFields } from "../value/Compare.ts"
@@ -14,7 +15,7 @@ import { compile, ofTests } from "./compile.ts"
 import type { Node, Test } from "./Node.ts"
 import { some, type Segment } from "./Path.ts"
 
-// Looked up once: `test` runs for every document of a scan.
+// Read from the module once, because `test` runs for every document of a scan.
 const { entryCost, spend, stepCost } = Work
 
 /** @category models */
@@ -34,7 +35,7 @@ export const make = (node: Node): Matcher => {
     matches: compile(node),
     walks: walksOf(node),
     inSteps: ({ bytes, document }) =>
-      Work.andThen((select ??= ofNode(node))([document], bytes), isAny)
+      Work.andThen((select ??= ofNode(node))([document], bytes), isNonEmpty)
   }
 }
 
@@ -100,20 +101,22 @@ const where =
 const all =
   (parts: ReadonlyArray<Select>): Select =>
   (values, bytes) =>
-    Work.reduce(parts, values, (left, select) => (isAny(left) ? select(left, bytes) : left))
+    Work.reduce(parts, values, (remaining, select) =>
+      isNonEmpty(remaining) ? select(remaining, bytes) : remaining
+    )
 
 const not =
   (select: Select): Select =>
   (values, bytes) =>
     Work.andThen(select(values, bytes), (passed) => {
-      if (!isAny(passed)) return values
+      if (!isNonEmpty(passed)) return values
       let at = 0
-      const failed = (value: Value) => {
+      const hasFailed = (value: Value) => {
         if (value !== passed[at]) return true
         at += 1
         return false
       }
-      return where(failed)(values, values.length)
+      return where(hasFailed)(values, values.length)
     })
 
 /** Selects the values in which `segments` lead to an array with an element that passes. */
@@ -141,4 +144,4 @@ const hasElement = (
   passes: (element: Value) => boolean
 ) => some(value, segments, 0, (reached) => Array.isArray(reached) && reached.some(passes))
 
-const isAny = (values: Values) => values.length > 0
+const isNonEmpty = (values: Values) => values.length > 0

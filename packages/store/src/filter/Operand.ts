@@ -1,4 +1,7 @@
-/** Validates the operand of each field operator, and builds the operator's `Test`. */
+/**
+ * Validates the operand of a filter's field operator, such as the 5 in `{ $gt: 5 }`, and builds the
+ * operator's node in the syntax tree, a `Test`.
+ */
 import { filterListMax } from "../command/Limits.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isDate, typeNames } from "../value/Compare.ts"
@@ -12,16 +15,16 @@ import type { RangeValue, Test, TypeName } from "./Node.ts"
  *
  * @category constructors
  */
-export const test = (name: string, operand: unknown): Test | Issue.Issue => {
+export const parseTest = (name: string, operand: unknown): Test | Issue.Issue => {
   switch (name) {
     case "$eq":
-      return value(operand) ?? equal(operand)
+      return checkValue(operand) ?? eqTest(operand)
     case "$ne":
-      return value(operand) ?? not(equal(operand))
+      return checkValue(operand) ?? not(eqTest(operand))
     case "$in":
-      return list(operand) ?? among(operand)
+      return checkList(operand) ?? inTest(operand)
     case "$nin":
-      return list(operand) ?? not(among(operand))
+      return checkList(operand) ?? not(inTest(operand))
     case "$gt":
     case "$gte":
     case "$lt":
@@ -33,7 +36,7 @@ export const test = (name: string, operand: unknown): Test | Issue.Issue => {
       if (typeof operand !== "string") return Issue.make("it takes a text")
       return { _tag: "Prefix", prefix: operand }
     case "$all":
-      return list(operand) ?? all(operand as ReadonlyArray<Value>)
+      return checkList(operand) ?? allTest(operand as ReadonlyArray<Value>)
     case "$size":
       if (!Number.isSafeInteger(operand) || (operand as number) < 0)
         return Issue.make("it takes a whole number from 0")
@@ -42,18 +45,19 @@ export const test = (name: string, operand: unknown): Test | Issue.Issue => {
       if (typeof operand !== "boolean") return Issue.make("it takes true or false")
       return { _tag: "Exists", exists: operand }
     case "$type":
-      return types(operand)
+      return parseTypes(operand)
     default:
       return Issue.make("it is not an operator")
   }
 }
 
 /**
- * Validates a comparison operand. The enclosing filter has already passed `Canonical.ofFilter`.
+ * Validates a comparison operand. The enclosing filter has already passed `Canonical.ofFilter`, but that
+ * allows field names that no document can have.
  *
  * @category predicates
  */
-export const value = (operand: unknown): Issue.Issue | undefined => {
+export const checkValue = (operand: unknown): Issue.Issue | undefined => {
   // Ignoring the clause would make the filter match more documents than its author intended.
   if (operand === undefined) return Issue.make("it is undefined; what is missing matches null")
   if (typeof operand !== "object") return undefined
@@ -61,23 +65,23 @@ export const value = (operand: unknown): Issue.Issue | undefined => {
   return canonical._tag === "Issue" ? canonical : undefined
 }
 
-const equal = (operand: unknown): Test => ({ _tag: "Eq", value: normalizeValue(operand as Value) })
-const among = (operand: unknown): Test => ({
+const eqTest = (operand: unknown): Test => ({ _tag: "Eq", value: normalizeValue(operand as Value) })
+const inTest = (operand: unknown): Test => ({
   _tag: "In",
   values: normalizeValue(operand as Value) as ReadonlyArray<Value>
 })
 const not = (negated: Test): Test => ({ _tag: "Not", tests: [negated] })
 
-const all = (values: ReadonlyArray<Value>): Test | Issue.Issue =>
+const allTest = (values: ReadonlyArray<Value>): Test | Issue.Issue =>
   values.length === 0
     ? Issue.make("the list is empty")
     : { _tag: "All", values: normalizeValue(values) as ReadonlyArray<Value> }
 
-const list = (operand: unknown): Issue.Issue | undefined => {
+const checkList = (operand: unknown): Issue.Issue | undefined => {
   if (!Array.isArray(operand)) return Issue.make("it takes a list")
   if (operand.length > filterListMax)
     return Issue.make(`a list has at most ${filterListMax} values`)
-  return value(operand)
+  return checkValue(operand)
 }
 
 const isRangeValue = (operand: unknown): operand is RangeValue =>
@@ -87,12 +91,12 @@ const isRangeValue = (operand: unknown): operand is RangeValue =>
   isDate(operand) ||
   operand instanceof Uint8Array
 
-const types = (operand: unknown): Test | Issue.Issue => {
+const parseTypes = (operand: unknown): Test | Issue.Issue => {
   if (isTypeName(operand)) return { _tag: "Type", types: [operand] }
   const issue = Issue.make(`it takes a type, or a list of types: ${typeNames.join(", ")}`)
   if (!Array.isArray(operand) || operand.length === 0) return issue
-  const unknown = operand.findIndex((name) => !isTypeName(name))
-  return unknown < 0 ? { _tag: "Type", types: [...operand] } : Issue.inItem(issue, unknown)
+  const invalidAt = operand.findIndex((name) => !isTypeName(name))
+  return invalidAt < 0 ? { _tag: "Type", types: [...operand] } : Issue.inItem(issue, invalidAt)
 }
 
 const isTypeName = (name: unknown): name is TypeName =>

@@ -4,7 +4,7 @@
  *
  * - A numeric segment selects that element of an array.
  * - Any other segment passes through an array to the objects in it, one level deep.
- * - Only own fields count: `a.length` and `a.constructor` lead nowhere.
+ * - Only own fields count: `a.length` and `a.constructor` count as missing.
  * - A missing field resolves to `undefined`, and so does a path below a scalar. Array elements that are not
  *   objects are skipped.
  */
@@ -26,7 +26,7 @@ export interface Segment {
 export interface Path {
   readonly _tag: "Path"
   readonly text: string
-  /** One to sixteen. */
+  /** The parts of `text` between the dots: 1 to `pathMax`. */
   readonly segments: ReadonlyArray<Segment>
 }
 
@@ -39,16 +39,16 @@ export interface PathIssue {
 /** @category constructors */
 export const parsePath = (text: string): Path | PathIssue => {
   const names = text.split(".", pathMax + 1)
-  if (names.length > pathMax) return issue(`a path has at most ${pathMax} segments`)
+  if (names.length > pathMax) return pathIssue(`a path has at most ${pathMax} segments`)
   for (const name of names) {
-    if (name === "") return issue("a segment of the path is empty")
-    if (name === "__proto__") return issue("no field is named __proto__")
-    if (name.startsWith("$")) return issue("no field has a name that begins with $")
+    if (name === "") return pathIssue("a segment of the path is empty")
+    if (name === "__proto__") return pathIssue("no field is named __proto__")
+    if (name.startsWith("$")) return pathIssue("no field has a name that begins with $")
   }
-  if (!isWellFormed(text)) return issue("the path has half of a character")
+  if (!isWellFormed(text)) return pathIssue("the path has half of a character")
   const segments = names.map((name) => ({
     name,
-    index: indexOf(name),
+    index: parseArrayIndex(name),
     inherited: isInherited(name)
   }))
   return { _tag: "Path", text, segments }
@@ -112,7 +112,7 @@ export const member = (fields: Fields, { inherited, name }: Segment): Value | un
   inherited ? own(fields, name) : fields[name]
 
 /** Parses an array index. Returns -1 unless `name` is all digits without a leading zero. */
-const indexOf = (name: string) => {
+const parseArrayIndex = (name: string) => {
   if (name.length > 1 && name.startsWith("0")) return -1
   let index = 0
   for (let at = 0; at < name.length; at += 1) {
@@ -128,4 +128,4 @@ const isInherited = (name: string) => prototypes.some((prototype) => name in pro
 
 const prototypes: ReadonlyArray<object> = [{}, [], date(0), new Uint8Array()]
 
-const issue = (text: string): PathIssue => ({ _tag: "Issue", issue: text })
+const pathIssue = (text: string): PathIssue => ({ _tag: "Issue", issue: text })

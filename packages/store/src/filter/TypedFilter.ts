@@ -118,19 +118,20 @@ type ElementTest<Item> = [Item] extends [never]
 /** Whether `Path` is a template for many paths, such as `lines.${number}`. */
 type IsPattern<Path extends string> = {} extends Record<Path, 1> ? true : false
 
-/** The length of the tuple `Left` is the number of segments still allowed. */
-type PathIn<Doc, Left> = Left extends [1, ...infer Next]
+/** The length of the tuple `Remaining` is the number of segments still allowed. */
+type PathIn<Doc, Remaining> = Remaining extends [1, ...infer Next]
   ? Doc extends Leaf | List
     ? never
-    : { [Name in keyof Doc & string]-?: Name | Below<Name, Doc[Name], Next> }[keyof Doc & string]
+    : { [Name in keyof Doc & string]-?: Name | PathsBelow<Name, Doc[Name], Next> }[keyof Doc &
+        string]
   : never
 
-type Below<Path extends string, V, Left> = V extends Leaf
+type PathsBelow<Path extends string, V, Remaining> = V extends Leaf
   ? never
   : V extends ReadonlyArray<infer Item>
-    ? `${Path}.${PathIn<Item, Left>}` | Numbered<Path, Item, Left>
-    : `${Path}.${PathIn<V, Left>}`
+    ? `${Path}.${PathIn<Item, Remaining>}` | IndexedPaths<Path, Item, Remaining>
+    : `${Path}.${PathIn<V, Remaining>}`
 
-type Numbered<Path extends string, Item, Left> = Left extends [1, ...infer Next]
-  ? `${Path}.${number}` | Below<`${Path}.${number}`, Item, Next>
+type IndexedPaths<Path extends string, Item, Remaining> = Remaining extends [1, ...infer Next]
+  ? `${Path}.${number}` | PathsBelow<`${Path}.${number}`, Item, Next>
   : never

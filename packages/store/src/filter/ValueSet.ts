@@ -1,4 +1,7 @@
-/** A hash set for the operands of `$in` and `$all`. A lookup traverses the value once, at any set size. */
+/**
+ * A hash set for the operands of the filter operators `$in` and `$all`. A lookup traverses the value once, at
+ * any set size.
+ */
 import * as KeyText from "../state/KeyText.ts"
 import { isDate, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
@@ -13,14 +16,14 @@ export interface ValueSet {
 
 /** @category constructors */
 export const make = (values: ReadonlyArray<Value>): ValueSet => {
-  const byRank: Array<Map<unknown, number> | undefined> = []
+  const byType: Array<Map<unknown, number> | undefined> = []
   let size = 0
   for (const value of values) {
-    const members = (byRank[rank(value)] ??= new Map())
+    const members = (byType[rank(value)] ??= new Map())
     const key = keyOf(value)
     if (!members.has(key)) members.set(key, size++)
   }
-  return { size, find: (value) => byRank[rank(value)]?.get(keyOf(value ?? null)) }
+  return { size, find: (value) => byType[rank(value)]?.get(keyOf(value ?? null)) }
 }
 
 /** A `Map` key that is identical for equal values of one type. */

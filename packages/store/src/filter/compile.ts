@@ -4,6 +4,8 @@
  * A chain of closures is as fast as generated code. Nearly every path resolves to a single non-array value;
  * this is the fast path, and tests on the same path share one lookup. With arrays each test runs
  * separately, because different elements may satisfy different tests.
+ *
+ * A `Test` is an operator in the syntax tree (`Node.ts`). A `Check` is its compiled form for one value.
  */
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
@@ -80,19 +82,20 @@ const containsAll = (
   const { find, size } = ValueSet.make(values)
   /** For each value, the number of the last traversal that found it. Avoids a reset between documents. */
   const foundIn = new Float64Array(size)
-  let walk = 0
+  let traversal = 0
   let missing = 0
-  const completes: Check.Predicate = (value) => {
+  /** Returns true when `value` was the last one missing. */
+  const markFound: Check.Predicate = (value) => {
     const at = find(value)
-    if (at === undefined || foundIn[at] === walk) return false
-    foundIn[at] = walk
+    if (at === undefined || foundIn[at] === traversal) return false
+    foundIn[at] = traversal
     missing -= 1
     return missing === 0
   }
   const visit: Check.Predicate = (value) =>
-    completes(value) || (Array.isArray(value) && value.some(completes))
+    markFound(value) || (Array.isArray(value) && value.some(markFound))
   return (document) => {
-    walk += 1
+    traversal += 1
     missing = size
     return some(document, segments, 0, visit)
   }
@@ -130,24 +133,27 @@ const checkPath = (
   segments: ReadonlyArray<Segment>,
   checks: ReadonlyArray<Check.Check>
 ): Check.Predicate => {
-  const plain = all(merged(checks).map(({ self }) => self))
-  const ofArray = all(
+  const testNonArray = all(mergeRanges(checks).map(({ self }) => self))
+  const testArray = all(
     checks.map(
       (check): Check.Predicate =>
         (value) =>
           Check.ofArray(check, value as ReadonlyArray<Value>)
     )
   )
-  const ofOne: Check.Predicate = (value) => (Array.isArray(value) ? ofArray(value) : plain(value))
-  if (segments.length === 0) return ofOne
+  const testValue: Check.Predicate = (value) =>
+    Array.isArray(value) ? testArray(value) : testNonArray(value)
+  if (segments.length === 0) return testValue
   const [first] = segments as [Segment]
   const { inherited, name } = first
   if (segments.length === 1)
     return (document) => {
       const value = inherited ? own(document as Fields, name) : (document as Fields)[name]
-      return typeof value === "object" && Array.isArray(value) ? ofArray(value) : plain(value)
+      return typeof value === "object" && Array.isArray(value)
+        ? testArray(value)
+        : testNonArray(value)
     }
-  const through = all(
+  const testThroughArray = all(
     checks.map((check): Check.Predicate => {
       const predicate: Check.Predicate = (value) =>
         Array.isArray(value) ? Check.ofArray(check, value) : check.self(value)
@@ -158,24 +164,24 @@ const checkPath = (
     let value = member(document as Fields, first)
     for (let at = 1; at < segments.length; at += 1) {
       const segment = segments[at]!
-      if (segment.index < 0 && Array.isArray(value)) return through(document)
+      if (segment.index < 0 && Array.isArray(value)) return testThroughArray(document)
       value = step(value, segment)
     }
-    return Array.isArray(value) ? ofArray(value) : plain(value)
+    return Array.isArray(value) ? testArray(value) : testNonArray(value)
   }
 }
 
 /** Merges all range checks into one interval. Valid only for a single non-array value. */
-const merged = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> => {
+const mergeRanges = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> => {
   const ranges = checks.filter(({ interval }) => interval !== undefined)
   const interval = ranges
     .map((range) => range.interval)
     .reduce((a, b) => a && b && Check.intersection(a, b), ranges[0]?.interval)
   if (interval === undefined) return checks
-  return [Check.inside(interval), ...checks.filter((check) => check.interval === undefined)]
+  return [Check.inInterval(interval), ...checks.filter((check) => check.interval === undefined)]
 }
 
-// Without the unrolled cases, a scan takes 50% longer.
+// Without the special cases for up to three predicates, a scan takes 50% longer.
 const all = (predicates: ReadonlyArray<Check.Predicate>): Check.Predicate => {
   const [first, second, third] = predicates
   if (first === undefined) return () => true
