@@ -1,5 +1,6 @@
 /**
- * Iterates over the documents of an access path (see `plan.ts`), before the filter is applied.
+ * Iterates over the documents of an access path (an index and the key ranges to scan in it; see `plan.ts`),
+ * before the filter is applied.
  *
  * If the access path is in sort order, the next page seeks to the cursor's position. The position consists
  * of sort values, so it also works in an index that was created after the previous page.
@@ -30,16 +31,16 @@ export const open = (
 ): Candidates => {
   const { index, points, reverse } = access
   if (index !== undefined) {
-    const passed = after === undefined ? undefined : passedKeys(index, sort, after)
-    return inIndex(index, access, passed)
+    const isPassed = after === undefined ? undefined : makeIsPassed(index, sort, after)
+    return scanIndex(index, access, isPassed)
   }
   const ids = points[0] as ReadonlyArray<string> | undefined
-  if (ids !== undefined) return byIds(documents, ids, reverse, after?.id)
+  if (ids !== undefined) return lookUpIds(documents, ids, reverse, after?.id)
   const scan = Tree.scan(documents, { within: withinIds(access, after?.id), reverse })
   return () => (scan.next() ? scan.value : undefined)
 }
 
-const byIds = (
+const lookUpIds = (
   documents: Collection["documents"],
   ids: ReadonlyArray<string>,
   reverse: boolean,
@@ -58,10 +59,10 @@ const byIds = (
   }
 }
 
-const inIndex = (
+const scanIndex = (
   { entries }: Index,
   access: Access,
-  passed: ((key: IndexKey) => boolean) | undefined
+  isPassed: ((key: IndexKey) => boolean) | undefined
 ): Candidates => {
   const { reverse } = access
   const count = rangeCount(access)
@@ -72,7 +73,7 @@ const inIndex = (
       if (scan !== undefined && scan.next()) return scan.value
       if (at === count) return undefined
       const values = rangePrefix(access, reverse ? count - 1 - at : at)
-      scan = Tree.scan(entries, { within: withinKeys(values, access, passed), reverse })
+      scan = Tree.scan(entries, { within: withinKeys(values, access, isPassed), reverse })
       at += 1
     }
   }
@@ -82,7 +83,7 @@ const inIndex = (
 const withinKeys = (
   values: ReadonlyArray<Value>,
   { bounds, reverse }: Access,
-  passed: ((key: IndexKey) => boolean) | undefined
+  isPassed: ((key: IndexKey) => boolean) | undefined
 ): Tree.Within<IndexKey> => {
   const edge = reverse ? 1 : -1
   const start = values.map(KeyText.of).join("")
@@ -90,8 +91,9 @@ const withinKeys = (
   return (key) => {
     const side = compareToPrefix(key)
     if (side !== 0) return side
-    const order = bounds.length === 0 ? 0 : within(bounds, KeyText.outlineAt(key, start.length))
-    return order === 0 && passed !== undefined && passed(key) ? edge : order
+    const order =
+      bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.outlineAt(key, start.length))
+    return order === 0 && isPassed !== undefined && isPassed(key) ? edge : order
   }
 }
 
@@ -101,14 +103,17 @@ const withinIds = (
 ): Tree.Within<string> | undefined => {
   if (bounds.length === 0 && after === undefined) return undefined
   return (id) => {
-    const order = within(bounds, id)
+    const order = compareToBounds(bounds, id)
     if (order !== 0 || after === undefined) return order
     return reverse ? (id >= after ? 1 : 0) : id <= after ? -1 : 0
   }
 }
 
-/** Compares `value` with all bounds. Stays monotonic, as scans require, even if the bounds are disjoint. */
-const within = (bounds: Access["bounds"], value: Value): number => {
+/**
+ * Returns 0 if `value` is inside all bounds, -1 if it is below one, and otherwise 1. Stays monotonic, as
+ * scans require, even if the bounds are disjoint.
+ */
+const compareToBounds = (bounds: Access["bounds"], value: Value): number => {
   let order = 0
   for (let at = 0; at < bounds.length; at += 1) {
     const one = bounds[at]!.order(value)
@@ -119,7 +124,7 @@ const within = (bounds: Access["bounds"], value: Value): number => {
 }
 
 /** Returns a test for whether a key of an ordered index is at or before the position `after`. */
-const passedKeys = (index: Index, { idSign, keys }: Sort, after: Position) => {
+const makeIsPassed = (index: Index, { idSign, keys }: Sort, after: Position) => {
   const places = keys.map(({ path }) => index.keys.indexOf(path.text))
   return (key: IndexKey): boolean => {
     const { rest: id, values } = KeyText.read(key, index.keys.length)

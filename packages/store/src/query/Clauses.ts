@@ -4,8 +4,8 @@
  *
  * Only conditions that every match must meet are used, and only those that an index key can decide; a
  * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
- * `$type`, `$size`) and `$elemMatch` are ignored. Every candidate is checked against the whole filter
- * afterwards, so ignoring a condition costs only time.
+ * `$type`, `$size`) and `$elemMatch` are ignored. Every document that the index yields is checked against the
+ * whole filter afterwards, so ignoring a condition costs only time.
  */
 import type { Node, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import * as Canonical from "../value/Canonical.ts"
@@ -19,7 +19,7 @@ export interface Bound {
   readonly order: (value: Value) => number
 }
 
-/** @category models */
+/** The conditions on one path. @category models */
 export interface Clause {
   /** Sorted and distinct. If the filter has several lists for the path, this is the shortest. */
   readonly points: ReadonlyArray<Value> | undefined
@@ -38,7 +38,7 @@ export const of = (node: Node): Clauses => {
   for (const each of node._tag === "And" ? node.nodes : [node])
     if (each._tag === "Field") {
       const { text } = each.path
-      const clause = add(clauses.get(text) ?? unbounded, each.test)
+      const clause = addTest(clauses.get(text) ?? unbounded, each.test)
       if (clause !== undefined) clauses.set(text, clause)
     }
   return clauses
@@ -64,30 +64,31 @@ export const show = (value: Value): string => {
 
 const unbounded: Clause = { points: undefined, bounds: [] }
 
-const add = (clause: Clause, test: Test): Clause | undefined => {
+const addTest = (clause: Clause, test: Test): Clause | undefined => {
   const { bounds, points } = clause
   switch (test._tag) {
     case "Eq":
-      return { bounds, points: fewer(points, [test.value]) }
+      return { bounds, points: shorterList(points, [test.value]) }
     case "In":
-      return { bounds, points: fewer(points, inOrder(test.values)) }
+      return { bounds, points: shorterList(points, sortDistinct(test.values)) }
     case "All":
       // A match contains all of the values, so looking up one of them is enough.
-      return { bounds, points: fewer(points, test.values.slice(0, 1)) }
+      return { bounds, points: shorterList(points, test.values.slice(0, 1)) }
     case "Range":
       return { points, bounds: [...bounds, range(test.op, test.value)] }
     case "Prefix":
-      // A prefix goes first because it is bounded at both ends, and a `multi` index uses only one bound.
+      // A prefix goes first because it is bounded at both ends, and an index over arrays uses only the first
+      // bound (see `plan.ts`).
       return { points, bounds: [{ test, order: prefixOrder(test.prefix) }, ...bounds] }
     default:
       return undefined
   }
 }
 
-const fewer = (a: ReadonlyArray<Value> | undefined, b: ReadonlyArray<Value>) =>
+const shorterList = (a: ReadonlyArray<Value> | undefined, b: ReadonlyArray<Value>) =>
   a === undefined || b.length < a.length ? b : a
 
-const inOrder = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
+const sortDistinct = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   values.toSorted(compare).filter((value, at, all) => at === 0 || compare(all[at - 1], value) !== 0)
 
 // Values of another type are outside the range, on the side where that type sorts.

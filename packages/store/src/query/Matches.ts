@@ -1,7 +1,9 @@
 /**
- * Iterates over the candidates that match the filter and have not expired, without duplicates.
+ * Iterates over the candidates (the documents that an index scan yields) that match the filter and have not
+ * expired, without duplicates.
  *
- * Stops when its budget of candidates is used up or a pause is due, so that other work can run.
+ * Stops when its budget of candidates is used up or a pause is due (see `Work.ts`), so that other work can
+ * run.
  */
 import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
@@ -12,7 +14,7 @@ import type { Candidates } from "./Candidates.ts"
 /** @category models */
 export interface Options {
   readonly matcher: Matcher
-  /** The log time of the state. Documents that have expired by then are skipped. */
+  /** The timestamp of the last applied entry. Documents that have expired by then are skipped. */
   readonly time: LogTime
   /** Whether the candidates can contain a document more than once. */
   readonly multi: boolean
@@ -31,8 +33,8 @@ export class Matches {
   private readonly matcher: Matcher
   private readonly time: LogTime
   private readonly seen: Set<string> | undefined
-  private left = 0
-  /** The filter has paused in the middle of a document. */
+  private budget = 0
+  /** Set while the filter is paused in the middle of a document. */
   private pending: { readonly stored: Stored; readonly verdict: Paused<boolean> } | undefined
 
   constructor(candidates: Candidates, { matcher, multi, time }: Options) {
@@ -43,8 +45,8 @@ export class Matches {
   }
 
   /** Sets how many more candidates `next` may examine. */
-  allow(budget: number): void {
-    this.left = budget
+  setBudget(budget: number): void {
+    this.budget = budget
   }
 
   /** Advances to the next match. Returns false at the end, without budget, or when a pause is due. */
@@ -52,29 +54,30 @@ export class Matches {
     const { pending } = this
     if (pending !== undefined) {
       this.pending = undefined
-      if (this.accepts(pending.stored, pending.verdict.resume())) return true
+      if (this.tryAccept(pending.stored, pending.verdict.resume())) return true
     }
-    while (this.left > 0 && !isDue()) {
+    while (this.budget > 0 && !isDue()) {
       const stored = this.candidates()
       this.ended = stored === undefined
       if (stored === undefined) return false
-      this.left -= 1
+      this.budget -= 1
       this.scanned += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
       const verdict = test(this.matcher, stored)
-      if (verdict !== false && this.accepts(stored, verdict)) return true
+      if (verdict !== false && this.tryAccept(stored, verdict)) return true
     }
     return false
   }
 
-  private accepts(stored: Stored, verdict: Work<boolean>): boolean {
+  private tryAccept(stored: Stored, verdict: Work<boolean>): boolean {
     if (typeof verdict !== "boolean") this.pending = { stored, verdict }
-    if (verdict !== true || stored.expiresMs <= this.time || !this.isNew(stored)) return false
+    if (verdict !== true || stored.expiresMs <= this.time || !this.markSeen(stored)) return false
     this.value = stored
     return true
   }
 
-  private isNew({ document: { _id: id } }: Stored): boolean {
+  /** Returns false if the document was seen before. */
+  private markSeen({ document: { _id: id } }: Stored): boolean {
     if (this.seen === undefined) return true
     const { size } = this.seen
     return this.seen.add(id).size > size

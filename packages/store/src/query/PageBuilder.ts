@@ -1,4 +1,4 @@
-/** Collects the documents of one page, up to the query's limit or the size of a message. */
+/** Collects the documents of one page, up to the query's limit or `pageMaxBytes`, which fits in one reply. */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Stored } from "../state/State.ts"
@@ -9,7 +9,10 @@ import type { Page } from "./Query.ts"
 import type { Located } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
-/** The maximum size of a cursor's sort values. The cursor must fit into one message with its page. */
+/**
+ * The maximum size of a cursor's sort values: the fields by which the page's last document is sorted. The
+ * cursor must fit into one message with its page.
+ */
 const positionMaxBytes = 64 * 1024
 
 /** @category models */
@@ -25,13 +28,16 @@ export class PageBuilder {
     this.limit = limit
   }
 
-  /** Returns false if the page is full. The first document always fits: a page is larger than any document. */
+  /**
+   * Returns false if the page is full. The first document always fits: `pageMaxBytes` exceeds
+   * `documentMaxBytes`.
+   */
   add(stored: Stored): boolean {
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
     if (project !== undefined) Work.spend(stored.bytes)
     const document = project === undefined ? stored.document : project(stored.document)
-    const bytes = project === undefined ? stored.bytes : size(document)
+    const bytes = project === undefined ? stored.bytes : jsonBytes(document)
     if (this.bytes + bytes > Limits.pageMaxBytes) return false
     this.bytes += bytes
     this.found.push({ document, rev: stored.rev })
@@ -39,34 +45,34 @@ export class PageBuilder {
     return true
   }
 
-  /** Finishes the page. If `isMore` is true, adds the cursor for the next page. */
-  end(isMore: boolean): Work.Work<Ended> {
+  /** Finishes the page. If `hasMore` is true, adds the cursor for the next page. */
+  end(hasMore: boolean): Work.Work<PageOrRefusal> {
     const { found, last, located } = this
-    if (!isMore || last === undefined) return { _tag: "Page", page: { found } }
+    if (!hasMore || last === undefined) return { _tag: "Page", page: { found } }
     const { prepared, search } = located
-    return Work.andThen(Sort.positionOf(prepared.sort, last), (position): Ended => {
-      if (isTooLong(position.values)) return tooLong
+    return Work.andThen(Sort.positionOf(prepared.sort, last), (position): PageOrRefusal => {
+      if (isTooLong(position.values)) return cursorTooLong
       const next = { uid: search.collection.uid, query: prepared.fingerprint(), position }
       return { _tag: "Page", page: { found, next } }
     })
   }
 }
 
-type Ended = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
+type PageOrRefusal = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
 
 /** Measures the values as a JSON array (one comma or bracket each), and stops once over the limit. */
 const isTooLong = (values: ReadonlyArray<Value>): boolean => {
   let bytes = 1
-  return values.some((value) => (bytes += size(value) + 1) > positionMaxBytes)
+  return values.some((value) => (bytes += jsonBytes(value) + 1) > positionMaxBytes)
 }
 
-const tooLong: ReadRefused = {
+const cursorTooLong: ReadRefused = {
   _tag: "InvalidQuery",
   path: "sort",
   issue: `a document's sort values exceed ${positionMaxBytes} bytes, the limit for a cursor`
 }
 
-const size = (value: Value): number => {
+const jsonBytes = (value: Value): number => {
   const measured = Canonical.measure(value)
   return measured._tag === "Measured" ? measured.bytes : 0
 }

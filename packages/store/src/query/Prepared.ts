@@ -1,4 +1,7 @@
-/** Validates and compiles a query. The result does not depend on the state, so callers can reuse it. */
+/**
+ * Validates and compiles a query. The result does not depend on the database's contents, so callers can reuse
+ * it.
+ */
 import type { ReadRefused } from "../command/Refusal.ts"
 import * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
@@ -13,7 +16,7 @@ import * as Sort from "./Sort.ts"
 export interface Prepared {
   readonly _tag: "Prepared"
   readonly collection: string
-  /** Undefined if the query has no filter. */
+  /** The conditions of the filter that an index can serve. Undefined if the query has no filter. */
   readonly clauses: Clauses.Clauses | undefined
   readonly matcher: Matcher.Matcher
   readonly sort: Sort.Sort
@@ -30,8 +33,7 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
   if (sort._tag !== "Sort") return sort
   const projection = query.projection === undefined ? undefined : Projection.parse(query.projection)
   if (projection?._tag === "InvalidQuery") return projection
-  // The hash includes the collection's name, because collections created in one batch share a uid.
-  const parts = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
+  const hashedParts = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
   return {
     _tag: "Prepared",
     collection: query.collection,
@@ -39,6 +41,8 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
     matcher: filter === undefined ? Matcher.always : Matcher.make(filter.node),
     sort,
     project: projection?.project,
-    fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...parts]))
+    // A cursor identifies its collection by the log index of its creation. Collections created in one batch
+    // share that index, so the hash includes the name.
+    fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...hashedParts]))
   }
 }

@@ -21,7 +21,7 @@ export interface Projection {
 }
 
 /** The projected paths as a tree of field names. `undefined` marks the end of a path: the whole field. */
-type Names = Map<string, Names | undefined>
+type FieldTree = Map<string, FieldTree | undefined>
 
 const pathsMax = 200
 
@@ -30,14 +30,15 @@ export const parse = (
   projection: NonNullable<Query["projection"]>
 ): Projection | typeof InvalidQuery.Encoded => {
   const isInclude = "include" in projection
-  const at = isInclude ? "projection.include" : "projection.exclude"
-  const texts = isInclude ? projection.include : projection.exclude
-  if (texts.length > pathsMax) return invalid(at, `a projection has at most ${pathsMax} paths`)
-  const names: Names = new Map()
-  for (const [place, text] of texts.entries()) {
+  const errorPath = isInclude ? "projection.include" : "projection.exclude"
+  const paths = isInclude ? projection.include : projection.exclude
+  if (paths.length > pathsMax)
+    return invalid(errorPath, `a projection has at most ${pathsMax} paths`)
+  const names: FieldTree = new Map()
+  for (const [place, text] of paths.entries()) {
     const path = parsePath(text)
-    const issue = path._tag === "Issue" ? path.issue : add(names, path, isInclude)
-    if (issue !== undefined) return invalid(`${at}[${place}]`, issue)
+    const issue = path._tag === "Issue" ? path.issue : addPath(names, path, isInclude)
+    if (issue !== undefined) return invalid(`${errorPath}[${place}]`, issue)
   }
   if (isInclude) names.set("_id", undefined)
   const walk = isInclude ? include : exclude
@@ -45,7 +46,7 @@ export const parse = (
 }
 
 /** Adds the path to `names`. Returns an error message if the path is not allowed. */
-const add = (names: Names, { segments }: Path, isInclude: boolean): string | undefined => {
+const addPath = (names: FieldTree, { segments }: Path, isInclude: boolean): string | undefined => {
   if (segments[0]!.name === "_id" && !isInclude) return "_id cannot be excluded"
   let level = names
   for (const { name } of segments.slice(0, -1)) {
@@ -63,7 +64,7 @@ const add = (names: Names, { segments }: Path, isInclude: boolean): string | und
   return undefined
 }
 
-const include = (fields: Fields, names: Names): Fields => {
+const include = (fields: Fields, names: FieldTree): Fields => {
   const out: Record<string, Value> = {}
   for (const name of Object.keys(fields)) {
     if (!names.has(name)) continue
@@ -77,7 +78,7 @@ const include = (fields: Fields, names: Names): Fields => {
   return out
 }
 
-const exclude = (fields: Fields, names: Names): Fields => {
+const exclude = (fields: Fields, names: FieldTree): Fields => {
   const out: Record<string, Value> = {}
   for (const name of Object.keys(fields)) {
     const value = fields[name]!

@@ -40,22 +40,24 @@ export interface Position {
 
 /** The contents of a cursor: a position, and the collection and query that it belongs to. @category models */
 export interface Resume {
+  /** The log index at which the collection was created. Tells it from a deleted one of the same name. */
   readonly uid: LogIndex
-  /** Fingerprint of sort, filter and projection. */
+  /** A hash of the collection's name, the sort, filter and projection. */
   readonly query: number
   readonly position: Position
 }
 
 /** @category models */
 export interface Page {
-  /** The documents, projected, each with its revision. */
+  /** The documents, projected, each with its revision: the log index of its last change. */
   readonly found: ReadonlyArray<{ readonly document: Fields; readonly rev: LogIndex }>
   /** Absent on the last page. */
   readonly next?: Resume
 }
 
 /**
- * Describes how a query is executed.
+ * Describes how a query is executed: by id (`Primary`), by a secondary `Index`, by a full `Scan`, or not at
+ * all, because `Nothing` can match.
  *
  * - `index`: the name of the index, or `_id` for the primary index.
  * - `bounds`: a readable description of each key range that is scanned.

@@ -1,8 +1,9 @@
 /**
  * Reads one page of a query incrementally, so that other work can run in between.
  *
- * A cursor holds sort values, not an offset. An unchanged document is therefore returned exactly once,
- * regardless of writes between pages and of the index that each page uses.
+ * A cursor (`Resume`) holds the sort values of a page's last document, not an offset. An unchanged document
+ * is therefore returned exactly once, regardless of writes between pages and of the index that each page
+ * uses.
  *
  * If the chosen index does not provide the sort order, the matches are sorted in memory. With more than
  * `sortMax` matches, the reader falls back to an index that does. If there is none, it refuses the query
@@ -17,7 +18,7 @@ import type { Matches } from "./Matches.ts"
 import { plan, type Access } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Page, Query, Resume } from "./Query.ts"
-import { locate, run, type Located } from "./locate.ts"
+import { locate, openMatches, type Located } from "./locate.ts"
 import { TopK } from "./TopK.ts"
 
 /** The result is not ready. Call `next` again. @category models */
@@ -29,7 +30,7 @@ export interface More {
 export interface Reader<A> {
   readonly _tag: "Reader"
   /**
-   * Examines up to `budget` documents, or fewer if a pause is due (`Work`). Call it again only if it
+   * Examines up to `budget` documents, or fewer if a pause is due (see `Work.ts`). Call it again only if it
    * returned `More`.
    */
   readonly next: (budget: number) => More | A | ReadRefused
@@ -59,13 +60,13 @@ export const open = (
   if (located._tag !== "Located") return located
   if (!Number.isInteger(limit) || limit < 1)
     return { _tag: "InvalidQuery", path: "limit", issue: "the limit must be a positive integer" }
-  if (resume !== undefined && !belongs(resume, located)) return { _tag: "CursorInvalid" }
+  if (resume !== undefined && !belongsToQuery(resume, located)) return { _tag: "CursorInvalid" }
   return new PageReader(located, Math.min(limit, Limits.pageMax), resume)
 }
 
 export const more: More = { _tag: "More" }
 
-const belongs = ({ position, query, uid }: Resume, { prepared, search }: Located): boolean =>
+const belongsToQuery = ({ position, query, uid }: Resume, { prepared, search }: Located): boolean =>
   uid === search.collection.uid &&
   query === prepared.fingerprint() &&
   position.values.length === prepared.sort.keys.length
@@ -93,12 +94,12 @@ class PageReader implements Reader<PageRead> {
     this.resume = resume
     this.page = new PageBuilder(located, limit)
     this.fallback = fallback
-    this.matches = run(search, access, prepared.sort, access.ordered ? after : undefined)
+    this.matches = openMatches(search, access, prepared.sort, access.ordered ? after : undefined)
     this.top = access.ordered ? undefined : new TopK(prepared.sort, limit + 1, after)
   }
 
   next(budget: number): Progress {
-    this.matches.allow(Math.max(1, budget))
+    this.matches.setBudget(Math.max(1, budget))
     const { paused, top } = this
     const progress =
       paused?.resume() ?? (top === undefined ? this.readOrdered() : this.readAndSort(top))
@@ -130,7 +131,7 @@ class PageReader implements Reader<PageRead> {
   private fallBack(): More | ReadRefused {
     const { fallback, located, resume } = this
     if (fallback === undefined) return { _tag: "SortTooLarge", max: Limits.sortMax }
-    this.matches = run(located.search, fallback, located.prepared.sort, resume?.position)
+    this.matches = openMatches(located.search, fallback, located.prepared.sort, resume?.position)
     this.top = undefined
     return more
   }

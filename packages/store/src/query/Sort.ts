@@ -1,14 +1,14 @@
 /**
  * Defines the sort order of a query. The order is total, so the sort values plus `_id` identify a position.
  *
- * `_id` goes in the direction of the last path, ascending without any, so that an index read
- * backwards gives a descending sort.
+ * A document's sort values are its values at the sort's paths. `_id` breaks ties in the direction of the last
+ * path (ascending if there is none), so that an index read backwards gives a descending sort.
  *
  * **Gotchas**
  *
  * If a path resolves to several values or to an array, an ascending sort uses the smallest value or
- * element, and a descending sort the largest. A `multi` index has an entry for each, so it cannot provide a
- * sort order.
+ * element, and a descending sort the largest. An index over arrays has an entry for each element, so it
+ * cannot provide a sort order.
  */
 import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, values, type Path } from "../filter/Path.ts"
@@ -68,7 +68,7 @@ export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Wo
   if (keys.length === 0) return { values: [], id }
   const found = Work.map(keys, (key) => {
     Work.spend(bytes)
-    return valueOf(document, key)
+    return sortValueOf(document, key)
   })
   return Work.andThen(found, (all) => ({ values: all, id }))
 }
@@ -85,11 +85,11 @@ export const shortPositionOf = ({ keys }: Sort, document: Document): Position | 
 }
 
 const isShort = (value: Value | typeof several): value is Value => {
-  if (typeof value === "string") return value.length <= shortMax
+  if (typeof value === "string") return value.length <= shortStringMax
   return typeof value === "object" ? value === null || isDate(value) : value !== several
 }
 
-const shortMax = 512
+const shortStringMax = 512
 
 /** Negative if `a` comes first. @category comparing */
 export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): number => {
@@ -100,7 +100,11 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
   return a.id === b.id ? 0 : a.id < b.id ? -idSign : idSign
 }
 
-/** Like `compare`, where comparing the values of one path may cost `bytes`. @category comparing */
+/**
+ * Like `compare`, but charges `bytes` per path, and can pause between paths (see `Work.ts`).
+ *
+ * @category comparing
+ */
 export const compareInSteps = (
   sort: Sort,
   a: Position,
@@ -115,11 +119,14 @@ export const compareInSteps = (
   return Work.andThen(byValues, (order) => order || compare(byId, a, b) * sort.idSign)
 }
 
-const valueOf = (document: Document, { path, sign }: SortKey): Value => {
+const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
   let found: Value | undefined
-  /** Objects and arrays are compared as key strings, so that a large `found` is traversed only once. */
+  /**
+   * Objects and arrays are compared by their `KeyText` encoding, so that a large `found` is traversed only
+   * once.
+   */
   let foundText: string | undefined
-  const offer = (value: Value = null) => {
+  const consider = (value: Value = null) => {
     const text = isNested(found) && isNested(value) ? KeyText.of(value) : undefined
     const order =
       text === undefined
@@ -130,8 +137,8 @@ const valueOf = (document: Document, { path, sign }: SortKey): Value => {
     foundText = text
   }
   for (const reached of values(document, path))
-    if (Array.isArray(reached)) for (const item of reached) offer(item)
-    else offer(reached)
+    if (Array.isArray(reached)) for (const item of reached) consider(item)
+    else consider(reached)
   return found ?? null
 }
 

@@ -4,8 +4,9 @@
  * Buffers up to twice that many, then sorts and truncates the buffer. From then on, a document that sorts
  * after the last one kept is dropped at once, which is the common case.
  *
- * `toSorted` cannot pause, so the buffer holds only documents with short sort values. The others go into a
- * separate list by binary insertion, which can pause after each comparison.
+ * `toSorted` cannot pause (see `Work.ts`), so the buffer holds only documents that are cheap to compare:
+ * those that are sorted by short scalars. The others go into a separate list by binary insertion, which can
+ * pause after each comparison.
  */
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
@@ -28,7 +29,7 @@ export class TopK {
   private buffer: Array<Entry> = []
   /** The documents with long sort values: sorted, and at most `wanted`. */
   private readonly long: Array<Entry> = []
-  private last: Position | undefined
+  private cutoff: Position | undefined
 
   /** Documents at or before the position `after` are ignored. */
   constructor(sort: Sort.Sort, wanted: number, after?: Position) {
@@ -40,15 +41,15 @@ export class TopK {
   }
 
   add(stored: Stored): Work.Work<void> {
-    const { after, last, sort, wanted } = this
+    const { after, cutoff, sort, wanted } = this
     const position = Sort.shortPositionOf(sort, stored.document)
     if (position === undefined) return this.addLong(stored)
     if (after !== undefined && Sort.compare(sort, position, after) <= 0) return
-    if (last !== undefined && Sort.compare(sort, position, last) >= 0) return
+    if (cutoff !== undefined && Sort.compare(sort, position, cutoff) >= 0) return
     this.buffer.push({ position, stored })
     if (this.buffer.length < 2 * wanted) return
     this.buffer = this.buffer.toSorted(this.order).slice(0, wanted)
-    this.last = this.buffer.at(-1)!.position
+    this.cutoff = this.buffer.at(-1)!.position
   }
 
   /** Returns the kept documents in sort order. There may be more than `wanted`. */
@@ -72,18 +73,18 @@ export class TopK {
   }
 
   /** Inserts into `long` by binary search. `at` is the next probe, initially the last element. */
-  private insert(one: Entry, low = 0, high = this.long.length, at = high - 1): Work.Work<void> {
+  private insert(entry: Entry, low = 0, high = this.long.length, at = high - 1): Work.Work<void> {
     const { long, sort, wanted } = this
     if (low === high) {
-      long.splice(low, 0, one)
+      long.splice(low, 0, entry)
       if (long.length > wanted) long.pop()
       return
     }
     const { position, stored } = long[at]!
-    const bytes = one.stored.bytes + stored.bytes
-    return Work.andThen(Sort.compareInSteps(sort, one.position, position, bytes), (order) => {
+    const bytes = entry.stored.bytes + stored.bytes
+    return Work.andThen(Sort.compareInSteps(sort, entry.position, position, bytes), (order) => {
       const [from, to] = order < 0 ? [low, at] : [at + 1, high]
-      return this.insert(one, from, to, (from + to) >>> 1)
+      return this.insert(entry, from, to, (from + to) >>> 1)
     })
   }
 }

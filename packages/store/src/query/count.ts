@@ -1,5 +1,5 @@
 /** Counts the documents of a query, and explains how they are found. */
-import { countPresent } from "../apply/expiry.ts"
+import { countUnexpired } from "../apply/expiry.ts"
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
@@ -9,7 +9,7 @@ import { describe, plan, type Access, type Choice } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Explained, Query } from "./Query.ts"
 import { more, type More, type Reader } from "./Reader.ts"
-import { locate, run, type Search } from "./locate.ts"
+import { locate, openMatches, type Search } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /** @category models */
@@ -31,7 +31,7 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { prepared, search } = located
   const { collection } = search
   if (prepared.clauses === undefined) {
-    let rest = () => countPresent(collection, state)
+    let rest = () => countUnexpired(collection, state)
     const next = (): More | Counted => {
       const all = rest()
       if (!Work.isPaused(all)) return { _tag: "Counted", count: all }
@@ -41,7 +41,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
     return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  // A `multi` index needs a set of seen ids to count each document once. The fallback bounds that set.
+  // An index over arrays (`multi`) can yield a document twice, so counting keeps a set of seen ids. To bound
+  // that set, the count restarts after `sortMax` matches on `fallback`, which yields no duplicates.
   const choice = { access, fallback: access.index?.multi === true ? fallback : undefined }
   return new CountingReader(search, choice, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
@@ -98,17 +99,17 @@ class CountingReader<A> implements Reader<A> {
     this.finish = finish
     this.fallback = fallback
     this.access = access
-    this.matches = run(search, access, sort)
+    this.matches = openMatches(search, access, sort)
   }
 
   next(budget: number): More | A {
     const { fallback, matches } = this
-    matches.allow(Math.max(1, budget))
+    matches.setBudget(Math.max(1, budget))
     while (matches.next()) {
       this.matched += 1
       if (this.matched > Limits.sortMax && fallback !== undefined && this.access !== fallback) {
         this.access = fallback
-        this.matches = run(this.search, fallback, this.sort)
+        this.matches = openMatches(this.search, fallback, this.sort)
         this.matched = 0
         return more
       }

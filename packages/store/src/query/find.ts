@@ -7,7 +7,7 @@ import type { LogTime } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
 import { plan, type Access } from "./plan.ts"
-import { run, type Search } from "./locate.ts"
+import { openMatches, type Search } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /**
@@ -23,17 +23,21 @@ export const find = Work.fn(function* (
 ): Work.Steps<ReadonlyArray<Stored>> {
   const search = { collection, clauses: Clauses.of(node), matcher: Matcher.make(node), time }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  if (access.ordered) return yield* first(search, access, max)
-  const found = yield* first(search, access, Limits.sortMax + 1)
-  // The primary index is in id order, so there is always a fallback.
-  if (found.length > Limits.sortMax) return yield* first(search, fallback!, max)
+  if (access.ordered) return yield* takeMatches(search, access, max)
+  const found = yield* takeMatches(search, access, Limits.sortMax + 1)
+  // Too many to sort in memory, so scan in id order. The primary index always provides such a fallback.
+  if (found.length > Limits.sortMax) return yield* takeMatches(search, fallback!, max)
   return found.toSorted((a, b) => byText(a.document["_id"], b.document["_id"])).slice(0, max)
 })
 
-function* first(search: Search, access: Access, max: number): Work.Steps<ReadonlyArray<Stored>> {
+function* takeMatches(
+  search: Search,
+  access: Access,
+  max: number
+): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
-  const matches = run(search, access, Sort.byId)
-  matches.allow(Infinity)
+  const matches = openMatches(search, access, Sort.byId)
+  matches.setBudget(Infinity)
   while (found.length < max && !matches.ended)
     if (matches.next()) found.push(matches.value)
     else if (!matches.ended) yield

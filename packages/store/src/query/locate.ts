@@ -12,7 +12,7 @@ import { prepare, type Prepared } from "./Prepared.ts"
 import type { Position, Query } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
-/** @category models */
+/** A compiled filter, bound to a collection in one state. @category models */
 export interface Search {
   readonly collection: Collection
   readonly clauses: Clauses.Clauses
@@ -21,7 +21,7 @@ export interface Search {
   readonly time: LogTime
 }
 
-/** @category models */
+/** A query whose collection was found. @category models */
 export interface Located {
   readonly _tag: "Located"
   readonly search: Search
@@ -40,11 +40,17 @@ export const locate = (state: State, query: Query | Prepared): Located | ReadRef
 }
 
 /**
- * Starts iterating over the matches. `after` resumes past a position, and requires an ordered access path.
+ * Starts iterating over the matches. `after` resumes past a cursor's position, and requires that `access`
+ * (the index ranges that `plan.ts` chose) is in sort order.
  *
  * @category constructors
  */
-export const run = (search: Search, access: Access, sort: Sort, after?: Position): Matches =>
+export const openMatches = (
+  search: Search,
+  access: Access,
+  sort: Sort,
+  after?: Position
+): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
     matcher: search.matcher,
     time: search.time,

@@ -1,17 +1,17 @@
 /**
- * The query planner: chooses an access path from the filter, the sort and the index definitions. A lookup
- * by id is best. Next is the index with the most leading paths that have points (equality conditions). Ties
- * go to an index with a range on the next path, then to one that provides the sort order, then to the first
- * by name. The last resort is a full scan in id order.
+ * The query planner: chooses an `Access` (an index and the key ranges to scan) from the filter, the sort and
+ * the index definitions. A lookup by id is best. Next is the index with the most leading field paths that
+ * have points (equality conditions). Ties go to an index with a range on the next path, then to one that
+ * provides the sort order, then to the first by name. The last resort is a full scan in id order.
  *
  * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
  * and these all have the same direction. `_id` breaks ties in both.
  *
  * **Gotchas**
  *
- * In a `multi` index, different array elements may satisfy different bounds: `[0, 3]` is both over 1 and
- * under 2. So only one bound is used. Such an index also yields duplicates, and never provides a sort
- * order.
+ * In a `multi` index (one that has indexed an array), different array elements may satisfy different bounds:
+ * `[0, 3]` is both over 1 and under 2. So only one bound is used. Such an index also yields duplicates, and
+ * never provides a sort order.
  */
 import type { Collection, Index } from "../state/State.ts"
 import type { Value } from "../value/Value.ts"
@@ -19,7 +19,7 @@ import * as Clauses from "./Clauses.ts"
 import type { Plan } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
-/** An access path: an index and the key ranges to scan in it. @category models */
+/** An index and the key ranges to scan in it. @category models */
 export interface Access {
   /** Undefined for the primary index, which is keyed by id. */
   readonly index: Index | undefined
@@ -36,7 +36,7 @@ export interface Access {
 /** @category models */
 export interface Choice {
   readonly access: Access
-  /** An access path in sort order, used if too many documents match to sort them in memory. */
+  /** An access in sort order, used if too many documents match to sort them in memory. */
   readonly fallback: Access | undefined
 }
 
@@ -46,12 +46,12 @@ const rangesMax = 100
 /** @category constructors */
 export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): Choice => {
   for (const { points } of clauses.values())
-    if (points?.length === 0) return { access: nothing, fallback: undefined }
-  let access = primary(clauses, sort)
+    if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
+  let access = primaryAccess(clauses, sort)
   if (access.points.length > 0) return { access, fallback: undefined }
   let fallback = access.ordered ? access : undefined
   for (const index of indexes) {
-    const other = secondary(index, clauses, sort)
+    const other = secondaryAccess(index, clauses, sort)
     if (isBetter(other, access)) access = other
     if (other.ordered && (fallback === undefined || isBetter(other, fallback))) fallback = other
   }
@@ -93,7 +93,7 @@ export const describe = (access: Access): Plan => {
     : { _tag: "Index", index: index.name, bounds: texts, sorted }
 }
 
-const nothing: Access = {
+const emptyAccess: Access = {
   index: undefined,
   points: [[]],
   bounds: [],
@@ -103,7 +103,7 @@ const nothing: Access = {
 
 const noBounds: ReadonlyArray<Clauses.Bound> = []
 
-const primary = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access => {
+const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access => {
   const clause = clauses.get("_id")
   const ids = clause?.points?.filter((value) => typeof value === "string")
   const ordered = keys.length === 0
@@ -116,7 +116,7 @@ const primary = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access => {
   }
 }
 
-const secondary = (index: Index, clauses: Clauses.Clauses, sort: Sort): Access => {
+const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): Access => {
   const points: Array<ReadonlyArray<Value>> = []
   let product = 1
   for (const path of index.keys) {
@@ -141,12 +141,14 @@ const givesOrder = (
   points: Access["points"],
   { idSign, keys }: Sort
 ): boolean => {
-  const free = paths.filter((_, at) => points[at]?.length !== 1)
-  const toId = free.includes("_id") ? free.slice(0, free.indexOf("_id")) : free
+  const varyingPaths = paths.filter((_, at) => points[at]?.length !== 1)
+  const pathsBeforeId = varyingPaths.includes("_id")
+    ? varyingPaths.slice(0, varyingPaths.indexOf("_id"))
+    : varyingPaths
   const sorted = keys.filter(({ path }) => points[paths.indexOf(path.text)]?.length !== 1)
   return (
-    toId.length === sorted.length &&
-    sorted.every(({ path, sign }, at) => path.text === toId[at] && sign === idSign)
+    pathsBeforeId.length === sorted.length &&
+    sorted.every(({ path, sign }, at) => path.text === pathsBeforeId[at] && sign === idSign)
   )
 }
 

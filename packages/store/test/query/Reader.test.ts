@@ -203,7 +203,7 @@ const restored = (
 ) => {
   const empty = collectionOf([], [])
   const stored = documents.map((document) => {
-    const each = Collections.store(empty, document, LogIndex.make(8))
+    const each = Collections.toStored(empty, document, LogIndex.make(8))
     assert.ok(each._tag === "Stored")
     return each.stored
   })
