@@ -9,26 +9,29 @@ import { invariant } from "../invariant.ts"
 import * as Crc32c from "../value/Crc32c.ts"
 import * as Work from "../Work.ts"
 
-/** The target content size of a chunk. The last record may exceed it. */
+/**
+ * The target content size of a chunk. The writer ends a chunk once it has reached this size, so a chunk can
+ * be larger.
+ */
 export const chunkBytes = 256 * 1024
 
 /** The maximum content size. The reader never allocates more, even if the length field is corrupt. */
 export const chunkMaxBytes = 4 * 1024 * 1024
 
 /** The size of the header: checksum and length. */
-export const headBytes = 8
+export const headerBytes = 8
 const lengthAt = 4
 
 /** @category encoding */
 export const chunk = (content: Uint8Array): Uint8Array => {
-  const bytes = new Uint8Array(headBytes + content.length)
-  bytes.set(content, headBytes)
-  return seal(bytes)
+  const bytes = new Uint8Array(headerBytes + content.length)
+  bytes.set(content, headerBytes)
+  return writeHeader(bytes)
 }
 
-/** Writes the header in place. The content must start at offset `headBytes`. @category encoding */
-export const seal = (bytes: Uint8Array): Uint8Array => {
-  const length = bytes.length - headBytes
+/** Writes the header in place. The content must start at offset `headerBytes`. @category encoding */
+export const writeHeader = (bytes: Uint8Array): Uint8Array => {
+  const length = bytes.length - headerBytes
   invariant(
     length <= chunkMaxBytes,
     "ST18: a chunk must not exceed the size that the reader accepts"
@@ -46,40 +49,40 @@ export interface Reader {
   /** The current position in the stream, for error messages. */
   readonly where: () => string
   /** Whether the last chunk is complete. */
-  readonly isWhole: () => boolean
+  readonly isAtBoundary: () => boolean
 }
 
 /**
- * Creates a reader that passes each chunk's content to `take`, which may return an error message. Do not
+ * Creates a reader that passes each chunk's content to `onContent`, which may return an error message. Do not
  * push more bytes after an error.
  *
  * @category decoding
  */
 export const makeReader = (
-  take: (content: Uint8Array) => Work.Work<string | undefined>
+  onContent: (content: Uint8Array) => Work.Work<string | undefined>
 ): Reader => {
-  let bytes = new Uint8Array(headBytes)
+  let bytes = new Uint8Array(headerBytes)
   let filled = 0
   let count = 0
   let start = 0
 
-  const begin = (): string | undefined => {
+  const readHeader = (): string | undefined => {
     const length = new DataView(bytes.buffer).getUint32(lengthAt)
     if (length === 0 || length > chunkMaxBytes) return `invalid chunk length: ${length} bytes`
     const head = bytes
-    bytes = new Uint8Array(headBytes + length)
+    bytes = new Uint8Array(headerBytes + length)
     bytes.set(head)
     return
   }
 
-  function* end(): Work.Steps<string | undefined> {
+  function* finishChunk(): Work.Steps<string | undefined> {
     const sum = new DataView(bytes.buffer).getUint32(0)
     if (Crc32c.of(bytes.subarray(lengthAt)) !== sum) return "checksum mismatch"
-    const issue = yield* Work.wait(take(bytes.subarray(headBytes)))
+    const issue = yield* Work.wait(onContent(bytes.subarray(headerBytes)))
     if (issue !== undefined) return issue
     count += 1
     start += bytes.length
-    bytes = new Uint8Array(headBytes)
+    bytes = new Uint8Array(headerBytes)
     filled = 0
     return
   }
@@ -87,17 +90,17 @@ export const makeReader = (
   return {
     push: Work.fn(function* (pushed: Uint8Array) {
       for (let at = 0; at < pushed.length;) {
-        const some = Math.min(pushed.length - at, bytes.length - filled)
-        bytes.set(pushed.subarray(at, at + some), filled)
-        at += some
-        filled += some
+        const copyBytes = Math.min(pushed.length - at, bytes.length - filled)
+        bytes.set(pushed.subarray(at, at + copyBytes), filled)
+        at += copyBytes
+        filled += copyBytes
         if (filled < bytes.length) return
-        const issue = filled === headBytes ? begin() : yield* end()
+        const issue = filled === headerBytes ? readHeader() : yield* finishChunk()
         if (issue !== undefined) return issue
       }
       return
     }),
     where: () => `chunk ${count}, at byte ${start}`,
-    isWhole: () => filled === 0
+    isAtBoundary: () => filled === 0
   }
 }

@@ -2,11 +2,12 @@
  * Defines the records of a snapshot, and generates them from a state.
  *
  * The order is: the header, each collection followed by its documents, each session followed by its
- * results, the results of one-shot commands, and the footer. Each group is sorted by id, name or number, so
- * equal states produce equal records.
+ * results, the results of one-shot commands (those with an idempotency key instead of a session), and the
+ * footer. Each group is sorted by id, name or number, so equal states produce equal records.
  *
  * Only the definition of an index is stored; its entries are rebuilt from the documents. A document's
- * record is `["d", rev, document]`. For speed, these records are read without a schema.
+ * record is `["d", rev, document]`. For speed, these records are read without a schema. `state/State.ts`
+ * explains the fields.
  */
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
@@ -24,6 +25,7 @@ export const format = 1
 
 /** Where a snapshot is from. @category models */
 export interface Header {
+  /** Identifies the cloud. */
   readonly cluster: string
   /** The Raft term of the last applied entry. */
   readonly term: number
@@ -44,7 +46,11 @@ export const HeaderRecord = Schema.Tuple([
   })
 ])
 
-/** A collection: `uid`, `version`, name, options and user-defined indexes. @category schemas */
+/**
+ * A collection: the log indexes of its creation and last change, name, options and user-defined indexes.
+ *
+ * @category schemas
+ */
 export const CollectionRecord = Schema.Tuple([
   Schema.Literal("c"),
   LogIndex,
@@ -67,7 +73,7 @@ export const CollectionRecord = Schema.Tuple([
 
 const Result = Schema.Union([Written, Schema.toEncoded(Refusal)])
 
-/** A session: id, owner, `lowest` and `seen`. @category schemas */
+/** A session: id, owner, lowest unacknowledged sequence number, and time of last use. @category schemas */
 export const SessionRecord = Schema.Tuple([
   Schema.Literal("s"),
   Schema.String,
@@ -85,7 +91,11 @@ export const ResultRecord = Schema.Tuple([
   Result
 ])
 
-/** A one-shot result: key name, log index, log time, operation fingerprint and result. @category schemas */
+/**
+ * A one-shot result: owner and key as one string, log index, log time, operation fingerprint and result.
+ *
+ * @category schemas
+ */
 export const KeyRecord = Schema.Tuple([
   Schema.Literal("k"),
   Schema.String,
@@ -95,7 +105,11 @@ export const KeyRecord = Schema.Tuple([
   Result
 ])
 
-/** Counts, the digest of the state, and the SHA-256 of the content of all chunks before. @category schemas */
+/**
+ * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the content of all chunks before.
+ *
+ * @category schemas
+ */
 export const FooterRecord = Schema.Tuple([
   Schema.Literal("end"),
   Schema.Struct({
@@ -133,29 +147,29 @@ export const counts = ({ collections, documents, keys, sessions }: State) => ({
 })
 
 /** A record, and about how many bytes it takes. @category models */
-export interface Sized {
+export interface SizedRecord {
   readonly record: ReadonlyArray<Value>
   readonly bytes: number
 }
 
 /** Lazily generates the records between the header and the footer. @category constructors */
-export function* contents(state: State): Generator<Sized, void> {
+export function* contents(state: State): Generator<SizedRecord, void> {
   for (const [, collection] of Tree.entries(state.collections)) {
-    yield sized(collectionRecord(collection))
+    yield withSize(collectionRecord(collection))
     const each = Tree.scan(collection.documents)
     while (each.next()) {
       const { bytes, document, rev } = each.value
-      yield { record: ["d", rev, inOrder(document)], bytes: bytes + recordOverheadBytes }
+      yield { record: ["d", rev, sortFields(document)], bytes: bytes + recordOverheadBytes }
     }
   }
   for (const [id, { lowest, owner, results, seen }] of Tree.entries(state.sessions)) {
-    yield sized(["s", id, owner, lowest, seen])
+    yield withSize(["s", id, owner, lowest, seen])
     for (const [seq, { index, result, time }] of Tree.entries(results))
-      yield sized(["r", seq, index, time, plain(result)])
+      yield withSize(["r", seq, index, time, resultToValue(result)])
   }
   for (const [, name] of Tree.entries(state.keyOrder)) {
     const { fingerprint, index, result, time } = Tree.get(state.keys, name)!
-    yield sized(["k", name, index, time, fingerprint, plain(result)])
+    yield withSize(["k", name, index, time, fingerprint, resultToValue(result)])
   }
 }
 
@@ -170,35 +184,35 @@ const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
     unique,
     multi
   }))
-  return ["c", uid, version, name, inOrder({ ...options }), indexes]
+  return ["c", uid, version, name, sortFields({ ...options }), indexes]
 }
 
-const plain = (result: Remembered["result"]): Value => inOrder(result as Fields)
+const resultToValue = (result: Remembered["result"]): Value => sortFields(result as Fields)
 
-const sized = (record: ReadonlyArray<Value>): Sized => ({
+const withSize = (record: ReadonlyArray<Value>): SizedRecord => ({
   record,
   bytes: JSON.stringify(record).length
 })
 
 /** Sorts the field names of `value` recursively. In memory they keep the order that the command had. */
-const inOrder = (value: Value): Value => (isInOrder(value) ? value : ordered(value))
+const sortFields = (value: Value): Value => (hasSortedFields(value) ? value : copySorted(value))
 
 /** Nearly all values are already sorted and need no copy. */
-const isInOrder = (value: Value): boolean => {
+const hasSortedFields = (value: Value): boolean => {
   if (typeof value !== "object" || value === null) return true
-  if (Array.isArray(value)) return value.every(isInOrder)
+  if (Array.isArray(value)) return value.every(hasSortedFields)
   if (isDate(value) || value instanceof Uint8Array) return true
   const names = Object.keys(value)
   for (let at = 0; at < names.length; at += 1) {
     if (at > 0 && names[at - 1]! > names[at]!) return false
-    if (!isInOrder((value as Fields)[names[at]!]!)) return false
+    if (!hasSortedFields((value as Fields)[names[at]!]!)) return false
   }
   return true
 }
 
-const ordered = (value: Value): Value => {
-  if (Array.isArray(value)) return value.map(inOrder)
+const copySorted = (value: Value): Value => {
+  if (Array.isArray(value)) return value.map(sortFields)
   const out: Record<string, Value> = {}
-  for (const name of sortedNames(value as Fields)) out[name] = inOrder((value as Fields)[name]!)
+  for (const name of sortedNames(value as Fields)) out[name] = sortFields((value as Fields)[name]!)
   return out
 }

@@ -1,9 +1,10 @@
 /**
  * Encodes and decodes a whole state, for backups and for nodes too far behind to catch up from the log.
  *
- * A snapshot is a sequence of chunks (`Chunks`), each a packed list of records (`Records`). The first chunk
- * holds the header. The last holds the footer, with the SHA-256 of all earlier content and the state's
- * digest. If data is corrupt, missing or extra, the decoder refuses the whole snapshot.
+ * A snapshot is a sequence of chunks (`Chunks`), each a list of records (`Records`) in `Packed` encoding. The
+ * first chunk holds the header. The last holds the footer, with the SHA-256 of all earlier content and the
+ * state's digest (a hash; see `state/Digest.ts`). If data is corrupt, missing or extra, the decoder refuses
+ * the whole snapshot.
  *
  * Equal states with equal headers encode to equal bytes.
  */
@@ -16,7 +17,7 @@ import * as Packed from "../value/Packed.ts"
 import * as Sha256 from "../value/Sha256.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import { chunkBytes, headBytes, makeReader, seal } from "./Chunks.ts"
+import { chunkBytes, headerBytes, makeReader, writeHeader } from "./Chunks.ts"
 import * as Records from "./Records.ts"
 import { makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
 
@@ -61,30 +62,30 @@ export function* encode(
   makeHash: () => Sha256.Sha256 = Sha256.make
 ): Generator<Uint8Array, void> {
   const hash = makeHash()
-  const hashed = (records: ReadonlyArray<Value>) => {
-    const bytes = Packed.encodeBehind(records, headBytes)
-    hash.update(bytes.subarray(headBytes))
-    return seal(bytes)
+  const encodeAndHash = (records: ReadonlyArray<Value>) => {
+    const bytes = Packed.encodeBehind(records, headerBytes)
+    hash.update(bytes.subarray(headerBytes))
+    return writeHeader(bytes)
   }
-  yield hashed([Records.header(header, state)])
+  yield encodeAndHash([Records.header(header, state)])
   let records: Array<Value> = []
   let bytes = 0
   for (const next of Records.contents(state)) {
     records.push(next.record)
     bytes += next.bytes
     if (bytes < chunkBytes) continue
-    yield hashed(records)
+    yield encodeAndHash(records)
     records = []
     bytes = 0
   }
-  if (records.length > 0) yield hashed(records)
-  yield seal(Packed.encodeBehind([Records.footer(state, hash.digest())], headBytes))
+  if (records.length > 0) yield encodeAndHash(records)
+  yield writeHeader(Packed.encodeBehind([Records.footer(state, hash.digest())], headerBytes))
 }
 
 /** @category decoding */
 export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decoder => {
-  const contents = makeContents(makeHash())
-  const reader = makeReader(contents.take)
+  const contents = makeContentDecoder(makeHash())
+  const reader = makeReader(contents.decodeChunk)
   let refused: SnapshotRefused | undefined
   const refuse = (issue: string): SnapshotRefused =>
     (refused = { _tag: "SnapshotRefused", where: reader.where(), issue })
@@ -98,14 +99,14 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
       if (refused !== undefined) return refused
       const loaded = contents.loaded()
       if (loaded === undefined) return refuse("the snapshot ends before its footer")
-      return reader.isWhole() ? loaded : refuse("unexpected data after the footer")
+      return reader.isAtBoundary() ? loaded : refuse("unexpected data after the footer")
     }
   }
 }
 
-/** Decodes the content of each chunk. `take` returns an error message for invalid content. */
-const makeContents = (hash: Sha256.Sha256) => {
-  let begun: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
+/** Decodes the content of each chunk. `decodeChunk` returns an error message for invalid content. */
+const makeContentDecoder = (hash: Sha256.Sha256) => {
+  let loading: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
   let loaded: Loaded | undefined
 
   function* finish(footer: Value): Work.Steps<string | undefined> {
@@ -113,38 +114,38 @@ const makeContents = (hash: Sha256.Sha256) => {
     if (read._tag === "Failure") return read.failure.message
     const { sha256: expected, digest: expectedDigest, ...counts } = read.success[1]
     if (!equals(hash.digest(), expected)) return "the SHA-256 differs"
-    const state = yield* begun!.builder.finish()
+    const state = yield* loading!.builder.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
-    loaded = { _tag: "State", state, header: begun!.header }
+    loaded = { _tag: "State", state, header: loading!.header }
     return
   }
 
-  const take = Work.fn(function* (content: Uint8Array): Work.Steps<string | undefined> {
+  const decodeChunk = Work.fn(function* (content: Uint8Array): Work.Steps<string | undefined> {
     if (loaded !== undefined) return "unexpected data after the footer"
     Work.spend(content.length)
     const read = yield* Work.wait(Packed.decode(content))
     if (read._tag === "Issue") return `${read.path} ${read.issue}`
     const records = read.value
     if (!Array.isArray(records)) return "the chunk is not a list of records"
-    if (begun !== undefined && isFooter(records)) return yield* finish(records[0])
+    if (loading !== undefined && isFooter(records)) return yield* finish(records[0])
     hash.update(content)
-    if (begun === undefined) {
-      const begins = begin(records)
-      if (typeof begins === "string") return begins
-      begun = begins
+    if (loading === undefined) {
+      const started = readHeader(records)
+      if (typeof started === "string") return started
+      loading = started
       return
     }
     for (const record of records) {
-      const added = begun.builder.add(record)
+      const added = loading.builder.add(record)
       const issue = Work.isReady(added) ? added : yield* Work.wait(added)
       if (issue !== undefined) return issue
     }
     return
   })
 
-  return { take, loaded: () => loaded }
+  return { decodeChunk, loaded: () => loaded }
 }
 
 const isFooter = (records: ReadonlyArray<Value>) => {
@@ -152,7 +153,7 @@ const isFooter = (records: ReadonlyArray<Value>) => {
   return records.length === 1 && Array.isArray(first) && first[0] === "end"
 }
 
-const begin = (records: ReadonlyArray<Value>) => {
+const readHeader = (records: ReadonlyArray<Value>) => {
   const read = decodeHeader(records[0])
   if (read._tag === "Failure" || records.length !== 1) return "missing or malformed snapshot header"
   const [, format, { cluster, index, language: needed, members, term, time }] = read.success

@@ -1,5 +1,5 @@
 /**
- * Rebuilds a state from the records of a snapshot.
+ * Rebuilds a state from the records of a snapshot. `Records.ts` defines them and their one-letter tags.
  *
  * A snapshot may come from another node or from a backup file. The builder therefore validates its contents
  * like those of commands, and also checks invariants such as key order.
@@ -31,7 +31,7 @@ import * as Work from "../Work.ts"
 import { CollectionRecord, KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
 
 /** The fields of the state that come from the snapshot's header. @category models */
-export type Start = Pick<State, "index" | "time" | "language">
+export type HeaderFields = Pick<State, "index" | "time" | "language">
 
 /** @category models */
 export interface StateBuilder {
@@ -42,13 +42,13 @@ export interface StateBuilder {
 }
 
 /** @category constructors */
-export const makeStateBuilder = (start: Start): StateBuilder => {
+export const makeStateBuilder = (start: HeaderFields): StateBuilder => {
   const collections = makeCollections(start.index)
   const sessions = makeSessions(start.index)
   const keys = makeKeys(start.index)
   return {
     add: (record) => {
-      if (!Array.isArray(record)) return unknown
+      if (!Array.isArray(record)) return unknownRecord
       switch (record[0]) {
         case "d":
           return collections.addDocument(record)
@@ -61,7 +61,7 @@ export const makeStateBuilder = (start: Start): StateBuilder => {
         case "k":
           return keys.add(record)
         default:
-          return unknown
+          return unknownRecord
       }
     },
     *finish() {
@@ -83,8 +83,9 @@ export const makeStateBuilder = (start: Start): StateBuilder => {
   }
 }
 
-const unknown = "a record of an unknown kind"
+const unknownRecord = "a record of an unknown kind"
 
+/** The collection whose documents are being read. */
 interface OpenCollection {
   readonly shape: Collections.Shape
   readonly version: LogIndex
@@ -109,7 +110,7 @@ const makeCollections = (index: LogIndex) => {
     if (open === undefined) return
     const { shape, stored, version } = open
     const restored = yield* Work.wait(Collections.restore(shape, version, stored))
-    if (restored._tag !== "Put") return refusal(`the collection "${shape.name}"`, restored)
+    if (restored._tag !== "Put") return describeRefusal(`the collection "${shape.name}"`, restored)
     done.push(restored.collection)
     open = undefined
     return
@@ -128,7 +129,7 @@ const makeCollections = (index: LogIndex) => {
         indexes,
         ...options
       })
-      if (refused !== undefined) return refusal("a collection", refused)
+      if (refused !== undefined) return describeRefusal("a collection", refused)
       if (uid > version || version > index)
         return `the collection "${name}" refers to a later entry than the snapshot`
       const before = done.at(-1)
@@ -142,12 +143,12 @@ const makeCollections = (index: LogIndex) => {
       if (open === undefined) return "a document outside of a collection"
       const { empty, stored } = open
       const [, rev, document] = record
-      if (record.length !== 3 || !isIndex(rev, open.version) || !isDocument(document))
+      if (record.length !== 3 || !isLogIndexUpTo(rev, open.version) || !isDocument(document))
         return `malformed document record in "${empty.name}"`
       const { _id: id } = document
       if (id <= last) return `documents of "${empty.name}" are out of order`
-      const checked = Collections.store(empty, document, rev)
-      if (checked._tag !== "Stored") return refusal(`"${id}" of "${empty.name}"`, checked)
+      const checked = Collections.toStored(empty, document, rev)
+      if (checked._tag !== "Stored") return describeRefusal(`"${id}" of "${empty.name}"`, checked)
       stored.push(checked.stored)
       last = id
       return
@@ -160,13 +161,14 @@ const makeCollections = (index: LogIndex) => {
 
 const decodeCollection = Schema.decodeUnknownResult(CollectionRecord)
 
-const isIndex = (value: Value | undefined, max: LogIndex): value is LogIndex =>
+const isLogIndexUpTo = (value: Value | undefined, max: LogIndex): value is LogIndex =>
   typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
 
 const isDocument = (value: Value | undefined): value is Document =>
   isFields(value) && isId(value["_id"])
 
-const refusal = (what: string, refused: Refused) => `${what} is refused: ${JSON.stringify(refused)}`
+const describeRefusal = (what: string, refused: Refused) =>
+  `${what} is refused: ${JSON.stringify(refused)}`
 
 /**
  * Builds the sessions. No result may be newer than `last`, the snapshot's log index.
@@ -184,7 +186,8 @@ const makeSessions = (last: LogIndex) => {
     if (open === undefined) return
     const session = { ...open.session, results: Tree.fromSorted(emptyResults.compare, results) }
     sessions = Tree.set(sessions, open.id, session, edit)
-    // Cache the session's fingerprint now, so that the final digest does not compute them all at once.
+    // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
+    // hash all sessions without a pause.
     ofSession(open.id, session)
     results = []
   }
@@ -207,9 +210,9 @@ const makeSessions = (last: LogIndex) => {
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
       if (index > last)
         return `a result of session "${open.id}" refers to a later entry than the snapshot`
-      const kept = { index, time, fingerprint: 0, result }
-      results.push([seq, kept])
-      resultBytes += bytesOfResult(kept)
+      const remembered = { index, time, fingerprint: 0, result }
+      results.push([seq, remembered])
+      resultBytes += bytesOfResult(remembered)
       return
     },
     finish: (): Pick<State, "sessions" | "resultBytes"> => {
@@ -220,7 +223,8 @@ const makeSessions = (last: LogIndex) => {
 }
 
 /**
- * Builds the results of one-shot commands. None may be newer than `last`, the snapshot's log index.
+ * Builds the results of one-shot commands, which have an idempotency key instead of a session. None may be
+ * newer than `last`, the snapshot's log index.
  *
  * @category constructors
  */
@@ -237,9 +241,9 @@ const makeKeys = (last: LogIndex) => {
       if (index > last)
         return "a result of a one-shot command refers to a later entry than the snapshot"
       order.push([index, name])
-      const kept = { index, time, fingerprint, result }
-      keys = Tree.set(keys, name, kept, edit)
-      keysSum = Fingerprint.add(keysSum, ofKey(name, kept))
+      const remembered = { index, time, fingerprint, result }
+      keys = Tree.set(keys, name, remembered, edit)
+      keysSum = Fingerprint.add(keysSum, ofKey(name, remembered))
       return keys.size === order.length ? undefined : "two results of the same one-shot command"
     },
     *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum">> {
