@@ -1,7 +1,8 @@
 /**
  * Adds and removes the documents of a collection, and keeps its indexes, size and checksum up to date.
  *
- * The caller must set the collection's `version`, and check unique keys with `holders` before `put`.
+ * The caller must set the collection's `version` (`State.ts` explains the fields), and check unique keys with
+ * `holders` before `put`.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -29,8 +30,9 @@ import {
 /** The name of the internal index on a collection's expiry field. */
 export const expiresIndex = "_expires"
 
-/** @category models */
+/** The definition of a collection, without its documents. @category models */
 export interface Shape {
+  /** The log index at which the collection was created. */
   readonly uid: LogIndex
   readonly name: string
   readonly options: CollectionOptions
@@ -38,7 +40,7 @@ export interface Shape {
   readonly indexes: ReadonlyArray<Indexes.IndexShape>
 }
 
-/** @category models */
+/** A successful change, with the resulting collection. @category models */
 export interface Put {
   readonly _tag: "Put"
   readonly collection: Collection
@@ -60,7 +62,7 @@ export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
   options,
   version: uid,
   documents: Tree.empty<string, Stored>(byText),
-  indexes: inOrder(withExpires(indexes, options).map(Indexes.make)),
+  indexes: sortByName(withExpiryIndex(indexes, options).map(Indexes.make)),
   bytes: 0,
   footprint: 0,
   sum: 0
@@ -84,7 +86,7 @@ export const restore = Work.fn(function* (
   })
   const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
   const indexes: Array<Index> = []
-  for (const definition of withExpires(shape.indexes, shape.options)) {
+  for (const definition of withExpiryIndex(shape.indexes, shape.options)) {
     const index = yield* Work.wait(
       Indexes.build(definition, shape.name, documents, Indexes.unbounded)
     )
@@ -92,11 +94,11 @@ export const restore = Work.fn(function* (
     indexes.push(index)
     bytes += index.bytes
   }
-  return done({
+  return putResult({
     ...make(shape),
     version,
     documents,
-    indexes: inOrder(indexes),
+    indexes: sortByName(indexes),
     bytes,
     footprint,
     sum
@@ -105,11 +107,11 @@ export const restore = Work.fn(function* (
 
 /**
  * Validates a document and builds its `Stored` record. Unless `normalize` is given, the document must
- * already be normalized. Index keys are validated later, by `growth`.
+ * already be normalized (see `value/Normal.ts`). Index keys are validated later, by `growth`.
  *
  * @category constructors
  */
-export const store = (
+export const toStored = (
   collection: Collection,
   document: Document,
   rev: LogIndex,
@@ -152,7 +154,8 @@ export const holders = (
 ): ReadonlyArray<Indexes.Holder> => {
   const found: Array<Indexes.Holder> = []
   for (let at = 0; at < indexes.length; at += 1)
-    if (indexes[at]!.unique) Indexes.holders(indexes[at]!, document, indexChanges[at]!.keys, found)
+    if (indexes[at]!.unique)
+      Indexes.collectHolders(indexes[at]!, document, indexChanges[at]!.keys, found)
   return found
 }
 
@@ -204,8 +207,8 @@ export const put = (
   const refused = refusalToGrow(collection, grown)
   if (refused !== undefined) return refused
   const { bytes, indexChanges } = grown
-  const kept = before === undefined ? collection.sum : without(collection.sum, before)
-  return done({
+  const kept = before === undefined ? collection.sum : subtractHash(collection.sum, before)
+  return putResult({
     ...collection,
     documents: Tree.set(collection.documents, idOf(stored), stored, edit),
     indexes: collection.indexes.map((index, at) =>
@@ -218,13 +221,13 @@ export const put = (
 }
 
 /** Removes a document, which must be in the collection. @category combinators */
-export const take = (
+export const remove = (
   collection: Collection,
   before: Stored,
   edit: Tree.Edit
 ): Work.Work<Collection> => {
   Work.spend(Work.entryCost)
-  const taken = Work.map(collection.indexes, (index) => Indexes.take(index, before, edit))
+  const taken = Work.map(collection.indexes, (index) => Indexes.remove(index, before, edit))
   return Work.andThen(taken, (indexes) => {
     let bytes = collection.bytes - before.bytes
     for (let at = 0; at < indexes.length; at += 1)
@@ -235,7 +238,7 @@ export const take = (
       indexes,
       bytes,
       footprint: collection.footprint - before.footprint,
-      sum: without(collection.sum, before)
+      sum: subtractHash(collection.sum, before)
     }
   })
 }
@@ -250,18 +253,19 @@ export const indexRefusal = (
   definition: IndexDefinition
 ): OperationRefused | undefined => {
   const own = ownIndexes(collection)
-  const refused = IndexKeys.refusalOf(definition)
+  const refused = IndexKeys.checkDefinition(definition)
   if (refused !== undefined) return refused
   if (own.some((index) => index.name === definition.name))
     return { _tag: "IndexExists", collection: collection.name, index: definition.name }
-  if (own.length >= Limits.indexesMax) return limit("indexes of a collection", Limits.indexesMax)
-  return IndexKeys.copyRefusal(own, definition, "index")
+  if (own.length >= Limits.indexesMax)
+    return limitReached("indexes of a collection", Limits.indexesMax)
+  return IndexKeys.checkDuplicatePaths(own, definition, "index")
 }
 
 /** Returns a refusal if there are too many documents to build an index. @category predicates */
 export const buildRefusal = (documents: number): OperationRefused | undefined =>
   documents > Limits.indexBuildMax
-    ? limit("documents in a collection that is given an index", Limits.indexBuildMax)
+    ? limitReached("documents in a collection that is given an index", Limits.indexBuildMax)
     : undefined
 
 /** Adds an index, built over all documents of the collection. @category combinators */
@@ -276,15 +280,15 @@ export const withIndex = Work.fn(function* (
   if ("_tag" in index) return index
   const bytes = collection.bytes + index.bytes
   const full = checkCapacity(collection, documents.size, bytes)
-  return full ?? done({ ...collection, indexes: inOrder([...indexes, index]), bytes })
+  return full ?? putResult({ ...collection, indexes: sortByName([...indexes, index]), bytes })
 })
 
 /** Removes an index. Returns the same collection if the index does not exist. @category combinators */
 export const withoutIndex = (collection: Collection, name: string): Collection => {
-  const gone = collection.indexes.find((index) => index.name === name)
-  if (gone === undefined) return collection
-  const indexes = collection.indexes.filter((index) => index !== gone)
-  return { ...collection, indexes, bytes: collection.bytes - gone.bytes }
+  const removed = collection.indexes.find((index) => index.name === name)
+  if (removed === undefined) return collection
+  const indexes = collection.indexes.filter((index) => index !== removed)
+  return { ...collection, indexes, bytes: collection.bytes - removed.bytes }
 }
 
 /** The user-defined indexes: all except the expiry index. @category getters */
@@ -293,21 +297,29 @@ export const ownIndexes = ({ indexes }: Collection): ReadonlyArray<Index> =>
 
 const idOf = ({ document: { _id } }: Stored) => _id
 
-const done = (collection: Collection): Put => ({ _tag: "Put", collection })
+const putResult = (collection: Collection): Put => ({ _tag: "Put", collection })
 
-const limit = (what: string, max: number): OperationRefused => ({ _tag: "LimitReached", what, max })
+const limitReached = (what: string, max: number): OperationRefused => ({
+  _tag: "LimitReached",
+  what,
+  max
+})
 
 const buildMax: Indexes.BuildMax = {
   entries: Limits.indexBuildEntriesMax,
   bytes: Limits.indexBuildMaxBytes
 }
 
-const without = (sum: number, stored: Stored) => Fingerprint.subtract(sum, documentHash(stored))
+const subtractHash = (sum: number, stored: Stored) =>
+  Fingerprint.subtract(sum, documentHash(stored))
 
-const inOrder = (indexes: ReadonlyArray<Index>) =>
+const sortByName = (indexes: ReadonlyArray<Index>) =>
   indexes.toSorted((a, b) => byText(a.name, b.name))
 
-const withExpires = (indexes: Shape["indexes"], { expires }: CollectionOptions): Shape["indexes"] =>
+const withExpiryIndex = (
+  indexes: Shape["indexes"],
+  { expires }: CollectionOptions
+): Shape["indexes"] =>
   expires === undefined || indexes.some(({ name }) => name === expiresIndex)
     ? indexes
     : [...indexes, { name: expiresIndex, keys: [expires], unique: false }]

@@ -2,7 +2,7 @@
  * Computes a short hash that is equal for equal states, regardless of their history. If two nodes have
  * applied the same entries and their digests differ, a bug made them diverge, and one must load a snapshot.
  *
- * The digest is cheap because every collection maintains the sum of its documents' fingerprints, and a sum
+ * The digest is cheap because every collection maintains the sum of its documents' hashes, and a sum
  * does not depend on order.
  */
 import * as Tree from "../tree/Tree.ts"
@@ -11,21 +11,22 @@ import { ofSessions } from "./resultFingerprints.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
 
 /**
- * Hashes a document's fingerprint with its revision. `Collection.sum` is the sum of these hashes.
+ * Hashes a document's fingerprint (the hash of its content) with its revision (the log index of its last
+ * change). `Collection.sum` is the sum of these hashes.
  *
  * @category getters
  */
 export const documentHash = ({ fingerprint, rev }: Stored): number => {
-  write(0, fingerprint)
-  write(4, rev)
+  writeUnits(0, fingerprint)
+  writeUnits(4, rev)
   return Fingerprint.ofUnits(units, units.length)
 }
 
-/** 13 hexadecimal digits. @category getters */
+/** Returns the hash of the state as 13 hexadecimal digits. @category getters */
 export const digest = (state: State): string => {
   const { bytes, documents, index, keysSum, language, sessions, time } = state
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
-    describe(collection)
+    collectionSummary(collection)
   )
   const all = [
     index,
@@ -41,7 +42,7 @@ export const digest = (state: State): string => {
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify(all)))
 }
 
-const describe = ({
+const collectionSummary = ({
   bytes,
   documents,
   indexes,
@@ -60,10 +61,10 @@ const describe = ({
   options.expires ?? null,
   options.documentsMax ?? null,
   options.bytesMax ?? null,
-  indexes.map(describeIndex)
+  indexes.map(indexSummary)
 ]
 
-const describeIndex = ({ bytes, entries, keys, multi, name, unique }: Index) => [
+const indexSummary = ({ bytes, entries, keys, multi, name, unique }: Index) => [
   name,
   keys,
   unique,
@@ -76,7 +77,7 @@ const describeIndex = ({ bytes, entries, keys, multi, name, unique }: Index) => 
 const units = new Uint16Array(8)
 
 /** Splits `number` into four 16-bit words. Each assignment truncates to the lowest 16 bits. */
-const write = (at: number, number: number) => {
+const writeUnits = (at: number, number: number) => {
   const high = Math.floor(number / 2 ** 32)
   units[at] = number
   units[at + 1] = number >>> 16

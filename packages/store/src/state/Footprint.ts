@@ -3,13 +3,13 @@
  *
  * A document's JSON size is a poor estimate: a long string takes its length, but an array of empty objects
  * takes twenty times its JSON size. The figures here are for V8 with 64-bit pointers. They do not affect
- * the digest, snapshots or the results of `apply`, so a release may change them.
+ * the state's hash (`Digest.ts`), snapshots or the results of `apply`, so a release may change them.
  */
 import { isDate } from "../value/Compare.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
 import type { Collection, State } from "./State.ts"
 
-const slot = 8
+const pointerBytes = 8
 
 /** The heap of a document, including its `Stored` record and its tree slot. @category getters */
 export const ofDocument = (document: Document): number => 128 + ofFields(document)
@@ -40,34 +40,34 @@ const ofText = (text: string) => {
 
 /** V8 stores the elements of an all-number array unboxed. */
 const ofList = (items: ReadonlyArray<Value>) => {
-  let sum = 48 + slot * items.length
+  let sum = 48 + pointerBytes * items.length
   if (items.some((item) => typeof item !== "number")) for (const item of items) sum += ofValue(item)
   return sum
 }
 
 /**
- * Objects share field names through hidden classes, except dictionaries (many keys, or ids and dates as
- * keys).
+ * Field names are usually free, because V8 shares them between objects of one shape. They count only if the
+ * object is used as a dictionary: it has many keys, or ids and dates as keys.
  */
 const ofFields = (fields: Fields) => {
   const names = Object.keys(fields)
-  let sum = 24 + slot * Math.max(4, names.length)
-  let last = 0
+  let sum = 24 + pointerBytes * Math.max(4, names.length)
+  let lastIntegerKey = 0
   for (const name of names) {
     sum += ofValue(fields[name]!)
-    if (names.length < 128 && !isLikeData(name)) continue
+    if (names.length < 128 && !looksLikeIdOrDate(name)) continue
     sum += 80 + ofText(name)
     // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
-    const gap = Number(name) - last
+    const gap = Number(name) - lastIntegerKey
     if (!Number.isInteger(gap) || gap < 0 || gap >= 1024) continue
-    sum += 1.5 * slot * gap
-    last += gap
+    sum += 1.5 * pointerBytes * gap
+    lastIntegerKey += gap
   }
   return sum
 }
 
 /** Whether a field name looks like an id or a date, and not like an identifier of a program. */
-const isLikeData = (name: string): boolean => {
+const looksLikeIdOrDate = (name: string): boolean => {
   if (name.length >= 32) return true
   let digits = 0
   for (let at = 0; at < name.length; at += 1) {

@@ -4,6 +4,9 @@
  * A missing field is indexed as null, so every document is in every index. An array is indexed by each
  * distinct element and as a whole, because filters match both. A document with arrays under two indexed
  * paths is refused, because it would need a key for every combination.
+ *
+ * A key is the encoded values at the indexed paths (`KeyText.ts`), then the document's id. The field `keys`
+ * of an index definition is something else: as in MongoDB, it lists the paths.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -26,7 +29,7 @@ export interface Keys {
 }
 
 /** Validates the name and paths of an index definition. @category predicates */
-export const refusalOf = ({ keys, name }: IndexDefinition): OperationRefused | undefined => {
+export const checkDefinition = ({ keys, name }: IndexDefinition): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
   if (keys.length === 0 || keys.length > Limits.indexKeysMax)
     return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
@@ -39,7 +42,7 @@ export const refusalOf = ({ keys, name }: IndexDefinition): OperationRefused | u
 }
 
 /** Returns a refusal if another index already has the same paths. @category predicates */
-export const copyRefusal = (
+export const checkDuplicatePaths = (
   others: ReadonlyArray<Pick<IndexDefinition, "name" | "keys">>,
   { keys }: Pick<IndexDefinition, "keys">,
   place: string
@@ -48,38 +51,39 @@ export const copyRefusal = (
   return same && invalid(`${place}.keys`, `the index "${same.name}" has the same paths`)
 }
 
-/** Returns the keys of `document`. The definition must have passed `refusalOf`. @category constructors */
+/** Returns the keys of `document`. `definition` must have passed `checkDefinition`. @category constructors */
 export const keysOf = (
   definition: IndexDefinition,
   document: Document
 ): Keys | OperationRefused => {
   const paths = pathsOf(definition.keys)
   const { _id: id } = document
-  let before = ""
-  let after = ""
+  let prefix = ""
+  let suffix = ""
   let arrayAt = -1
   for (let at = 0; at < paths.length; at += 1) {
     const value = reach(document, paths[at]!)
     if (value === several) {
-      if (arrayAt >= 0) return twoArrays(definition.name, paths[arrayAt]!, paths[at]!)
+      if (arrayAt >= 0) return refuseTwoArrays(definition.name, paths[arrayAt]!, paths[at]!)
       arrayAt = at
-    } else if (arrayAt < 0) before += KeyText.of(value ?? null)
-    else after += KeyText.of(value ?? null)
+    } else if (arrayAt < 0) prefix += KeyText.of(value ?? null)
+    else suffix += KeyText.of(value ?? null)
   }
-  after += id
+  suffix += id
   // Every key repeats the values of the other paths, so check all sizes before building any key.
   if (arrayAt < 0)
-    return before.length + after.length > Limits.indexKeyMax
-      ? tooLong(definition, document, "")
-      : { _tag: "Keys", keys: [before + after], multi: false }
-  const all = elements(values(document, paths[arrayAt]!))
+    return prefix.length + suffix.length > Limits.indexKeyMax
+      ? refuseKeyLength(definition, document, "")
+      : { _tag: "Keys", keys: [prefix + suffix], multi: false }
+  const all = encodeElements(values(document, paths[arrayAt]!))
   if (all.length > Limits.indexEntriesMax)
-    return tooMany(definition.name, paths[arrayAt]!, all.length)
-  const { bytes, longest } = measure(before, after, all)
-  if (before.length + longest.length + after.length > Limits.indexKeyMax)
-    return tooLong(definition, document, longest)
-  if (bytes > Limits.indexEntriesMaxBytes) return tooLarge(definition.name, paths[arrayAt]!, bytes)
-  return { _tag: "Keys", keys: all.map((each) => before + each + after), multi: true }
+    return refuseKeyCount(definition.name, paths[arrayAt]!, all.length)
+  const { bytes, longest } = measure(prefix, suffix, all)
+  if (prefix.length + longest.length + suffix.length > Limits.indexKeyMax)
+    return refuseKeyLength(definition, document, longest)
+  if (bytes > Limits.indexEntriesMaxBytes)
+    return refuseTotalBytes(definition.name, paths[arrayAt]!, bytes)
+  return { _tag: "Keys", keys: all.map((each) => prefix + each + suffix), multi: true }
 }
 
 /** Returns the value at `path`, or `several` if the path ends at an array or fans out through one. */
@@ -98,34 +102,34 @@ export const several: unique symbol = Symbol("several")
 
 /** Parses and caches the paths. An index keeps the same `keys` array for life, so that is the cache key. */
 const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<Path> => {
-  const known = parsed.get(keys)
+  const known = pathCache.get(keys)
   if (known !== undefined) return known
   const paths = keys.map((key) => {
     const path = parsePath(key)
     invariant(path._tag === "Path", "ST2: the definition of an index was checked")
     return path
   })
-  parsed.set(keys, paths)
+  pathCache.set(keys, paths)
   return paths
 }
 
-const parsed = new WeakMap<ReadonlyArray<string>, ReadonlyArray<Path>>()
+const pathCache = new WeakMap<ReadonlyArray<string>, ReadonlyArray<Path>>()
 
 /** Encodes each value and each array element as a key string. The result is sorted and distinct. */
-const elements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArray<string> => {
+const encodeElements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArray<string> => {
   const all = new Set<string>()
   for (const value of reached) {
     if (Array.isArray(value))
       for (const item of value as ReadonlyArray<Value>) all.add(KeyText.of(item))
     all.add(KeyText.of(value ?? null))
   }
-  return all.size === 0 ? [KeyText.nothing] : [...all].toSorted()
+  return all.size === 0 ? [KeyText.nullTag] : [...all].toSorted()
 }
 
 /** Measures the keys without building them. `longest` ignores whole arrays, which have no length limit. */
-const measure = (before: string, after: string, elements: ReadonlyArray<string>) => {
-  const ends = before.length + after.length
-  const isWide = KeyText.isWide(before) || KeyText.isWide(after)
+const measure = (prefix: string, suffix: string, elements: ReadonlyArray<string>) => {
+  const ends = prefix.length + suffix.length
+  const isWide = KeyText.isWide(prefix) || KeyText.isWide(suffix)
   let bytes = 0
   let longest = ""
   for (const each of elements) {
@@ -137,18 +141,18 @@ const measure = (before: string, after: string, elements: ReadonlyArray<string>)
 }
 
 /** Truncates long paths, because the refusal is stored in the state. */
-const twoArrays = (index: string, one: Path, other: Path): OperationRefused => {
-  const what = `an array, as under ${Issue.shown(one.text)}: the index "${index}" takes one of them`
+const refuseTwoArrays = (index: string, one: Path, other: Path): OperationRefused => {
+  const what = `an array, as under ${Issue.quoteName(one.text)}: the index "${index}" takes one of them`
   return invalidDocument(other.text, what)
 }
 
-const tooMany = (index: string, { text }: Path, count: number): OperationRefused => {
+const refuseKeyCount = (index: string, { text }: Path, count: number): OperationRefused => {
   const what = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
   return invalidDocument(text, what)
 }
 
 /** Reports the path that adds most to the key. `longest` is the longest encoded array element. */
-const tooLong = (
+const refuseKeyLength = (
   { keys, name }: IndexDefinition,
   document: Document,
   longest: string
@@ -163,7 +167,7 @@ const tooLong = (
   return invalidDocument(text, `a key of ${length} characters: the index "${name}" takes ${max}`)
 }
 
-const tooLarge = (index: string, { text }: Path, bytes: number): OperationRefused => {
+const refuseTotalBytes = (index: string, { text }: Path, bytes: number): OperationRefused => {
   const max = Limits.indexEntriesMaxBytes
   return invalidDocument(
     text,

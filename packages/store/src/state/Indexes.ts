@@ -13,7 +13,12 @@ import { keysOf } from "./IndexKeys.ts"
 import * as KeyText from "./KeyText.ts"
 import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } from "./State.ts"
 
-/** An index definition, with its `multi` flag if that is already known, as in a snapshot. @category models */
+/**
+ * An index definition, with its `multi` flag (it has indexed an array) if that is already known, as in a
+ * snapshot.
+ *
+ * @category models
+ */
 export interface IndexShape extends IndexDefinition {
   /** Default: false. */
   readonly multi?: boolean
@@ -23,7 +28,7 @@ export interface IndexShape extends IndexDefinition {
 export interface IndexChange {
   readonly _tag: "IndexChange"
   /** The keys that only the old document has. */
-  readonly gone: ReadonlyArray<IndexKey>
+  readonly removedKeys: ReadonlyArray<IndexKey>
   /** All keys of the new document. */
   readonly keys: ReadonlyArray<IndexKey>
   readonly multi: boolean
@@ -64,7 +69,8 @@ export const build = Work.fn(function* (
   max: BuildMax
 ): Work.Steps<Index | OperationRefused> {
   const index = make(shape)
-  // `toSorted` cannot pause, so each step sorts its own run of entries, and the runs are merged.
+  // `toSorted` cannot pause (see `Work.ts`), so each step sorts its own run of entries, and the runs are
+  // merged.
   const runs: Array<ReadonlyArray<Entry>> = []
   let run: Array<Entry> = []
   let { multi } = index
@@ -72,7 +78,7 @@ export const build = Work.fn(function* (
   let bytes = 0
   const each = Tree.scan(documents)
   while (each.next()) {
-    const found = countedKeys(index, each.value)
+    const found = computeKeys(index, each.value)
     if (found._tag !== "Keys") return found
     multi ||= found.multi
     count += found.keys.length
@@ -88,20 +94,20 @@ export const build = Work.fn(function* (
     run = []
     yield
   }
-  const entries = yield* merged([...runs, run.toSorted(byKey)])
+  const entries = yield* mergeRuns([...runs, run.toSorted(byKey)])
   const id = index.unique ? yield* firstDuplicate(index, entries) : undefined
   if (id !== undefined) return { _tag: "DuplicateKey", collection, index: index.name, id }
-  return changed(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
+  return withEntries(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
 })
 
 type Entry = readonly [IndexKey, Stored]
 
 const byKey = (a: Entry, b: Entry) => byText(a[0], b[0])
 
-function* merged(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<ReadonlyArray<Entry>> {
+function* mergeRuns(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<ReadonlyArray<Entry>> {
   if (runs.length === 1) return runs[0]!
-  const left = yield* merged(runs.slice(0, runs.length >>> 1))
-  const right = yield* merged(runs.slice(runs.length >>> 1))
+  const left = yield* mergeRuns(runs.slice(0, runs.length >>> 1))
+  const right = yield* mergeRuns(runs.slice(runs.length >>> 1))
   const all = left.concat(right)
   // Once `left` is used up, the rest of `right` is in its place.
   for (let l = 0, r = 0, at = 0; l < left.length; at += 1) {
@@ -119,11 +125,11 @@ export const indexChange = (
   before: Stored | undefined,
   after: Stored
 ): IndexChange | OperationRefused => {
-  const found = countedKeys(index, after)
+  const found = computeKeys(index, after)
   if (found._tag !== "Keys") return found
   const { keys } = found
   const old = before === undefined ? none : keysOfStored(index, before)
-  const gone: Array<IndexKey> = []
+  const removedKeys: Array<IndexKey> = []
   let bytes = 0
   let at = 0
   // Both lists are sorted, so one pass finds the added and the removed keys.
@@ -133,44 +139,45 @@ export const indexChange = (
       at += 1
       continue
     }
-    gone.push(key)
+    removedKeys.push(key)
     bytes -= KeyText.size(key)
   }
   while (at < keys.length) bytes += KeyText.size(keys[at++]!)
-  return { _tag: "IndexChange", gone, keys, multi: index.multi || found.multi, bytes }
+  return { _tag: "IndexChange", removedKeys, keys, multi: index.multi || found.multi, bytes }
 }
 
 /** @category combinators */
 export const put = (index: Index, change: IndexChange, stored: Stored, edit: Tree.Edit): Index => {
   let { entries } = index
-  for (const key of change.gone) entries = Tree.remove(entries, key, edit)
+  for (const key of change.removedKeys) entries = Tree.remove(entries, key, edit)
   for (const key of change.keys) entries = Tree.set(entries, key, stored, edit)
-  return changed(index, entries, change.multi, index.bytes + change.bytes)
+  return withEntries(index, entries, change.multi, index.bytes + change.bytes)
 }
 
 /** @category combinators */
-export const take = (index: Index, stored: Stored, edit: Tree.Edit): Index => {
+export const remove = (index: Index, stored: Stored, edit: Tree.Edit): Index => {
   let { bytes, entries } = index
   for (const key of keysOfStored(index, stored)) {
     entries = Tree.remove(entries, key, edit)
     bytes -= KeyText.size(key)
   }
-  return changed(index, entries, index.multi, bytes)
+  return withEntries(index, entries, index.multi, bytes)
 }
 
 /** Appends to `found` the other documents that hold one of `keys` in this unique index. */
-export const holders = (
+export const collectHolders = (
   index: Index,
   document: Document,
   keys: ReadonlyArray<IndexKey>,
   found: Array<Holder>
 ): void => {
-  const { _id: own } = document
+  const { _id: ownId } = document
   for (const key of keys) {
     if (!isEnforced(index, key)) continue
     const entry = Tree.scan(index.entries, { within: beginsWith(valuesOf(key, document)) })
     while (entry.next())
-      if (idOf(entry.value.document) !== own) found.push({ index: index.name, stored: entry.value })
+      if (idOf(entry.value.document) !== ownId)
+        found.push({ index: index.name, stored: entry.value })
   }
 }
 
@@ -195,10 +202,10 @@ const valuesOf = (key: IndexKey, { _id }: Document) => key.slice(0, key.length -
 
 /** Uniqueness is not enforced for an all-null key, so documents that lack the fields do not conflict. */
 const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
-  !key.startsWith(KeyText.nothing.repeat(keys.length))
+  !key.startsWith(KeyText.nullTag.repeat(keys.length))
 
 /** Computes the keys, and charges the cost of that and of the tree updates to the current step. */
-const countedKeys = (index: Index, { bytes, document }: Stored) => {
+const computeKeys = (index: Index, { bytes, document }: Stored) => {
   const found = keysOf(index, document)
   if (found._tag !== "Keys" || found.multi) Work.spend(bytes)
   if (found._tag === "Keys") for (const key of found.keys) Work.spend(Work.entryCost + key.length)
@@ -206,7 +213,7 @@ const countedKeys = (index: Index, { bytes, document }: Stored) => {
 }
 
 const keysOfStored = (index: Index, stored: Stored): ReadonlyArray<IndexKey> => {
-  const found = countedKeys(index, stored)
+  const found = computeKeys(index, stored)
   invariant(found._tag === "Keys", "ST12: a stored document has keys in every index")
   return found.keys
 }
@@ -227,7 +234,7 @@ function* firstDuplicate(
   return undefined
 }
 
-const changed = (
+const withEntries = (
   index: Index,
   entries: Index["entries"],
   multi: boolean,

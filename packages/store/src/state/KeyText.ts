@@ -1,7 +1,7 @@
 /**
- * An order-preserving string encoding of values (see `Compare`), which also holds for concatenated values.
- * An index key is therefore one string, and comparing keys reads contiguous memory. That matters because
- * index lookups are dominated by memory latency.
+ * Encodes values as strings that sort like the values (see `value/Compare.ts`). Concatenated encodings sort
+ * by the first value, then by the second, and so on. An index key is therefore one string, and comparing keys
+ * reads contiguous memory. That matters because index lookups are dominated by memory latency.
  *
  * Each encoding starts with a type tag, and none is a prefix of another. A string ends with U+0000; inside
  * it, U+0000 and U+0001 are escaped as U+0001 followed by U+0002 or U+0003. A number is eight characters
@@ -12,10 +12,10 @@ import type { Fields, Value } from "../value/Value.ts"
 
 /** @category encoding */
 export const of = (value: Value): string => {
-  if (typeof value === "string") return string + terminated(value)
-  if (typeof value === "number") return number + bits(value)
-  if (typeof value !== "object") return value ? yes : no
-  return value === null ? nothing : ofObject(value)
+  if (typeof value === "string") return stringTag + escapeAndTerminate(value)
+  if (typeof value === "number") return numberTag + encodeFloat(value)
+  if (typeof value !== "object") return value ? trueTag : falseTag
+  return value === null ? nullTag : ofObject(value)
 }
 
 /**
@@ -32,7 +32,7 @@ export const isWide = (text: string): boolean => {
 }
 
 /** Whether the first encoded value is an array. @category predicates */
-export const isArray = (text: string): boolean => text.startsWith(array)
+export const isArray = (text: string): boolean => text.startsWith(arrayTag)
 
 /** @category decoding */
 export interface Read {
@@ -57,38 +57,38 @@ export const valueAt = (text: string, at: number): Value => readValue({ text, at
  * @category decoding
  */
 export const outlineAt = (text: string, at: number): Value =>
-  text[at] === array ? [] : text[at] === object ? {} : valueAt(text, at)
+  text[at] === arrayTag ? [] : text[at] === objectTag ? {} : valueAt(text, at)
 
 /** The encoding of null. */
-export const nothing = "\u0001"
+export const nullTag = "\u0001"
 
 // Type tags, in sort order.
-const number = "\u0002"
-const string = "\u0003"
-const object = "\u0004"
-const array = "\u0005"
-const bytes = "\u0006"
-const no = "\u0007"
-const yes = "\u0008"
-const time = "\u0009"
+const numberTag = "\u0002"
+const stringTag = "\u0003"
+const objectTag = "\u0004"
+const arrayTag = "\u0005"
+const bytesTag = "\u0006"
+const falseTag = "\u0007"
+const trueTag = "\u0008"
+const dateTag = "\u0009"
 /** The terminator, which sorts before every other character. */
 const end = "\u0000"
 
 const ofObject = (value: Exclude<Value, null | boolean | number | string>): string => {
-  if (isDate(value)) return time + bits(value.getTime())
-  if (value instanceof Uint8Array) return bytes + terminated(ofBytes(value))
+  if (isDate(value)) return dateTag + encodeFloat(value.getTime())
+  if (value instanceof Uint8Array) return bytesTag + escapeAndTerminate(ofBytes(value))
   let text = ""
   if (Array.isArray(value)) {
     for (const item of value as ReadonlyArray<Value>) text += of(item)
-    return array + text + end
+    return arrayTag + text + end
   }
   // An object is encoded as alternating names and values.
   for (const name of sortedNames(value))
-    text += string + terminated(name) + of((value as Fields)[name]!)
-  return object + text + end
+    text += stringTag + escapeAndTerminate(name) + of((value as Fields)[name]!)
+  return objectTag + text + end
 }
 
-const terminated = (text: string): string => {
+const escapeAndTerminate = (text: string): string => {
   if (!text.includes("\u0000") && !text.includes("\u0001")) return text + end
   return text.replaceAll("\u0001", "\u0001\u0003").replaceAll("\u0000", "\u0001\u0002") + end
 }
@@ -106,7 +106,7 @@ const sliceMax = 4096
 const view = new DataView(new ArrayBuffer(8))
 
 /** Encodes a float so that it sorts bytewise: flips the sign bit, or all bits if the number is negative. */
-const bits = (value: number): string => {
+const encodeFloat = (value: number): string => {
   view.setFloat64(0, value === 0 ? 0 : value)
   const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) < 0)
   return String.fromCharCode(
@@ -133,31 +133,31 @@ const readValue = (reader: Reader): Value => {
   const type = reader.text[reader.at]
   reader.at += 1
   switch (type) {
-    case number:
+    case numberTag:
       return readNumber(reader)
-    case string:
+    case stringTag:
       return readText(reader)
-    case object: {
+    case objectTag: {
       const fields: Record<string, Value> = {}
-      while (!isEnd(reader)) fields[readValue(reader) as string] = readValue(reader)
+      while (!consumeEnd(reader)) fields[readValue(reader) as string] = readValue(reader)
       return fields
     }
-    case array: {
+    case arrayTag: {
       const items: Array<Value> = []
-      while (!isEnd(reader)) items.push(readValue(reader))
+      while (!consumeEnd(reader)) items.push(readValue(reader))
       return items
     }
-    case bytes:
+    case bytesTag:
       return Uint8Array.from(readText(reader), (unit) => unit.charCodeAt(0))
-    case time:
+    case dateTag:
       return date(readNumber(reader))
     default:
-      return type === nothing ? null : type === yes
+      return type === nullTag ? null : type === trueTag
   }
 }
 
 /** Consumes the terminator if it is the next character. */
-const isEnd = (reader: Reader): boolean => {
+const consumeEnd = (reader: Reader): boolean => {
   if (reader.text[reader.at] !== end) return false
   reader.at += 1
   return true

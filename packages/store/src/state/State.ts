@@ -1,8 +1,9 @@
 /**
  * The database as one value: collections of documents, and the results of the last commands.
  *
- * A published state is immutable. A command produces a new state that shares nearly all structure with the
- * old one, so readers, cursors, watchers and snapshots get a consistent view by holding a reference.
+ * Once `apply` has returned a state, it is immutable. A command produces a new state that shares nearly all
+ * structure with the old one, so readers, cursors, watchers and snapshots get a consistent view by holding a
+ * reference.
  */
 import type { Result } from "../command/Result.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -14,11 +15,11 @@ export interface Stored {
   readonly document: Document
   /** The log index of the document's last change. Exposed as `_rev` for compare-and-set. */
   readonly rev: LogIndex
-  /** Size of its canonical JSON in UTF-8. */
+  /** Size of the document's JSON with sorted keys (`value/Canonical.ts`), in UTF-8. */
   readonly bytes: number
   /** About how much heap it takes (see `Footprint`). */
   readonly footprint: number
-  /** Fingerprint of its canonical JSON. */
+  /** A hash of that JSON (`value/Fingerprint.ts`). */
   readonly fingerprint: number
   /** The expiry time, or `Infinity` if the document does not expire. */
   readonly expiresMs: number
@@ -90,7 +91,7 @@ export interface Session {
   /** Results below this sequence number have been acknowledged and deleted. */
   readonly lowest: number
   readonly results: Tree.Tree<number, Remembered>
-  /** Log time of its last command. */
+  /** The timestamp of the log entry with its last command. */
   readonly seen: LogTime
 }
 
@@ -99,7 +100,7 @@ export interface State {
   /** The last applied entry: the version of the database. */
   readonly index: LogIndex
   readonly time: LogTime
-  /** The highest language version that commands may carry. */
+  /** The highest version of the filter and update language that commands may use. */
   readonly language: number
   readonly collections: Tree.Tree<string, Collection>
   /** Documents in all collections. */
@@ -111,11 +112,14 @@ export interface State {
   readonly sessions: Tree.Tree<string, Session>
   /** Invariant: the total size of all session results (see `apply/deduplication.ts`). */
   readonly resultBytes: number
-  /** Results of one-shot commands, by owner and idempotency key (`keyName` in `resultFingerprints.ts`). */
+  /**
+   * Results of commands sent without a session, by owner and idempotency key (`keyName` in
+   * `resultFingerprints.ts`).
+   */
   readonly keys: Tree.Tree<string, Remembered>
   /** The names in `keys` by the index of their entry: the order in which they expire. */
   readonly keyOrder: Tree.Tree<number, string>
-  /** Invariant: fingerprints of all keys, added up. */
+  /** Invariant: the sum of the fingerprints of all results in `keys`. */
   readonly keysSum: number
 }
 

@@ -1,10 +1,11 @@
 /**
- * Fingerprints the stored results, so that the state's digest covers sessions and idempotency keys.
+ * Hashes ("fingerprints") the command results that are stored for deduplication, so that the hash of the
+ * state (its digest, see `Digest.ts`) covers sessions and idempotency keys.
  *
  * **Gotchas**
  *
- * Fingerprints are cached by object identity. Pass only published states: while entries are being applied,
- * tree nodes are still mutated in place.
+ * Fingerprints are cached by object identity. Pass only states that `apply` has returned: while entries are
+ * being applied, tree nodes are still mutated in place.
  */
 import type { Sender } from "../command/Command.ts"
 import type { Result } from "../command/Result.ts"
@@ -16,8 +17,9 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }>): string =>
   JSON.stringify([owner, key])
 
-/** The fingerprint of a one-shot command's result. @category getters */
-export const ofKey = (name: string, kept: Remembered): number => ofRemembered(name, kept)
+/** The fingerprint of the result stored under an idempotency key. @category getters */
+export const ofKey = (name: string, remembered: Remembered): number =>
+  ofRemembered(name, remembered)
 
 /**
  * The sum of all sessions' fingerprints. Sessions change with every write, but the digest is needed at most
@@ -31,7 +33,7 @@ export const ofSessions = ({ root }: State["sessions"]): number =>
 /** Cached fingerprints of tree nodes and sessions. A change creates a new object, so no entry goes stale. */
 const cache = new WeakMap<object, number>()
 
-const cached = <A extends object>(part: A, make: (part: A) => number): number => {
+const getOrCompute = <A extends object>(part: A, make: (part: A) => number): number => {
   const before = cache.get(part)
   if (before !== undefined) return before
   const hash = make(part)
@@ -40,7 +42,7 @@ const cached = <A extends object>(part: A, make: (part: A) => number): number =>
 }
 
 const ofNode = (node: Tree.Node<string, Session>): number =>
-  cached(node, ({ children, keys, values }) =>
+  getOrCompute(node, ({ children, keys, values }) =>
     children === undefined
       ? sumOf(values, (session, at) => ofSession(keys[at]!, session))
       : sumOf(children, ofNode)
@@ -51,10 +53,10 @@ const sumOf = <A>(parts: ReadonlyArray<A>, hash: (part: A, at: number) => number
 
 /** The fingerprint of one session and its results. @category getters */
 export const ofSession = (id: string, session: Session): number =>
-  cached(session, ({ lowest, owner, results, seen }) => {
+  getOrCompute(session, ({ lowest, owner, results, seen }) => {
     let all = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
-    for (const [seq, kept] of Tree.entries(results))
-      all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, kept))
+    for (const [seq, remembered] of Tree.entries(results))
+      all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, remembered))
     return all
   })
 
@@ -64,17 +66,17 @@ const ofRemembered = (name: string, { fingerprint, index, result, time }: Rememb
 const textOf = (result: Result): string =>
   result._tag === "Written"
     ? `${result.version} ${result.matched} ${result.modified} ${result.id ?? ""}`
-    : sorted(result)
+    : serializeRefusal(result)
 
 /**
- * Serializes a refusal with sorted fields, because a snapshot may reorder them. Omits `issue`, so that
- * releases with different wording have the same digest.
+ * Serializes a refusal with sorted fields, because a snapshot may reorder them. Omits the error text,
+ * `issue`, so that releases with different wording have the same digest.
  */
-const sorted = (value: unknown): string =>
+const serializeRefusal = (value: unknown): string =>
   typeof value === "object" && value !== null
     ? `{${Object.entries(value)
         .filter(([name]) => name !== "issue")
         .toSorted(([a], [b]) => byText(a, b))
-        .map(([name, member]) => `${name}:${sorted(member)}`)
+        .map(([name, member]) => `${name}:${serializeRefusal(member)}`)
         .join()}}`
     : JSON.stringify(value)

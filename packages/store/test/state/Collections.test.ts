@@ -50,7 +50,7 @@ const after = (steps: ReadonlyArray<Document | string>, shared: boolean): Collec
 const multi = ({ indexes }: Collection) => indexes.map(({ multi }) => multi)
 
 const stored = (collection: Collection, document: Document) => {
-  const made = Collections.store(collection, document, at(7))
+  const made = Collections.toStored(collection, document, at(7))
   return made._tag === "Stored" ? made.stored : made
 }
 
@@ -376,7 +376,7 @@ describe("withIndex", () => {
   })
 
   it("refuses to index a collection with too many documents", () => {
-    const template = Collections.store(make(), { _id: "1" }, at(4))
+    const template = Collections.toStored(make(), { _id: "1" }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)
     const stored = Array.from({ length: Limits.indexBuildMax + 1 }, (_, at) => ({
       ...template.stored,

@@ -202,10 +202,10 @@ describe("refusalOf", () => {
     [{ ...good, keys: ["a", "b..c"] }, "keys[1]"],
     [{ ...good, keys: ["a", "b", "a"] }, "keys[2]"]
   ] as const)("of %j names %s", (definition, path) => {
-    const refused = IndexKeys.refusalOf(definition)
+    const refused = IndexKeys.checkDefinition(definition)
     assert.strictEqual(refused?._tag === "InvalidCommand" && refused.path, path)
   })
   it("returns undefined for a valid definition", () => {
-    assert.isUndefined(IndexKeys.refusalOf(good))
+    assert.isUndefined(IndexKeys.checkDefinition(good))
   })
 })

@@ -39,7 +39,7 @@ describe("build", () => {
 
   it("refuses to build more than a million entries, but restores an index of that size", () => {
     const a = Array.from({ length: 999 }, (_, at) => at)
-    const template = Collections.store(make([definition]), { _id: "1", a }, at(4))
+    const template = Collections.toStored(make([definition]), { _id: "1", a }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)
     // Each has an entry for each element, and one for the array.
     const stored = Array.from({ length: 1001 }, (_, at) => ({

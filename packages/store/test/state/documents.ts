@@ -55,7 +55,7 @@ export const put = (
   rev = 4,
   edit = Tree.makeEdit()
 ): Collections.Put | OperationRefused => {
-  const stored = Collections.store(collection, document, at(rev))
+  const stored = Collections.toStored(collection, document, at(rev))
   if (stored._tag !== "Stored") return stored
   const before = Tree.get(collection.documents, document._id)
   const growth = finish(Collections.growth(collection, before, stored.stored))
@@ -66,7 +66,7 @@ export const put = (
 
 /** Undefined if the collection refuses the document. */
 export const holders = (collection: Collection, document: Document) => {
-  const made = Collections.store(collection, document, at(4))
+  const made = Collections.toStored(collection, document, at(4))
   const growth =
     made._tag === "Stored" ? finish(Collections.growth(collection, undefined, made.stored)) : made
   return growth._tag === "Growth" ? Collections.holders(collection, document, growth) : []
@@ -74,7 +74,7 @@ export const holders = (collection: Collection, document: Document) => {
 
 export const take = (collection: Collection, id: string, edit: Tree.Edit) => {
   const found = Tree.get(collection.documents, id)
-  return found === undefined ? collection : finish(Collections.take(collection, found, edit))
+  return found === undefined ? collection : finish(Collections.remove(collection, found, edit))
 }
 
 export const withIndex = (collection: Collection, definition: IndexDefinition) =>
