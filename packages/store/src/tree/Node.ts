@@ -6,7 +6,8 @@
  *
  * **Gotchas**
  *
- * Only the `Edit` that created a node may mutate it. A separator key may belong to a removed entry.
+ * Only the `Edit` that created a node may mutate it. The keys of an inner node ("separators") may belong to
+ * removed entries.
  */
 
 /**
@@ -59,7 +60,7 @@ export const inner = <K, V>(
 ): Inner<K, V> => ({ edit, keys, values: undefined, children })
 
 /** The node itself if `edit` made it, else a copy that `edit` may change. */
-export const owned = <K, V>(node: Node<K, V>, edit: Edit): Node<K, V> => {
+export const ensureOwned = <K, V>(node: Node<K, V>, edit: Edit): Node<K, V> => {
   if (node.edit === edit) return node
   return node.children === undefined
     ? leaf(edit, node.keys.slice(), node.values.slice())
@@ -120,8 +121,8 @@ export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: 
       ? leaf(edit, keys, child.values.splice(cut))
       : inner(edit, keys, child.children.splice(cut))
   // When an inner node splits, the separator between the halves moves up to the parent.
-  const between = child.children === undefined ? (keys[0] as K) : child.keys.pop()!
-  insert(parent.keys, at, between)
+  const separator = child.children === undefined ? (keys[0] as K) : child.keys.pop()!
+  insert(parent.keys, at, separator)
   insert(parent.children, at + 1, right)
 }
 
@@ -140,7 +141,7 @@ export const rebalance = <K, V>(parent: Inner<K, V>, at: number, edit: Edit): vo
   if (total > targetWidth) split(parent, left, total >>> 1, edit)
 }
 
-const join = <K, V>(left: Node<K, V>, between: K, right: Node<K, V>, edit: Edit): Node<K, V> =>
+const join = <K, V>(left: Node<K, V>, separator: K, right: Node<K, V>, edit: Edit): Node<K, V> =>
   left.children === undefined
     ? leaf(edit, left.keys.concat(right.keys), left.values.concat(right.values!))
-    : inner(edit, [...left.keys, between, ...right.keys], left.children.concat(right.children!))
+    : inner(edit, [...left.keys, separator, ...right.keys], left.children.concat(right.children!))

@@ -31,15 +31,16 @@ export class Scan<K, V> {
 
   private readonly within: Within<K> | undefined
   private readonly reverse: boolean
-  /** From the root to the leaf, and which child was taken at each of them. */
+  /** The inner nodes from the root down to the current leaf. */
   private readonly path: Array<Inner<K, V>> = []
+  /** For each node of `path`, the child that the scan is in. */
   private readonly childIndexes: Array<number> = []
   private leaf: Leaf<K, V> | undefined
   /** The remaining entries of the leaf are between `at` and `end`. In reverse, `at` counts down. */
   private at = 0
   private end = 0
   /** The range ends in this leaf. */
-  private last = false
+  private isLastLeaf = false
 
   constructor(root: Node<K, V> | undefined, { reverse, within }: ScanOptions<K>) {
     this.within = within
@@ -59,7 +60,7 @@ export class Scan<K, V> {
 
   /** Moves to the next leaf. Returns false if the range has no more entries. */
   private nextLeaf(): boolean {
-    if (this.last) return false
+    if (this.isLastLeaf) return false
     for (let level = this.path.length - 1; level >= 0; level -= 1) {
       const { children } = this.path[level]!
       const childIndex = this.childIndexes[level]! + (this.reverse ? -1 : 1)
@@ -80,7 +81,7 @@ export class Scan<K, V> {
     while (node.children !== undefined) {
       const edge = reverse ? node.children.length - 1 : 0
       const childIndex =
-        start && within !== undefined ? firstWhere(node.keys, within, reverse) : edge
+        start && within !== undefined ? findBoundary(node.keys, within, reverse) : edge
       this.path.push(node)
       this.childIndexes[this.path.length - 1] = childIndex
       node = node.children[childIndex]!
@@ -91,18 +92,18 @@ export class Scan<K, V> {
     let high = keys.length
     if (within !== undefined) {
       // Only the first leaf can contain the start of the range, so later leaves check only its end.
-      if ((start || reverse) && within(keys[0] as K) < 0) low = firstWhere(keys, within, false)
+      if ((start || reverse) && within(keys[0] as K) < 0) low = findBoundary(keys, within, false)
       if ((start || !reverse) && within(keys[high - 1] as K) > 0)
-        high = firstWhere(keys, within, true)
+        high = findBoundary(keys, within, true)
     }
     this.at = reverse ? high : low
     this.end = reverse ? low : high
-    this.last = reverse ? low > 0 : high < keys.length
+    this.isLastLeaf = reverse ? low > 0 : high < keys.length
   }
 }
 
 /** The position of the first key that is not before the range or, with `after`, that is past the range. */
-const firstWhere = <K>(keys: ReadonlyArray<K>, within: Within<K>, after: boolean): number => {
+const findBoundary = <K>(keys: ReadonlyArray<K>, within: Within<K>, after: boolean): number => {
   let low = 0
   let high = keys.length
   while (low < high) {
