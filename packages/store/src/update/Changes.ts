@@ -26,32 +26,35 @@ export interface Branch {
 
 /** Validates the `set`, `unset` and `inc` of `op`, and builds their tree. @category constructors */
 export const of = (op: typeof UpdateDocument.Type): Work.Work<Branch | OperationRefused> =>
-  Work.reduce(requested(op), branch(), gather)
+  Work.reduce(listChanges(op), makeBranch(), addOrRefuse)
 
-const gather = (root: Branch | OperationRefused, { change, from, path }: Requested) => {
+const addOrRefuse = (
+  root: Branch | OperationRefused,
+  { change, operator, path }: RequestedChange
+) => {
   if (root._tag !== "Branch") return root
   Work.spend(pathCost * path.length)
   const issue = change._tag === "Issue" ? change : add(root, path, change)
-  return issue === undefined ? root : refused(from, path, issue)
+  return issue === undefined ? root : toRefusal(operator, path, issue)
 }
 
-/** The `Work` cost per character of a path. At worst, every second character creates a branch. */
+/** The cost (see `Work.ts`) per character of a path. At worst, every second character creates a branch. */
 const pathCost = 16
 
-interface Requested {
-  readonly from: "set" | "unset" | "inc"
+interface RequestedChange {
+  readonly operator: "set" | "unset" | "inc"
   readonly path: string
   readonly change: Change | Issue.Issue
 }
 
 /** Lists the requested changes. Sorts the paths, because key order must not affect the result. */
-const requested = ({ inc = none, set = none, unset = [] }: typeof UpdateDocument.Type) => {
-  const all: Array<Requested> = []
+const listChanges = ({ inc = none, set = none, unset = [] }: typeof UpdateDocument.Type) => {
+  const all: Array<RequestedChange> = []
   for (const path of sortedNames(set))
-    if (set[path] !== undefined) all.push({ from: "set", path, change: setTo(set[path]) })
-  for (const path of unset) all.push({ from: "unset", path, change: { _tag: "Unset" } })
+    if (set[path] !== undefined) all.push({ operator: "set", path, change: setTo(set[path]) })
+  for (const path of unset) all.push({ operator: "unset", path, change: { _tag: "Unset" } })
   for (const path of sortedNames(inc))
-    if (inc[path] !== undefined) all.push({ from: "inc", path, change: incBy(inc[path]) })
+    if (inc[path] !== undefined) all.push({ operator: "inc", path, change: incBy(inc[path]) })
   return all
 }
 
@@ -67,7 +70,7 @@ const incBy = (by: Value): Change | Issue.Issue =>
     ? { _tag: "Inc", by }
     : Issue.make("a value that is not a finite number")
 
-const branch = (): Branch => ({ _tag: "Branch", below: new Map() })
+const makeBranch = (): Branch => ({ _tag: "Branch", below: new Map() })
 
 const add = (root: Branch, text: string, change: Change): Issue.Issue | undefined => {
   const path = parsePath(text)
@@ -77,7 +80,7 @@ const add = (root: Branch, text: string, change: Change): Issue.Issue | undefine
   let at = root
   for (let depth = 0; depth < segments.length - 1; depth += 1) {
     const { name } = segments[depth]!
-    const below = at.below.get(name) ?? branch()
+    const below = at.below.get(name) ?? makeBranch()
     if (below._tag !== "Branch") return conflict
     at.below.set(name, below)
     at = below
@@ -90,7 +93,7 @@ const add = (root: Branch, text: string, change: Change): Issue.Issue | undefine
 
 const conflict = Issue.make("another change of this update is at this path, above it or below it")
 
-const refused = (from: string, path: string, { issue, path: inside }: Issue.Issue) => {
-  const place = Issue.inField(Issue.inField(Issue.make(issue, inside), path), from)
+const toRefusal = (operator: string, path: string, { issue, path: inside }: Issue.Issue) => {
+  const place = Issue.inField(Issue.inField(Issue.make(issue, inside), path), operator)
   return { _tag: "InvalidCommand", path: place.path, issue } as const
 }

@@ -7,8 +7,8 @@
  * - `unset` removes fields but not array elements, and ignores missing fields.
  * - `inc` treats a missing field as 0.
  *
- * The result is normalized if the input was, and shares the unchanged parts with it. `Collections.store`
- * checks its size and depth later.
+ * The result is normalized (see `value/Normal.ts`) if the input was, and shares the unchanged parts with it.
+ * `Collections.toStored` checks its size and depth later.
  */
 import type { UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -31,7 +31,7 @@ export const update = (
   op: typeof UpdateDocument.Type
 ): Updated | OperationRefused => Work.finish(updateInSteps(document, op))
 
-/** Like `update`, with pauses. @category combinators */
+/** Like `update`, with pauses (see `Work.ts`). @category combinators */
 export const updateInSteps = (
   document: Document,
   op: typeof UpdateDocument.Type
@@ -48,25 +48,25 @@ const changeDocument = (
   document: Document,
   changes: Changes.Branch
 ): Updated | OperationRefused => {
-  const run: Run = { issue: undefined }
-  const changed = changeFields(run, document, changes)
-  if (run.issue === undefined) return { _tag: "Updated", document: changed as Document }
-  const { issue, path } = run.issue
+  const context: Context = { issue: undefined }
+  const changed = changeFields(context, document, changes)
+  if (context.issue === undefined) return { _tag: "Updated", document: changed as Document }
+  const { issue, path } = context.issue
   return { _tag: "InvalidDocument", path, issue }
 }
 
-interface Run {
+interface Context {
   /** The first error. Once it is set, return values are ignored. */
   issue: Issue.Issue | undefined
 }
 
-const refuse = (run: Run, issue: string): undefined => {
-  run.issue = Issue.make(issue)
+const refuse = (context: Context, issue: string): undefined => {
+  context.issue = Issue.make(issue)
 }
 
 /** Returns the changed `value`. In both input and result, undefined means a missing field. */
-const change = (
-  run: Run,
+const applyChange = (
+  context: Context,
   value: Value | undefined,
   by: Changes.Branch | Changes.Change
 ): Value | undefined => {
@@ -76,69 +76,71 @@ const change = (
     case "Unset":
       return undefined
     case "Inc":
-      return increment(run, value === undefined ? 0 : value, by.by)
+      return increment(context, value === undefined ? 0 : value, by.by)
     case "Branch":
-      return changeBelow(run, value, by)
+      return changeBelow(context, value, by)
   }
 }
 
-const increment = (run: Run, value: Value, by: number): Value | undefined => {
-  if (typeof value !== "number") return refuse(run, "a value that is not a number")
+const increment = (context: Context, value: Value, by: number): Value | undefined => {
+  if (typeof value !== "number") return refuse(context, "a value that is not a number")
   const sum = value + by
-  return Number.isFinite(sum) ? sum : refuse(run, "a sum that is too large for a number")
+  return Number.isFinite(sum) ? sum : refuse(context, "a sum that is too large for a number")
 }
 
 const changeBelow = (
-  run: Run,
+  context: Context,
   value: Value | undefined,
   branch: Changes.Branch
 ): Value | undefined => {
   if (value === undefined) {
-    const made = changeFields(run, {}, branch)
+    const made = changeFields(context, {}, branch)
     // If all changes below are `unset`, do not create the object.
     return Object.keys(made).length === 0 ? undefined : made
   }
-  if (Array.isArray(value)) return changeElements(run, value, branch)
-  if (isFields(value)) return changeFields(run, value, branch)
-  return refuse(run, "a value that has no fields")
+  if (Array.isArray(value)) return changeElements(context, value, branch)
+  if (isFields(value)) return changeFields(context, value, branch)
+  return refuse(context, "a value that has no fields")
 }
 
-const changeFields = (run: Run, fields: Fields, { below }: Changes.Branch): Fields => {
+const changeFields = (context: Context, fields: Fields, { below }: Changes.Branch): Fields => {
   const out: Record<string, Value> = { ...fields }
-  let gone: Set<string> | undefined
+  let removed: Set<string> | undefined
   Work.spend(Work.entryCost * below.size)
   for (const [name, by] of below) {
-    const value = change(run, Object.hasOwn(fields, name) ? fields[name] : undefined, by)
-    if (run.issue !== undefined) {
-      run.issue = Issue.inField(run.issue, name)
+    const value = applyChange(context, Object.hasOwn(fields, name) ? fields[name] : undefined, by)
+    if (context.issue !== undefined) {
+      context.issue = Issue.inField(context.issue, name)
       return fields
     }
     if (value !== undefined) out[name] = value
-    else if (Object.hasOwn(fields, name)) (gone ??= new Set()).add(name)
+    else if (Object.hasOwn(fields, name)) (removed ??= new Set()).add(name)
   }
   // Avoid `delete`, which switches the object to V8's slower dictionary mode.
-  return gone === undefined
+  return removed === undefined
     ? out
-    : Object.fromEntries(Object.entries(out).filter(([name]) => !gone.has(name)))
+    : Object.fromEntries(Object.entries(out).filter(([name]) => !removed.has(name)))
 }
 
 const changeElements = (
-  run: Run,
+  context: Context,
   items: ReadonlyArray<Value>,
   { below }: Changes.Branch
 ): ReadonlyArray<Value> => {
   const out = [...items]
   // Apply in index order, so that several appends leave no gap.
-  const steps = [...below].map(([name, by]) => ({ name, at: elementOf(name), by }))
+  const steps = [...below].map(([name, by]) => ({ name, at: parseArrayIndex(name), by }))
   for (const { at, by, name } of steps.toSorted((a, b) => a.at - b.at)) {
     const value =
-      at < 0 ? refuse(run, "a name, where an array has numbers") : change(run, out[at], by)
-    if (run.issue === undefined && value === undefined && at < items.length)
-      refuse(run, "an element that cannot be taken away; set the array")
-    if (run.issue === undefined && value !== undefined && at > out.length)
-      refuse(run, "an element that does not follow the last one")
-    if (run.issue !== undefined) {
-      run.issue = at < 0 ? Issue.inField(run.issue, name) : Issue.inItem(run.issue, at)
+      at < 0
+        ? refuse(context, "a name, where an array has numbers")
+        : applyChange(context, out[at], by)
+    if (context.issue === undefined && value === undefined && at < items.length)
+      refuse(context, "an element that cannot be taken away; set the array")
+    if (context.issue === undefined && value !== undefined && at > out.length)
+      refuse(context, "an element that does not follow the last one")
+    if (context.issue !== undefined) {
+      context.issue = at < 0 ? Issue.inField(context.issue, name) : Issue.inItem(context.issue, at)
       return items
     }
     if (value !== undefined) out[at] = value
@@ -147,7 +149,7 @@ const changeElements = (
 }
 
 /** Parses an array index. Returns -1 unless `name` is a non-negative integer in canonical form. */
-const elementOf = (name: string): number => {
+const parseArrayIndex = (name: string): number => {
   const at = Number(name)
   return Number.isInteger(at) && at >= 0 && String(at) === name ? at : -1
 }
