@@ -17,11 +17,11 @@ export const encode = (bytes: Uint8Array): string => {
   const out = new Uint8Array(Math.ceil(bytes.length / 3) * 4)
   for (let at = 0, to = 0; at < bytes.length; at += 3, to += 4) {
     const rest = bytes.length - at
-    const three = (bytes[at]! << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
-    out[to] = alphabet[three >>> 18]!
-    out[to + 1] = alphabet[(three >>> 12) & 63]!
-    out[to + 2] = rest > 1 ? alphabet[(three >>> 6) & 63]! : padding
-    out[to + 3] = rest > 2 ? alphabet[three & 63]! : padding
+    const triple = (bytes[at]! << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
+    out[to] = alphabet[triple >>> 18]!
+    out[to + 1] = alphabet[(triple >>> 12) & 63]!
+    out[to + 2] = rest > 1 ? alphabet[(triple >>> 6) & 63]! : padding
+    out[to + 3] = rest > 2 ? alphabet[triple & 63]! : padding
   }
   return ascii.decode(out)
 }
@@ -29,20 +29,20 @@ export const encode = (bytes: Uint8Array): string => {
 /** Returns undefined unless `text` is exactly what `encode` produces for some bytes. @category decoding */
 export const decode = (text: string): Uint8Array | undefined => {
   if (text.length % 4 !== 0) return undefined
-  const padded = text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0
-  const out = new Uint8Array((text.length / 4) * 3 - padded)
-  const end = text.length - padded
-  let held = 0
+  const paddingLength = text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0
+  const out = new Uint8Array((text.length / 4) * 3 - paddingLength)
+  const end = text.length - paddingLength
+  let bitBuffer = 0
   for (let at = 0, to = 0; at < end; at += 1) {
     const digit = digits[text.charCodeAt(at)] ?? 64
     if (digit === 64) return undefined
-    held = ((held << 6) | digit) & 0xffffff
+    bitBuffer = ((bitBuffer << 6) | digit) & 0xffffff
     if (at % 4 === 0) continue
     // After the second, third and fourth digit 4, 2 and 0 bits are left for the next byte.
-    out[to] = held >>> (6 - 2 * (at % 4))
+    out[to] = bitBuffer >>> (6 - 2 * (at % 4))
     to += 1
   }
   // The unused bits must be zero. Otherwise two strings would decode to the same bytes.
-  const unused = padded === 2 ? 0xf : padded === 1 ? 0x3 : 0
-  return (held & unused) === 0 ? out : undefined
+  const unused = paddingLength === 2 ? 0xf : paddingLength === 1 ? 0x3 : 0
+  return (bitBuffer & unused) === 0 ? out : undefined
 }

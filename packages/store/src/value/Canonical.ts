@@ -6,7 +6,7 @@
  * forms are unambiguous, because a document's field names cannot begin with `$`.
  *
  * This code runs for every document on every node. It makes a single pass, and `measure` computes size and
- * fingerprint without building the string.
+ * fingerprint (a hash) without building the string.
  */
 import { depthMax } from "../command/Limits.ts"
 import * as Work from "../Work.ts"
@@ -37,14 +37,14 @@ export interface Measured {
  *
  * @category constructors
  */
-export const of = (value: unknown): Canonical | Issue.Issue => run(value, false)
+export const of = (value: unknown): Canonical | Issue.Issue => serialize(value, false)
 
 /**
  * Serializes a filter, whose field names may contain dots and begin with `$`.
  *
  * @category constructors
  */
-export const ofFilter = (value: unknown): Canonical | Issue.Issue => run(value, true)
+export const ofFilter = (value: unknown): Canonical | Issue.Issue => serialize(value, true)
 
 /**
  * Like `of`, but returns only the size and fingerprint, and is several times faster.
@@ -60,9 +60,9 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
   return { _tag: "Measured", bytes: out.length + out.extra, fingerprint }
 }
 
-const run = (value: unknown, filter: boolean): Canonical | Issue.Issue => {
+const serialize = (value: unknown, isFilter: boolean): Canonical | Issue.Issue => {
   TextBuffer.clear(out)
-  const issue = write(value, 1, filter)
+  const issue = write(value, 1, isFilter)
   Work.spend(out.length)
   if (issue !== undefined) return issue
   return { _tag: "Canonical", text: TextBuffer.textOf(out), bytes: out.length + out.extra }
@@ -71,7 +71,7 @@ const run = (value: unknown, filter: boolean): Canonical | Issue.Issue => {
 const out = TextBuffer.make()
 
 /** Appends `value` to `out`. The path of a returned issue is relative to `value`. */
-const write = (value: unknown, depth: number, filter: boolean): Issue.Issue | undefined => {
+const write = (value: unknown, depth: number, isFilter: boolean): Issue.Issue | undefined => {
   switch (typeof value) {
     case "string":
       if (!TextBuffer.putQuoted(out, value)) return Issue.make("a text with half of a character")
@@ -84,7 +84,7 @@ const write = (value: unknown, depth: number, filter: boolean): Issue.Issue | un
       TextBuffer.putAscii(out, value ? "true" : "false")
       return
     case "object":
-      if (value !== null) return writeObject(value, depth, filter)
+      if (value !== null) return writeObject(value, depth, isFilter)
       TextBuffer.putAscii(out, "null")
       return
     default:
@@ -92,11 +92,11 @@ const write = (value: unknown, depth: number, filter: boolean): Issue.Issue | un
   }
 }
 
-const writeObject = (value: object, depth: number, filter: boolean): Issue.Issue | undefined => {
+const writeObject = (value: object, depth: number, isFilter: boolean): Issue.Issue | undefined => {
   const plain = isPlain(value)
   if (plain || Array.isArray(value)) {
     if (depth > depthMax) return Issue.make(`more than ${depthMax} levels`)
-    return plain ? writeFields(value, depth, filter) : writeArray(value as [], depth, filter)
+    return plain ? writeFields(value, depth, isFilter) : writeArray(value as [], depth, isFilter)
   }
   if (isDate(value)) {
     const ms = value.getTime()
@@ -111,39 +111,39 @@ const writeObject = (value: object, depth: number, filter: boolean): Issue.Issue
   return Issue.make("an object of a class")
 }
 
-const writeFields = (value: object, depth: number, filter: boolean): Issue.Issue | undefined => {
+const writeFields = (value: object, depth: number, isFilter: boolean): Issue.Issue | undefined => {
   const fields = value as Record<string, unknown>
   const names = sortedNames(value)
-  let before = openBrace
+  let separator = openBrace
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at]!
     const member = fields[name]
     if (member === undefined) continue
-    TextBuffer.putUnit(out, before)
-    before = comma
-    const issue = nameIssue(name, filter) ?? writeMember(name, member, depth, filter)
+    TextBuffer.putUnit(out, separator)
+    separator = comma
+    const issue = nameIssue(name, isFilter) ?? writeMember(name, member, depth, isFilter)
     if (issue !== undefined) return Issue.inField(issue, name)
   }
-  if (before === openBrace) TextBuffer.putUnit(out, openBrace)
+  if (separator === openBrace) TextBuffer.putUnit(out, openBrace)
   TextBuffer.putUnit(out, closeBrace)
   return
 }
 
-const writeMember = (name: string, member: unknown, depth: number, filter: boolean) => {
+const writeMember = (name: string, member: unknown, depth: number, isFilter: boolean) => {
   if (!TextBuffer.putQuoted(out, name)) return Issue.make("a field name with half of a character")
   TextBuffer.putUnit(out, colon)
-  return write(member, depth + 1, filter)
+  return write(member, depth + 1, isFilter)
 }
 
 const writeArray = (
   items: ReadonlyArray<unknown>,
   depth: number,
-  filter: boolean
+  isFilter: boolean
 ): Issue.Issue | undefined => {
   TextBuffer.putUnit(out, openBracket)
   for (let at = 0; at < items.length; at += 1) {
     if (at > 0) TextBuffer.putUnit(out, comma)
-    const issue = write(items[at], depth + 1, filter)
+    const issue = write(items[at], depth + 1, isFilter)
     if (issue !== undefined) return Issue.inItem(issue, at)
   }
   TextBuffer.putUnit(out, closeBracket)
@@ -157,10 +157,10 @@ const closeBracket = 0x5d
 const openBrace = 0x7b
 const closeBrace = 0x7d
 
-const nameIssue = (name: string, filter: boolean): Issue.Issue | undefined => {
+const nameIssue = (name: string, isFilter: boolean): Issue.Issue | undefined => {
   if (name === "") return Issue.make("a field name that is empty")
   if (name === "__proto__") return Issue.make("a field named __proto__")
-  if (filter)
+  if (isFilter)
     // Otherwise this object would serialize like a date or bytes, and two filters would be confused.
     return name === "$date" || name === "$bytes" ? Issue.make("an unknown operator") : undefined
   if (name.charCodeAt(0) === 0x24) return Issue.make("a field name that begins with $")

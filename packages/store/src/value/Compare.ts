@@ -92,7 +92,7 @@ export const compare = (a: Value | undefined, b: Value | undefined): number => {
   }
 }
 
-/** Whether `compare` gives 0, without sorting keys. @category comparing */
+/** Whether `compare` gives 0, but faster, because it does not sort field names. @category comparing */
 export const equals = (a: Value | undefined, b: Value | undefined): boolean => {
   if (a === b) return true
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null)

@@ -1,28 +1,29 @@
 /**
- * CRC-32C (Castagnoli), reflected. Detects every burst error of up to 32 bits.
+ * CRC-32C (Castagnoli), least significant bit first. Detects every burst error of up to 32 bits.
  *
  * Processes eight bytes per step (Kounavis and Berry, "slicing-by-8"), since every stored byte is
  * checksummed.
  */
 
-/** The remainder of each byte. */
+/** For each byte value, its remainder after division by the CRC polynomial. */
 const table0 = Int32Array.from({ length: 256 }, (_, byte) => {
-  let rest = byte
-  for (let bit = 0; bit < 8; bit += 1) rest = rest & 1 ? (rest >>> 1) ^ 0x82f63b78 : rest >>> 1
-  return rest
+  let remainder = byte
+  for (let bit = 0; bit < 8; bit += 1)
+    remainder = remainder & 1 ? (remainder >>> 1) ^ 0x82f63b78 : remainder >>> 1
+  return remainder
 })
 
 /** Derives the table for the same byte followed by one more zero byte. */
-const shifted = (table: Int32Array): Int32Array =>
-  table.map((rest) => table0[rest & 0xff]! ^ (rest >>> 8))
+const nextTable = (table: Int32Array): Int32Array =>
+  table.map((remainder) => table0[remainder & 0xff]! ^ (remainder >>> 8))
 
-const table1 = shifted(table0)
-const table2 = shifted(table1)
-const table3 = shifted(table2)
-const table4 = shifted(table3)
-const table5 = shifted(table4)
-const table6 = shifted(table5)
-const table7 = shifted(table6)
+const table1 = nextTable(table0)
+const table2 = nextTable(table1)
+const table3 = nextTable(table2)
+const table4 = nextTable(table3)
+const table5 = nextTable(table4)
+const table6 = nextTable(table5)
+const table7 = nextTable(table6)
 
 /** Whether words in memory have their lowest byte first, as on nearly every machine. */
 const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
@@ -35,16 +36,16 @@ const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
  */
 export const of = (bytes: Uint8Array, before = 0): number => {
   const { buffer, byteOffset, length } = bytes
-  if (!isLittleEndian || length < 8) return ~byByte(bytes, 0, length, ~before) >>> 0
+  if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~before) >>> 0
   // An `Int32Array` must be aligned to four bytes.
   const start = -byteOffset & 3
   const count = ((length - start) >>> 3) * 2
   const words = new Int32Array(buffer, byteOffset + start, count)
-  let rest = byByte(bytes, 0, start, ~before)
+  let remainder = updateBytewise(bytes, 0, start, ~before)
   for (let at = 0; at < count; at += 2) {
-    const low = rest ^ words[at]!
+    const low = remainder ^ words[at]!
     const high = words[at + 1]!
-    rest =
+    remainder =
       table7[low & 0xff]! ^
       table6[(low >>> 8) & 0xff]! ^
       table5[(low >>> 16) & 0xff]! ^
@@ -54,11 +55,12 @@ export const of = (bytes: Uint8Array, before = 0): number => {
       table1[(high >>> 16) & 0xff]! ^
       table0[high >>> 24]!
   }
-  return ~byByte(bytes, start + 4 * words.length, length, rest) >>> 0
+  return ~updateBytewise(bytes, start + 4 * words.length, length, remainder) >>> 0
 }
 
-const byByte = (bytes: Uint8Array, from: number, to: number, before: number): number => {
-  let rest = before
-  for (let at = from; at < to; at += 1) rest = table0[(rest ^ bytes[at]!) & 0xff]! ^ (rest >>> 8)
-  return rest
+const updateBytewise = (bytes: Uint8Array, from: number, to: number, before: number): number => {
+  let remainder = before
+  for (let at = from; at < to; at += 1)
+    remainder = table0[(remainder ^ bytes[at]!) & 0xff]! ^ (remainder >>> 8)
+  return remainder
 }

@@ -1,15 +1,15 @@
 /**
  * Computes 52-bit hashes of strings, and order-independent sums of these hashes.
  *
- * They detect accidental divergence and misuse, but do not resist deliberate collisions. With 52 bits, the
- * sum of two hashes is still a safe integer.
+ * They detect accidents, such as replicas that differ or a cursor used with another query, but do not resist
+ * deliberate collisions. With 52 bits, the sum of two hashes is still a safe integer.
  */
 
 const modulus = 2 ** 52
 
 /**
- * Two multiply-and-rotate lanes of 32 bits that take two code units at a time, each ending in the
- * finalizer of MurmurHash3.
+ * Hashes `text`. Two 32-bit accumulators ("lanes") each take two UTF-16 code units per round, by rotating and
+ * multiplying. Both end with the finalizer of MurmurHash3.
  *
  * @category constructors
  */
@@ -40,14 +40,14 @@ export const ofUnits = (units: Uint16Array, length: number): number => {
 }
 
 /** @category combinators */
-export const add = (sum: number, fingerprint: number): number => wrapped(sum + fingerprint)
+export const add = (sum: number, fingerprint: number): number => wrap(sum + fingerprint)
 
 /** Reverses an `add`. @category combinators */
 export const subtract = (sum: number, fingerprint: number): number =>
-  wrapped(sum - fingerprint + modulus)
+  wrap(sum - fingerprint + modulus)
 
 /** `sum % modulus` of a sum below twice the modulus, without a division of floats. */
-const wrapped = (sum: number) => (sum < modulus ? sum : sum - modulus)
+const wrap = (sum: number) => (sum < modulus ? sum : sum - modulus)
 
 /** 13 hexadecimal digits. @category getters */
 export const toHex = (fingerprint: number): string => fingerprint.toString(16).padStart(13, "0")

@@ -1,7 +1,8 @@
 /**
  * A validation error, with the path of the invalid value, such as `address.lines[2]`.
  *
- * An issue can become part of a stored result, so its field names are truncated and made well-formed.
+ * An issue can become part of a command's result, which the database stores. So field names are truncated,
+ * and lone surrogates in them are replaced.
  */
 import { toWellFormed } from "./Text.ts"
 
@@ -27,7 +28,7 @@ export const inItem = (issue: Issue, at: number): Issue =>
   make(issue.issue, truncate(join(`[${at}]`, issue.path), pathMax))
 
 /** Truncates and quotes a name for an error message. @category getters */
-export const shown = (name: string): string => JSON.stringify(truncate(name, nameMax))
+export const quoteName = (name: string): string => JSON.stringify(truncate(name, nameMax))
 
 const nameMax = 64
 const pathMax = 256

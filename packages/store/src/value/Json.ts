@@ -10,14 +10,14 @@ import * as Issue from "./Issue.ts"
 import { isWellFormed } from "./Text.ts"
 import type { Fields, Value } from "./Value.ts"
 
-/** @category models */
+/** A successfully decoded value. @category models */
 export interface Read {
   readonly _tag: "Value"
   readonly value: Value
 }
 
 /**
- * The maximum nesting of input: 100 levels for a document, plus the command or record around it.
+ * The maximum nesting of input: 100 levels for a document, plus the command or snapshot record around it.
  *
  * @category configuration
  */
@@ -44,12 +44,17 @@ export const fromJson = (json: unknown): Read | Issue.Issue =>
     pairs: false
   })
 
-/** The decoding options in which plain JSON and `Packed` differ. @category models */
+/**
+ * The decoding options in which plain JSON and the binary encoding of `Packed.ts` differ.
+ *
+ * @category models
+ */
 export interface Form {
   /** False if the strings are known to contain no lone surrogates. */
   readonly checkTexts: boolean
   /** Decodes the operand of `$bytes`. Returns undefined if it is invalid. */
   readonly bytes: (operand: unknown) => Uint8Array | undefined
+  /** The error message for an invalid `$bytes`. */
   readonly bytesExpected: string
   /** Whether decoding may mutate the input instead of copying the parts that change. */
   readonly inPlace: boolean
@@ -147,18 +152,18 @@ const readTagged = (
   names: ReadonlyArray<string>,
   depth: number
 ): Value => {
-  const alone = names.length === 1
+  const isOnlyField = names.length === 1
   if (Object.hasOwn(fields, "$date")) {
     const ms = fields["$date"]
-    if (alone && isTime(ms)) return date(ms)
+    if (isOnlyField && isTime(ms)) return date(ms)
     return refuse(reader, 'a date is {"$date": ms}, in whole milliseconds, and no other field')
   }
   if (Object.hasOwn(fields, "$bytes")) {
-    const bytes = alone ? reader.form.bytes(fields["$bytes"]) : undefined
+    const bytes = isOnlyField ? reader.form.bytes(fields["$bytes"]) : undefined
     return bytes ?? refuse(reader, reader.form.bytesExpected)
   }
   const pairs = fields["$fields"]
-  return alone && Array.isArray(pairs)
+  return isOnlyField && Array.isArray(pairs)
     ? readPairs(reader, pairs, depth)
     : refuse(reader, pairsExpected)
 }

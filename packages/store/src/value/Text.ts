@@ -1,6 +1,6 @@
 /** Measures and validates strings. Avoids regular expressions, whose behaviour can vary between runtimes. */
 
-/** The bytes that `text`, which is well-formed, takes in UTF-8. @category getters */
+/** The bytes that `text`, which must have no lone surrogates, takes in UTF-8. @category getters */
 export const utf8Bytes = (text: string): number => {
   let bytes = text.length
   for (let at = 0; at < text.length; at += 1) bytes += extraBytes(text.charCodeAt(at))
@@ -37,7 +37,7 @@ export const isEscaped = (unit: number): boolean =>
   unit < 0x20 || unit === quote || unit === backslash
 
 /**
- * Whether `text` is a valid id, idempotency key or owner: well-formed, and 1 to 128 bytes.
+ * Whether `text` is a valid id, idempotency key or caller name: well-formed, and 1 to 128 bytes.
  *
  * @category predicates
  */
@@ -74,13 +74,13 @@ const findLoneSurrogate = (text: string, from: number): number => {
   for (let at = from; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
     if (!isSurrogate(unit)) continue
-    if (unit >= 0xdc00 || !isLow(text.charCodeAt(at + 1))) return at
+    if (unit >= 0xdc00 || !isLowSurrogate(text.charCodeAt(at + 1))) return at
     at += 1
   }
   return text.length
 }
 
 const isSurrogate = (unit: number) => unit >= 0xd800 && unit < 0xe000
-const isLow = (unit: number) => unit >= 0xdc00 && unit < 0xe000
+const isLowSurrogate = (unit: number) => unit >= 0xdc00 && unit < 0xe000
 const isLetter = (unit: number) => (unit >= 0x41 && unit <= 0x5a) || (unit >= 0x61 && unit <= 0x7a)
 const isDigit = (unit: number) => unit >= 0x30 && unit <= 0x39

@@ -1,8 +1,8 @@
 /**
  * A reusable buffer of UTF-16 code units, into which `Canonical` writes JSON.
  *
- * Concatenating small strings builds a rope, which costs more than the rest of serialization. Most callers
- * need only the size and fingerprint, so they never create the string.
+ * Concatenating small strings makes V8 build a tree of the pieces, which costs more than the rest of
+ * serialization. Most callers need only the size and a hash, so they never create the string.
  */
 import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
 
@@ -16,31 +16,31 @@ export interface TextBuffer {
 
 /** @category constructors */
 export const make = (): TextBuffer => ({
-  units: new Uint16Array(keptMax / 64),
+  units: new Uint16Array(retainedUnitsMax / 64),
   length: 0,
   extra: 0
 })
 
 /** Empties the buffer, and releases its memory if it has grown unusually large. @category combinators */
-export const clear = (to: TextBuffer): void => {
-  to.length = 0
-  to.extra = 0
-  if (to.units.length > keptMax) to.units = make().units
+export const clear = (buffer: TextBuffer): void => {
+  buffer.length = 0
+  buffer.extra = 0
+  if (buffer.units.length > retainedUnitsMax) buffer.units = make().units
 }
 
 /** Appends one ASCII character. @category combinators */
-export const putUnit = (to: TextBuffer, unit: number): void => {
-  if (to.length === to.units.length) grow(to, 1)
-  to.units[to.length] = unit
-  to.length += 1
+export const putUnit = (buffer: TextBuffer, unit: number): void => {
+  if (buffer.length === buffer.units.length) grow(buffer, 1)
+  buffer.units[buffer.length] = unit
+  buffer.length += 1
 }
 
 /** Appends an ASCII string. @category combinators */
-export const putAscii = (to: TextBuffer, text: string): void => {
-  if (to.length + text.length > to.units.length) grow(to, text.length)
-  const { length, units } = to
+export const putAscii = (buffer: TextBuffer, text: string): void => {
+  if (buffer.length + text.length > buffer.units.length) grow(buffer, text.length)
+  const { length, units } = buffer
   for (let at = 0; at < text.length; at += 1) units[length + at] = text.charCodeAt(at)
-  to.length = length + text.length
+  buffer.length = length + text.length
 }
 
 /**
@@ -48,15 +48,15 @@ export const putAscii = (to: TextBuffer, text: string): void => {
  *
  * @category combinators
  */
-export const putQuoted = (to: TextBuffer, text: string): boolean => {
-  if (to.length + text.length + 2 > to.units.length) grow(to, text.length + 2)
-  const { length, units } = to
+export const putQuoted = (buffer: TextBuffer, text: string): boolean => {
+  if (buffer.length + text.length + 2 > buffer.units.length) grow(buffer, text.length + 2)
+  const { length, units } = buffer
   units[length] = quote
-  const isLong = text.length >= longMin && text.length <= bytes.length
-  const isPlain = isLong ? putLong(to, text) : putPlain(to, text)
-  if (!isPlain) return isWellFormed(text) && putEscaped(to, JSON.stringify(text))
+  const isLong = text.length >= longMin && text.length <= scratch.length
+  const isPlain = isLong ? putLong(buffer, text) : putPlain(buffer, text)
+  if (!isPlain) return isWellFormed(text) && putEscaped(buffer, JSON.stringify(text))
   units[length + 1 + text.length] = quote
-  to.length = length + text.length + 2
+  buffer.length = length + text.length + 2
   return true
 }
 
@@ -73,11 +73,11 @@ const putPlain = ({ length, units }: TextBuffer, text: string): boolean => {
 /** Like `putPlain`, for long strings, where `encodeInto` is faster than `charCodeAt`. */
 const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
   const size = text.length
-  const { read, written } = utf8.encodeInto(text, bytes)
-  // Check both counts: a prefix of a non-ASCII string can also fill `bytes` with exactly `size` bytes.
+  const { read, written } = utf8.encodeInto(text, scratch)
+  // Check both counts: a prefix of a non-ASCII string can also fill `scratch` with exactly `size` bytes.
   if (read !== size || written !== size) return false
   for (let at = 0; at < size; at += 1) {
-    const unit = bytes[at]!
+    const unit = scratch[at]!
     if (isEscaped(unit)) return false
     units[length + 1 + at] = unit
   }
@@ -86,7 +86,7 @@ const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
 
 const longMin = 64
 const utf8 = new TextEncoder()
-const bytes = new Uint8Array(16 * 1024)
+const scratch = new Uint8Array(16 * 1024)
 
 /** @category getters */
 export const textOf = ({ length, units }: TextBuffer): string => {
@@ -99,23 +99,23 @@ export const textOf = ({ length, units }: TextBuffer): string => {
 
 const textOfPiece = (units: Uint16Array) => String.fromCharCode.apply(null, units as never)
 
-const keptMax = 2 ** 20
+const retainedUnitsMax = 2 ** 20
 const pieceUnits = 4096
 const quote = 0x22
 
-const putEscaped = (to: TextBuffer, text: string): boolean => {
-  if (to.length + text.length > to.units.length) grow(to, text.length)
+const putEscaped = (buffer: TextBuffer, text: string): boolean => {
+  if (buffer.length + text.length > buffer.units.length) grow(buffer, text.length)
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
-    to.units[to.length + at] = unit
-    to.extra += extraBytes(unit)
+    buffer.units[buffer.length + at] = unit
+    buffer.extra += extraBytes(unit)
   }
-  to.length += text.length
+  buffer.length += text.length
   return true
 }
 
-const grow = (to: TextBuffer, by: number) => {
-  const units = new Uint16Array(2 * (to.length + by))
-  units.set(to.units.subarray(0, to.length))
-  to.units = units
+const grow = (buffer: TextBuffer, by: number) => {
+  const units = new Uint16Array(2 * (buffer.length + by))
+  units.set(buffer.units.subarray(0, buffer.length))
+  buffer.units = units
 }
