@@ -12,7 +12,10 @@ export interface Change {
   readonly index: LogIndex
   readonly op: number
   readonly collection: string
-  /** The collection's uid, which changes if the collection is dropped and created again. */
+  /**
+   * The log index at which the collection was created. It changes if the collection is dropped and created
+   * again.
+   */
   readonly uid: LogIndex
   readonly id: string
   readonly kind: "added" | "updated" | "deleted" | "expired"
@@ -20,7 +23,7 @@ export interface Change {
   readonly after?: Stored
 }
 
-/** A collection was dropped with all its documents. @category models */
+/** A collection was dropped with all its documents. The fields are as in `Change`. @category models */
 export interface Dropped {
   readonly index: LogIndex
   readonly op: number

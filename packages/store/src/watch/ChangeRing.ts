@@ -2,8 +2,8 @@
  * Buffers a node's most recent changes for all of its watchers.
  *
  * A watcher is only a position in the ring, so a stalled watcher costs nothing. When the ring is full it
- * evicts the oldest changes, and a watcher that has not read them gets `Forgotten`. Eviction can stop in
- * the middle of an entry, because one command can make more changes than fit.
+ * evicts the oldest changes, and a watcher that has not read them gets `Forgotten` from `WatchFilter.look`.
+ * Eviction can stop in the middle of a log entry, because one command can make more changes than fit.
  *
  * Changes reference immutable documents, so the ring copies nothing. The ring is not replicated: after a
  * node loads a snapshot, its ring starts at the snapshot's index.
@@ -17,7 +17,7 @@ import * as WatchPosition from "./WatchPosition.ts"
 export interface RingLimits {
   /** Default 100,000. */
   readonly changesMax: number
-  /** Canonical bytes of the documents before and after. Default 64 MiB. */
+  /** The JSON size of the documents before and after each change, in total. Default 64 MiB. */
   readonly bytesMax: number
   /** Heap of the changes and of their documents. Default: no limit. */
   readonly footprintMax?: number | undefined
@@ -46,7 +46,7 @@ export class ChangeRing {
     return this.#changes.length - this.#first
   }
 
-  /** The canonical size of the buffered documents. */
+  /** The JSON size of the buffered documents. */
   get bytes(): number {
     return this.#bytes
   }
@@ -76,7 +76,7 @@ export class ChangeRing {
       (this.length > changesMax || this.#bytes > bytesMax || this.#footprint > footprintMax)
     )
       this.#evict()
-    if (this.#first > spareMax && this.#first > this.length) {
+    if (this.#first > evictedSlotsMax && this.#first > this.length) {
       this.#changes = this.#changes.slice(this.#first)
       this.#first = 0
     }
@@ -92,21 +92,21 @@ export class ChangeRing {
     this.#oldest = this.#end
   }
 
-  /** Returns the offset of the first change at or after `place`. The oldest change has offset 0. */
-  find(place: WatchPosition.WatchPosition): number {
+  /** Returns the offset of the first change at or after `position`. The oldest change has offset 0. */
+  find(position: WatchPosition.WatchPosition): number {
     let low = 0
     let high = this.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (WatchPosition.isBefore(this.at(middle), place)) low = middle + 1
+      if (WatchPosition.isBefore(this.at(middle), position)) low = middle + 1
       else high = middle
     }
     return low
   }
 
   /** Returns the change at an offset below `length`. Offsets are valid until the next push. */
-  at(number: number): Change | Dropped {
-    return this.#changes[this.#first + number]!
+  at(offset: number): Change | Dropped {
+    return this.#changes[this.#first + offset]!
   }
 
   #evict(): void {
@@ -120,7 +120,7 @@ export class ChangeRing {
 }
 
 /** The number of evicted slots above which the array may be compacted. */
-const spareMax = 1024
+const evictedSlotsMax = 1024
 
 const bytesOf = (change: Change | Dropped) =>
   change.kind === "dropped" ? 0 : (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)

@@ -1,8 +1,9 @@
 /**
  * Encodes a watch position as a resume token: a string that a consumer can store and use on any node.
  *
- * The format is `w1.<uid>.<index>.<op>.<collection>.<log>`, with numbers in base 36. It identifies the
- * collection and the log, so that a token from another collection or log can be rejected.
+ * The format is `w1.<uid>.<index>.<op>.<collection>.<log>`, with numbers in base 36. The watch resumes at
+ * change number `op` of log entry `index`. The token also identifies the collection and the log, so that a
+ * token from another collection or log can be rejected.
  */
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import { isName, isWellFormed } from "../value/Text.ts"
@@ -13,13 +14,14 @@ export interface Token {
   /** Identity of the log that `place` is in. */
   readonly log: string
   readonly collection: string
+  /** The log index at which the collection was created. */
   readonly uid: LogIndex
   readonly place: WatchPosition
 }
 
 /** @category encoding */
 export const encode = ({ collection, log, place, uid }: Token): string =>
-  `${format}.${digits(uid)}.${digits(place.index)}.${digits(place.op)}.${collection}.${log}`
+  `${format}.${toBase36(uid)}.${toBase36(place.index)}.${toBase36(place.op)}.${collection}.${log}`
 
 /** Returns undefined unless `text` is exactly what `encode` produces for some token. @category decoding */
 export const decode = (text: string): Token | undefined => {
@@ -29,7 +31,7 @@ export const decode = (text: string): Token | undefined => {
   // The log's id may contain dots.
   const log = parts.slice(5).join(".")
   if (kind !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
-  const [created, at, change] = [natural(uid), natural(index), natural(op)]
+  const [created, at, change] = [parseBase36(uid), parseBase36(index), parseBase36(op)]
   if (created === undefined || at === undefined || change === undefined) return undefined
   // A position cannot precede the creation of its collection.
   if (created === start || at < created) return undefined
@@ -44,11 +46,13 @@ export const decode = (text: string): Token | undefined => {
 const format = "w1"
 const textMax = 1024
 
-const digits = (number: number) => number.toString(36)
+const toBase36 = (number: number) => number.toString(36)
 
 /** Parses a base-36 number, and accepts only its canonical spelling. */
-const natural = (text: string | undefined): number | undefined => {
+const parseBase36 = (text: string | undefined): number | undefined => {
   if (text === undefined) return undefined
   const number = Number.parseInt(text, 36)
-  return Number.isSafeInteger(number) && number >= 0 && digits(number) === text ? number : undefined
+  return Number.isSafeInteger(number) && number >= 0 && toBase36(number) === text
+    ? number
+    : undefined
 }

@@ -17,20 +17,20 @@ export interface Key {
   readonly values: ReadonlyArray<Value>
 }
 
-/** @category constructors */
+/** Returns the conditions of a filter under which its watcher can be indexed. @category constructors */
 export const keysOf = (node: Node): ReadonlyArray<Key> => {
   if (node._tag === "And") return node.nodes.flatMap(keysOf)
   if (node._tag !== "Field") return []
   const { path, test } = node
   const values = test._tag === "Eq" ? [test.value] : test._tag === "In" ? test.values : []
-  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isPlain)
+  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isPrimitive)
   return isKey ? [{ path, values }] : []
 }
 
-/** Longer `$in` lists are not indexed, because each value needs its own set. */
+/** Longer `$in` lists are not indexed, because each value needs its own set of watchers. */
 const valuesMax = 16
 
-const isPlain = (value: Value) => typeof value !== "object"
+const isPrimitive = (value: Value) => typeof value !== "object"
 
 /** @category models */
 export class Waiting<W> {
@@ -48,7 +48,7 @@ export class Waiting<W> {
 
   /** Indexes the watcher under the key that the fewest other watchers share. */
   add(watcher: W, keys: ReadonlyArray<Key>): void {
-    const [key] = keys.toSorted((a, b) => this.#sharing(a) - this.#sharing(b))
+    const [key] = keys.toSorted((a, b) => this.#countWatchers(a) - this.#countWatchers(b))
     this.#keys.set(watcher, key)
     if (key === undefined) return void this.#unkeyed.add(watcher)
     const { path, values } = key
@@ -65,8 +65,8 @@ export class Waiting<W> {
     if (key === undefined) return this.#unkeyed.delete(watcher)
     const { byValue } = this.#paths.get(key.path.text)!
     for (const value of key.values) {
-      const same = byValue.get(value)
-      if (same?.delete(watcher) === true && same.size === 0) byValue.delete(value)
+      const watchers = byValue.get(value)
+      if (watchers?.delete(watcher) === true && watchers.size === 0) byValue.delete(value)
     }
     if (byValue.size === 0) this.#paths.delete(key.path.text)
     return true
@@ -83,13 +83,13 @@ export class Waiting<W> {
         for (const reached of valuesAt(document, path))
           for (const value of Array.isArray(reached) ? reached : [reached])
             sets.add(byValue.get(value))
-        for (const same of sets) for (const watcher of same ?? []) found.push(watcher)
+        for (const watchers of sets) for (const watcher of watchers ?? []) found.push(watcher)
         return found
       }
     )
   }
 
-  #sharing({ path, values }: Key): number {
+  #countWatchers({ path, values }: Key): number {
     return this.#paths.get(path.text)?.byValue.get(values[0])?.size ?? 0
   }
 }

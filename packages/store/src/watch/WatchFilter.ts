@@ -1,5 +1,6 @@
 /**
- * Reads the `ChangeRing` for one watcher, and turns the changes that match its filter into events.
+ * Reads the `ChangeRing`, a node's buffer of recent changes, for one watcher, and turns the changes that
+ * match its filter into events.
  *
  * The filter is tested on the document before and after each change, to decide whether the document entered
  * the watched set, changed in it or left it. Applying the events after a position to the set at that
@@ -7,7 +8,7 @@
  *
  * **Gotchas**
  *
- * A document that has expired stays in this set until an entry removes it, while reads hide it.
+ * A document that has expired stays in this set until a log entry removes it, while reads hide it.
  */
 import { pageMax, pageMaxBytes } from "../command/Limits.ts"
 import * as Matcher from "../filter/Matcher.ts"
@@ -23,6 +24,7 @@ import * as WatchPosition from "./WatchPosition.ts"
 /** @category models */
 export interface Watcher {
   readonly collection: string
+  /** The log index at which the collection was created. */
   readonly uid: LogIndex
   readonly matches: (document: Document) => boolean
 }
@@ -60,7 +62,7 @@ export interface LookLimits {
   readonly changesMax: number
   /** Events returned. Default 1,000. */
   readonly seenMax: number
-  /** Canonical bytes of the returned documents. The first event may exceed this. Default 768 KiB. */
+  /** The JSON size of the returned documents. The first event may exceed this. Default 768 KiB. */
   readonly bytesMax: number
 }
 
@@ -84,7 +86,7 @@ export const meaning = (
   return kindOf(matchedBefore, after !== undefined && matches(after.document))
 }
 
-const meaningInSteps = (matcher: Matcher.Matcher, { after, before }: Change) =>
+const classifyInSteps = (matcher: Matcher.Matcher, { after, before }: Change) =>
   Work.andThen(before !== undefined && Matcher.test(matcher, before), (matchedBefore: boolean) =>
     Work.andThen(after !== undefined && Matcher.test(matcher, after), (matchesAfter: boolean) =>
       kindOf(matchedBefore, matchesAfter)
@@ -110,7 +112,7 @@ export const look = (
     lookInSteps(ring, state, { ...watcher, ...Matcher.of(watcher.matches) }, from, limits)
   )
 
-/** Like `look`, with pauses, during which the ring may change. @category getters */
+/** Like `look`, with pauses (see `Work.ts`), during which the ring may change. @category getters */
 export const lookInSteps = Work.fn(function* (
   ring: ChangeRing,
   state: State,
@@ -130,51 +132,55 @@ export const lookInSteps = Work.fn(function* (
   }
   const seen: Array<Seen> = []
   let bytes = 0
-  for (let at = ring.find(from), passed = 0; at < ring.length; at += 1, passed += 1) {
+  for (let at = ring.find(from), scanned = 0; at < ring.length; at += 1, scanned += 1) {
     const change = ring.at(at)
     if (change.index > state.index) break
-    if (passed >= limits.changesMax) return until(change, seen)
-    if (!concerns(change, watcher)) continue
+    if (scanned >= limits.changesMax) return endBefore(change, seen)
+    if (!isInWatchedCollection(change, watcher)) continue
     if (change.kind === "dropped") return { _tag: "Dropped", seen }
-    let kind = meaningInSteps(watcher, change)
+    let kind = classifyInSteps(watcher, change)
     if (Work.isPaused(kind)) {
       kind = yield* Work.wait<Kind | undefined>(kind)
-      if (WatchPosition.isBefore(change, ring.oldest)) return until(change, seen)
+      if (WatchPosition.isBefore(change, ring.oldest)) return endBefore(change, seen)
       at = ring.find(change)
     }
     if (kind === undefined) continue
     bytes += (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
-    if (seen.length >= limits.seenMax) return until(change, seen)
-    if (seen.length > 0 && bytes > limits.bytesMax) return until(change, seen)
-    seen.push({ kind, change, next: following(ring, at, watcher) })
+    if (seen.length >= limits.seenMax) return endBefore(change, seen)
+    if (seen.length > 0 && bytes > limits.bytesMax) return endBefore(change, seen)
+    seen.push({ kind, change, next: positionAfter(ring, at, watcher) })
   }
   if (current === undefined) return { _tag: "Dropped", seen }
   return { _tag: "Seen", seen, next: end, done: true }
 })
 
 /**
- * Ends the batch before `change`. Copies the position, so that a stalled watcher does not retain the
- * documents of the change.
+ * Ends the result of `look` before `change`. Copies the position, so that a stalled watcher does not retain
+ * the documents of the change.
  */
-const until = ({ index, op }: Change | Dropped, seen: ReadonlyArray<Seen>): Look => {
+const endBefore = ({ index, op }: Change | Dropped, seen: ReadonlyArray<Seen>): Look => {
   const next = WatchPosition.later({ index, op }, seen.at(-1)?.next ?? { index, op })
   return { _tag: "Seen", seen, next, done: false }
 }
 
 /** Compares the name too, because collections created in the same entry share a `uid`. */
-const concerns = ({ collection, uid }: Change | Dropped, watcher: Watcher) =>
+const isInWatchedCollection = ({ collection, uid }: Change | Dropped, watcher: Watcher) =>
   uid === watcher.uid && collection === watcher.collection
 
 /**
  * The position of the collection's next change in the same entry, or else the start of the next entry. The
  * latter stays resumable after eviction, as long as the collection does not change.
  */
-const following = (ring: ChangeRing, at: number, watcher: Watcher): WatchPosition.WatchPosition => {
+const positionAfter = (
+  ring: ChangeRing,
+  at: number,
+  watcher: Watcher
+): WatchPosition.WatchPosition => {
   const { index } = ring.at(at)
   for (let after = at + 1; after < ring.length; after += 1) {
     const change = ring.at(after)
     if (change.index !== index) break
-    if (concerns(change, watcher)) return { index, op: change.op }
+    if (isInWatchedCollection(change, watcher)) return { index, op: change.op }
   }
   return WatchPosition.after(index)
 }

@@ -2,7 +2,8 @@
 import { next, type LogIndex } from "../value/LogIndex.ts"
 
 /**
- * Before change `op` of entry `index`; that change need not exist.
+ * The position before change number `op` (from 0) of the log entry `index`. The entry may have fewer changes,
+ * or may not be written yet.
  *
  * @category models
  */
