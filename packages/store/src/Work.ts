@@ -5,8 +5,8 @@
  * combinators here return `Paused` instead of a result, and the caller resumes it in a later step. Work
  * that fits the budget runs as plain calls that return plain values. Outside a step nothing pauses.
  *
- * One unit of cost is one document byte traversed once: about 10 ns for dense documents. Costs decide where
- * work pauses, and never affect its result (LI10).
+ * One unit of cost is one document byte traversed once: about 10 ns for documents with many small values.
+ * Costs decide where work pauses, and never affect its result (LI10).
  */
 
 /** @category models */
@@ -27,7 +27,11 @@ export type Steps<A> = Generator<void, A, void>
 /** The default budget of a step. @category configuration */
 export const stepCost = 256 * 1024
 
-/** The cost of handling one entry of a tree, apart from its bytes. @category configuration */
+/**
+ * The cost of handling one entry of a B+tree (`tree/Tree.ts`), apart from its bytes.
+ *
+ * @category configuration
+ */
 export const entryCost = 64
 
 const budget = { left: Infinity }
@@ -63,9 +67,9 @@ export const finish = <A>(work: Work<A>): A =>
 
 /** Calls `next` with the result of `work`, after a pause if one is due. @category combinators */
 export const andThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Work<B> =>
-  isReady(work) ? next(work) : later(work, next)
+  isReady(work) ? next(work) : pauseThen(work, next)
 
-const later = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B> =>
+const pauseThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B> =>
   new Paused(() => (isPaused(work) ? andThen(work.resume(), next) : next(work)))
 
 /**
@@ -96,23 +100,27 @@ export const orElse = <A>(run: () => Work<A>, recover: (thrown: unknown) => Work
 export const reduce = <A, B>(
   items: ReadonlyArray<A>,
   initial: B,
-  add: (sum: B, item: A, at: number) => Work<B>,
+  add: (accumulator: B, item: A, at: number) => Work<B>,
   from = 0
 ): Work<B> => {
-  let sum = initial
+  let accumulator = initial
   for (let at = from; at < items.length; at += 1) {
-    const added = add(sum, items[at] as A, at)
-    if (!isReady(added)) return later(added, reduceFrom(items, add, at + 1))
-    sum = added
+    const added = add(accumulator, items[at] as A, at)
+    if (!isReady(added)) return pauseThen(added, reduceFrom(items, add, at + 1))
+    accumulator = added
   }
-  return sum
+  return accumulator
 }
 
 // A separate function, because a closure in the loop would move the loop's variables to the heap.
 const reduceFrom =
-  <A, B>(items: ReadonlyArray<A>, add: (sum: B, item: A, at: number) => Work<B>, from: number) =>
-  (sum: B): Work<B> =>
-    reduce(items, sum, add, from)
+  <A, B>(
+    items: ReadonlyArray<A>,
+    add: (accumulator: B, item: A, at: number) => Work<B>,
+    from: number
+  ) =>
+  (accumulator: B): Work<B> =>
+    reduce(items, accumulator, add, from)
 
 /** Like `Array.map`, with pauses between items. @category combinators */
 export const map = <A, B>(
