@@ -7,10 +7,10 @@
  *
  * ```
  * content -> AES-256-GCM(fresh key, random nonce, "distri/img/1" || seal id)
- *         -> body = nonce 12 || ciphertext || tag 16
+ *         -> body = nonce (12 bytes) || ciphertext || tag (16 bytes)
  * ```
  *
- * **Gotchas.** The length of the content is visible. Source: NIST SP 800-38D.
+ * **Gotchas.** The length of the content is visible. NIST SP 800-38D specifies GCM.
  */
 import { Aead, aes256Gcm, key as makeAeadKey, toBytes as keyToBytes } from "effect/crypto/Aead"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -83,9 +83,9 @@ export interface Sealed extends SealedBody {
 }
 
 const nonceBytes = aes256Gcm.nonceLength
-const purpose = Uint8Array.from("distri/img/1", (letter) => letter.charCodeAt(0))
+const domainLabel = Uint8Array.from("distri/img/1", (letter) => letter.charCodeAt(0))
 
-const additionalData = (sealId: Uint8Array) => concat(purpose, sealId)
+const additionalData = (sealId: Uint8Array) => concat(domainLabel, sealId)
 
 /**
  * Seals `content`, 1 byte to 16 MiB, under a key of its own.
@@ -141,7 +141,7 @@ export const unseal: (
 )
 
 /**
- * The content of a file that `toBytes` made.
+ * Decrypts a file that `toBytes` made.
  *
  * @category functions
  * @since 0.1.0
@@ -172,6 +172,7 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
   Effect.fnUntraced(function* (file) {
     const header = EnvelopeHeader.read(
       file,
+      // `bits` is 0 unless the body is hidden in a picture.
       (bits, bodyBytes) => bits === 0 && EnvelopeHeader.headerBytes + bodyBytes === file.length
     )
     if (header._tag !== "EnvelopeHeader") return yield* header

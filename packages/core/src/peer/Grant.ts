@@ -24,16 +24,16 @@ import { randomBytes, seal, unseal, utf8 } from "./internal/bytes.ts"
 import { PeerId } from "../transport/PeerId.ts"
 import type { PeerKeys, Secret } from "./PeerPlatform.ts"
 import { Content, GrantId, PeerName, Views } from "./Records.ts"
-import { statement } from "./Signed.ts"
+import { defineStatement } from "./Signed.ts"
 
 const Bytes = Schema.Uint8ArrayFromBase64
 
 /**
- * A peer's signed name and X25519 public key, for which owners wrap resource keys (PE8).
+ * A peer's signed name and X25519 public key (`exchange`), for which owners wrap resource keys (PE8).
  *
  * @category schemas
  */
-export const Card = statement("card", Schema.Struct({ name: PeerName, exchange: Bytes }))
+export const Card = defineStatement("card", Schema.Struct({ name: PeerName, exchange: Bytes }))
 
 /** Signs the card of a peer. @category constructors */
 export const cardOf = Effect.fnUntraced(function* (keys: Omit<PeerKeys["Service"], "renewed">) {
@@ -57,62 +57,76 @@ const TermsSchema = Schema.Struct({
   ...Content.fields,
   views: Views,
   expiresMs: ExpiresMs,
+  /** The X25519 public key that the owner generated for this grant alone. */
   ephemeral: Bytes,
+  /** The resource's key, encrypted with the wrapping key. */
   wrapped: Bytes
 })
 
 /**
- * The grant as the owner signs it. `views` and `expiresMs` are the initial quota in the cloud.
+ * The grant as the owner signs it. `views` and `expiresMs` are initial values: the owner can change them
+ * later in the cloud, without signing again.
  *
  * @category schemas
  */
-export const Terms = statement("grant", TermsSchema)
+export const Terms = defineStatement("grant", TermsSchema)
 /** @category models */
 export type Terms = typeof TermsSchema.Type
 
-type Subject = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
+/** The fields that the wrapping key depends on. `contentId` is the hash of the encrypted resource. */
+type KeyBinding = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
 
 const label = "distri/grant/1"
 
-/** Wraps `key` for the holder of the X25519 key `exchange`. @category functions */
+/** Wraps `key` for the holder of the X25519 public key `exchange`. @category functions */
 export const wrap = Effect.fnUntraced(function* (
-  subject: Subject,
+  binding: KeyBinding,
   key: Envelope.ContentKey,
   exchange: Uint8Array
 ) {
   const secret = yield* randomBytes(32)
   const share = yield* randomBytes(32)
-  const wrapping = yield* wrappingKey(subject, secret, exchange, share)
-  const wrapped = yield* seal(wrapping, label, Redacted.value(key))
+  const wrappingKey = yield* deriveWrappingKey(binding, secret, exchange, share)
+  const wrapped = yield* seal(wrappingKey, label, Redacted.value(key))
   return { share, wrapped, ephemeral: yield* publicKeyOf(secret) }
 })
 
-/** Fails unless both the viewer's private key and the share are right. @category functions */
+/**
+ * Decrypts the resource's key. Fails unless both the viewer's private key `exchange` and the share are
+ * right.
+ *
+ * @category functions
+ */
 export const unwrap = Effect.fnUntraced(function* (
   terms: Terms,
   exchange: Secret,
   share: Uint8Array
 ) {
-  const wrapping = yield* wrappingKey(terms, Redacted.value(exchange), terms.ephemeral, share)
-  return Envelope.contentKey(yield* unseal(wrapping, label, terms.wrapped))
+  const wrappingKey = yield* deriveWrappingKey(
+    terms,
+    Redacted.value(exchange),
+    terms.ephemeral,
+    share
+  )
+  return Envelope.contentKey(yield* unseal(wrappingKey, label, terms.wrapped))
 })
 
 const { x25519 } = KeyAgreement
 
-const wrappingKey = Effect.fnUntraced(function* (
-  { contentId, id, owner, viewer }: Subject,
-  ours: Uint8Array,
-  theirs: Uint8Array,
+const deriveWrappingKey = Effect.fnUntraced(function* (
+  { contentId, id, owner, viewer }: KeyBinding,
+  ownPrivateKey: Uint8Array,
+  otherPublicKey: Uint8Array,
   share: Uint8Array
 ) {
   const { deriveSharedSecret } = yield* KeyAgreement.KeyAgreement
   const { derive } = yield* Kdf.Kdf
-  const agreed = yield* deriveSharedSecret(
-    yield* KeyAgreement.privateKey(x25519, ours),
-    yield* KeyAgreement.publicKey(x25519, theirs)
+  const agreedSecret = yield* deriveSharedSecret(
+    yield* KeyAgreement.privateKey(x25519, ownPrivateKey),
+    yield* KeyAgreement.publicKey(x25519, otherPublicKey)
   )
   const info = utf8(label + owner + viewer + contentId)
-  return yield* derive(Kdf.hkdfSha256, concat([agreed, share]), {
+  return yield* derive(Kdf.hkdfSha256, concat([agreedSecret, share]), {
     salt: utf8(id),
     info,
     length: 32

@@ -17,7 +17,10 @@ export interface PeerOptions {
    * addresses of the listener.
    */
   readonly advertise?: ReadonlyArray<string> | undefined
-  /** If `false`, all connections are relayed, which hides this peer's address from others. Default `true`. */
+  /**
+   * If `false`, all connections are relayed through a node, which hides this peer's address from others.
+   * Default `true`.
+   */
   readonly direct?: boolean | undefined
 }
 
@@ -34,7 +37,7 @@ export interface ResourceSource {
 
 /** @category models @since 0.1.0 */
 export interface PublishOptions {
-  /** Whether to keep a published resource that this call does not list. By default all such are withdrawn. */
+  /** Whether to keep a published resource that this call does not list. Default: withdraw it. */
   readonly keep?: ((name: string) => boolean) | undefined
 }
 
@@ -63,12 +66,12 @@ export interface GrantChange extends GrantOptions {
   readonly revoke?: boolean | undefined
 }
 
-/** How two peers are connected. @category models @since 0.1.0 */
+/** How two peers are connected: directly, or through a node that relays. @category models @since 0.1.0 */
 export type Path = "direct" | "relayed"
 
 /** @category models @since 0.1.0 */
 export interface AccessOptions {
-  /** Called when a download begins or resumes, and after each piece. In bytes. */
+  /** Called when a download begins or resumes, and after each received piece. Counts are in bytes. */
   readonly onProgress?:
     | ((progress: {
         readonly received: number
@@ -83,7 +86,7 @@ export interface Viewed {
   readonly bytes: Uint8Array
   /** The views that are left after this one. */
   readonly remaining: number
-  /** How the sealed file was fetched. `local` means that it was cached from an earlier view. */
+  /** How the encrypted file was fetched. `local` means that it was cached from an earlier view. */
   readonly path: Path | "local"
 }
 

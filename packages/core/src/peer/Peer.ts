@@ -1,13 +1,13 @@
 /**
- * A client that other peers can reach: it publishes resources, grants counted views of them, and offers
- * services of its own.
+ * A client that other peers can reach: it publishes resources (named byte arrays), lets other peers view
+ * them a limited number of times, and offers services of its own.
  *
  * ```
  *   owner                       cloud                        viewer
  *   publishInfo     --------->  catalog      ------------->  fetchCatalog
  *   inboxQueue      <---------  requests     <-------------  requestResource
  *   grantResource   --------->  grants, count of views <-->  accessResource
- *         `------------- the sealed file, directly or relayed -------^
+ *         `---------- the encrypted file, directly or relayed -------^
  * ```
  *
  * **Gotchas**: the view limit is enforced only for unmodified clients. A modified client can keep the
@@ -52,7 +52,7 @@ import {
   type GrantStatus,
   type ListChange,
   type PeerInfo,
-  resourceName,
+  parseResourceName,
   type ResourceRequest
 } from "./Records.ts"
 import { signerOf } from "./Signed.ts"
@@ -76,13 +76,13 @@ export type PeerStartError =
 export class Peer extends Context.Service<
   Peer,
   {
-    /** The fingerprint of this peer's key. */
+    /** The hash of this peer's public signing key. */
     readonly id: PeerId
     readonly name: string
 
     /** Finds a peer by name or id. A lookup by id is verified by signature; one by name trusts the cloud. */
     readonly findPeer: (nameOrId: string) => Effect.Effect<PeerInfo, Operations.FindPeerError>
-    /** All peers that have enrolled, online or not. */
+    /** All peers that have enrolled (joined with an invite), online or not. */
     readonly fetchPeers: Stream.Stream<PeerInfo, Protocol.CloudError>
 
     /**
@@ -135,7 +135,7 @@ export class Peer extends Context.Service<
       options?: Operations.AccessOptions
     ) => Effect.Effect<Operations.Viewed, Operations.AccessError>
 
-    /** The requests of this peer: the open ones, and those denied in the last 7 days. */
+    /** The requests for views that this peer made: the open ones, and those denied in the last 7 days. */
     readonly pendingApproval: List<ResourceRequest>
     readonly pendingApprovalChanges: Changes<ResourceRequest>
     /** The open requests to this peer. */
@@ -144,13 +144,16 @@ export class Peer extends Context.Service<
     /** The grants to this peer, including those that ended in the last 30 days. */
     readonly availableResources: List<GrantStatus>
     readonly availableResourcesChanges: Changes<GrantStatus>
-    /** The grants made by this peer, including those that ended in the last 30 days. */
+    /**
+     * The grants made by this peer, for any kind of resource, including those that ended in the last 30
+     * days.
+     */
     readonly sharedImages: List<GrantStatus>
     readonly sharedImagesChanges: Changes<GrantStatus>
 
     /**
-     * Calls a service that the other peer offers. If the connection breaks, a `read` or `pure` service is
-     * called again, and any other fails with `UnknownOutcome`.
+     * Calls a service that the other peer offers. If the connection breaks, a service declared with
+     * `repeat: "read"` or `"pure"` is called again, and any other fails with `UnknownOutcome`.
      */
     readonly call: <S extends Service.Any>(
       peer: PeerId,
@@ -224,7 +227,7 @@ const make = Effect.fnUntraced(function* (
   const rendezvous = yield* Rendezvous.make(options)
   const connections = yield* Connections.make(rendezvous)
   const view = yield* Viewer.make(id, folder, connections)
-  const publishing = yield* Semaphore.make(1)
+  const publishLock = yield* Semaphore.make(1)
 
   const withServices = Effect.provideContext(
     Context.pick(
@@ -237,7 +240,7 @@ const make = Effect.fnUntraced(function* (
       Signature
     )(yield* Effect.context<Client | Cryptography | PeerKeys>())
   )
-  const calls = Connections.calls({
+  const calls = Connections.makeCallMethods({
     ...connections,
     to: (other) => withServices(connections.to(other))
   })
@@ -245,11 +248,11 @@ const make = Effect.fnUntraced(function* (
     id,
     name,
     ...directoryOf({ call }),
-    ...listsOf(call),
+    ...makeListOperations(call),
     findPeer: (peer) => withServices(findPeer(String(peer).trim())),
-    publishInfo: (...args) => withServices(publishing.withPermit(Owner.publish(owner, ...args))),
-    requestResource: (owner, given, views, note) =>
-      Effect.flatMap(resourceName(given), (name) =>
+    publishInfo: (...args) => withServices(publishLock.withPermit(Owner.publish(owner, ...args))),
+    requestResource: (owner, rawName, views, note) =>
+      Effect.flatMap(parseResourceName(rawName), (name) =>
         call(Protocol.RequestViews, {
           owner,
           name,
@@ -259,7 +262,7 @@ const make = Effect.fnUntraced(function* (
       ),
     grantResource: (...args) =>
       withServices(Effect.map(Owner.grant(owner, ...args), (grant) => grant as GrantId)),
-    updatePermissions: (...args) => withServices(Owner.update(...args)),
+    updatePermissions: (...args) => withServices(Owner.updateGrant(...args)),
     accessResource: (...args) => withServices(view(...args)),
     ...(calls as Pick<Peer["Service"], "call" | "stream" | "upload">)
   })
@@ -276,30 +279,35 @@ const make = Effect.fnUntraced(function* (
 export const directoryOf = ({
   call
 }: Pick<Client["Service"], "call">): Pick<Peer["Service"], "fetchCatalog" | "fetchPeers"> => ({
-  fetchPeers: Lists.pages((after) => call(Protocol.ListPeers, { after })),
+  fetchPeers: Lists.streamPages((after) => call(Protocol.ListPeers, { after })),
   fetchCatalog: ({ name, owner } = {}) =>
-    Lists.pages((after) => call(Protocol.ListCatalog, { owner, name: name?.normalize(), after }))
+    Lists.streamPages((after) =>
+      call(Protocol.ListCatalog, { owner, name: name?.normalize(), after })
+    )
 })
 
-const listsOf = (call: Client["Service"]["call"]) => {
+const makeListOperations = (call: Client["Service"]["call"]) => {
   type Role = "owner" | "viewer"
   const requests = (role: Role) => (after?: ResumeToken) =>
     call(Protocol.FollowRequests, { role, after })
   const grants = (role: Role) => (after?: ResumeToken) =>
     call(Protocol.FollowGrants, { role, after })
   return {
-    pendingApproval: Lists.whole(requests("viewer")),
-    pendingApprovalChanges: Lists.changes(requests("viewer")),
-    inboxQueue: Lists.whole(requests("owner")),
-    inboxQueueChanges: Lists.changes(requests("owner")),
-    availableResources: Lists.whole(grants("viewer")),
-    availableResourcesChanges: Lists.changes(grants("viewer")),
-    sharedImages: Lists.whole(grants("owner")),
-    sharedImagesChanges: Lists.changes(grants("owner"))
+    pendingApproval: Lists.readAll(requests("viewer")),
+    pendingApprovalChanges: Lists.streamChanges(requests("viewer")),
+    inboxQueue: Lists.readAll(requests("owner")),
+    inboxQueueChanges: Lists.streamChanges(requests("owner")),
+    availableResources: Lists.readAll(grants("viewer")),
+    availableResourcesChanges: Lists.streamChanges(grants("viewer")),
+    sharedImages: Lists.readAll(grants("owner")),
+    sharedImagesChanges: Lists.streamChanges(grants("owner"))
   }
 }
 
-/** Renews the credential now and every 5 minutes, to pick up a rotated cloud key. Returns the peer's id. */
+/**
+ * Renews this peer's credential (its certificate) now and every 5 minutes, because the key with which the
+ * cloud signs credentials may be rotated. Returns the peer's id.
+ */
 const stayEnrolled = Effect.gen(function* () {
   const { call } = yield* Client
   const keys = yield* PeerKeys
@@ -310,11 +318,11 @@ const stayEnrolled = Effect.gen(function* () {
   return signerOf(card)
 })
 
-const findPeer = Effect.fnUntraced(function* (given: string) {
+const findPeer = Effect.fnUntraced(function* (nameOrId: string) {
   const { call } = yield* Client
   const { cloud } = yield* PeerKeys
   // Names have up to 32 characters, in lower case. Ids are longer.
-  const peer = given.length > 32 ? given : given.toLowerCase()
+  const peer = nameOrId.length > 32 ? nameOrId : nameOrId.toLowerCase()
   const { card } = yield* call(Protocol.FindPeer, peer)
   const id = signerOf(card)
   const { name } = yield* Card.verify(card, id, cloud)

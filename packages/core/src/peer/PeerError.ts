@@ -1,4 +1,9 @@
-/** The errors of peer operations, in addition to the `CallError`s that any call can fail with. */
+/**
+ * The errors of peer operations, in addition to the `CallError`s that any call can fail with.
+ *
+ * A peer enrols (joins a cloud) with an invite, a single-use token. An owner publishes resources (named
+ * byte arrays) in the cloud's catalog. A view is one counted access to a resource.
+ */
 import * as Schema from "effect/Schema"
 import { printable } from "./pure/printable.ts"
 
@@ -81,7 +86,8 @@ export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignatu
 }
 
 /**
- * The signature is valid, but is for another kind of statement or another cloud.
+ * The signature is valid, but is for another kind of statement (a card instead of a grant, or the reverse)
+ * or another cloud.
  *
  * @category errors
  * @since 0.1.0
@@ -138,7 +144,8 @@ export class NoSuchRequest extends Schema.TaggedError<NoSuchRequest>()("NoSuchRe
 }
 
 /**
- * The grant does not exist, or the caller is not a party to it. The two cases look the same on purpose.
+ * The grant does not exist, or the caller is not a party to it. The two cases look the same, so that the
+ * error reveals nothing about the grants of other peers.
  *
  * @category errors
  * @since 0.1.0
@@ -214,7 +221,8 @@ export class ContentReplaced extends Schema.TaggedError<ContentReplaced>()("Cont
 }
 
 /**
- * Two downloads from the owner both failed to match the hash in the grant. No view is spent.
+ * The owner's copy is missing, or two downloads of it both failed to match the hash in the grant. No view
+ * is spent.
  *
  * @category errors
  * @since 0.1.0
@@ -278,7 +286,7 @@ export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited"
 }
 
 /**
- * The other end of a connection does not hold the key of the peer. Nothing was sent to it.
+ * The other end of a connection does not hold the key of the expected peer. Nothing was sent to it.
  *
  * @category errors
  * @since 0.1.0
@@ -292,7 +300,7 @@ export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("Id
 }
 
 /**
- * All attempts to connect to the peer failed. `tried` has the reason for each route.
+ * All attempts to connect to the peer failed. `tried` lists each route (`way`) and why it failed.
  *
  * @category errors
  * @since 0.1.0

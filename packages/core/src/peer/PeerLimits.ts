@@ -6,17 +6,17 @@ import * as Context from "effect/Context"
  * @since 0.1.0
  */
 export interface PeerLimits {
-  /** On a node: catalog entries per owner. */
+  /** On a node: published resources per owner. */
   readonly resourcesMax: number
-  /** On a node: open requests per viewer. */
+  /** On a node: requests for a grant that await the owner's decision, per viewer. */
   readonly requestsMax: number
   /** On a node: grants per owner. A grant that has ended counts for 30 more days. */
   readonly grantsMax: number
-  /** On a node: connection requests per peer and minute. */
+  /** On a node: connection requests per peer per minute. */
   readonly connectsPerMinute: number
-  /** On a node: view requests per peer and minute. */
+  /** On a node: attempts to use a view (`accessResource`) per peer per minute. */
   readonly viewsPerMinute: number
-  /** On a node: concurrent relayed connections. */
+  /** On a node: concurrent connections that it relays between peers that cannot dial each other. */
   readonly relaysMax: number
   /** On a node: concurrent relayed connections initiated by one peer. */
   readonly relaysOfPeerMax: number
@@ -51,7 +51,7 @@ export const defaultPeerLimits: PeerLimits = {
 }
 
 /**
- * To change one, provide `Layer.succeed(PeerLimits, { ...defaultPeerLimits, relaysMax: 64 })`.
+ * To change a limit, provide `Layer.succeed(PeerLimits, { ...defaultPeerLimits, relaysMax: 64 })`.
  *
  * @category configuration
  * @since 0.1.0

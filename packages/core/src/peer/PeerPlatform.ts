@@ -1,6 +1,9 @@
 /**
  * The services that a platform provides for peers: keys and authenticated connections. `@distri/node`
  * implements them with certificates and TLS, `@distri/simulation` without.
+ *
+ * The cloud key is the secret that all nodes share. A credential is the certificate, signed with that key,
+ * that binds a peer's name to its public key.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -43,7 +46,7 @@ export class PeerKeys extends Context.Service<
 >()("@distri/core/peer/PeerKeys") {}
 
 /**
- * Mutually authenticated connections between peers: `proof` identifies the key of the other end.
+ * Mutually authenticated connections between peers: `Connection.proof` identifies the key of the other end.
  *
  * @category services
  * @since 0.1.0
@@ -53,7 +56,10 @@ export class PeerTransport extends Context.Service<
   Pick<Transport["Service"], "dial" | "listen"> & {
     /** The addresses at which others can reach a listener. A listener on all interfaces has several. */
     readonly addressesOf: (listener: Address) => ReadonlyArray<Address>
-    /** Opens an end-to-end encrypted connection over `carrier`, so a relay can neither read nor alter it. */
+    /**
+     * Opens an end-to-end encrypted connection inside `carrier`, a connection through a relaying node. That
+     * node can neither read nor alter the data. The `"caller"` is the peer that asked to connect.
+     */
     readonly tunnel: (
       carrier: Connection,
       side: "caller" | "callee"
@@ -70,7 +76,10 @@ export class PeerTransport extends Context.Service<
 export interface CloudKeys {
   /** One encryption key for each line of the cloud key file, which has several lines during a rotation. */
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
-  /** Parses an invite. Returns undefined unless it is signed with the cloud key. */
+  /**
+   * Parses an invite, the token that admits one peer. Returns undefined unless it is signed with the cloud
+   * key.
+   */
   readonly readInvite: (
     line: string
   ) => { readonly id: string; readonly name: string; readonly expiresMs: number } | undefined

@@ -1,5 +1,6 @@
 /**
- * The node-side services for peers: a directory of peers and resources, view counting, and a relay.
+ * The node-side services for peers: a directory of peers and resources, view counting, and a relay for
+ * peers that cannot dial each other.
  *
  * ```ts
  * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(
@@ -24,7 +25,7 @@ import { changeGrant, createGrant, findGrant, takeView } from "./cloud/grants.ts
 import { followCalls, followGrants, followRequests, listCatalog, listPeers } from "./cloud/lists.ts"
 import { enrol, findPeer, renew } from "./cloud/members.ts"
 import * as Relay from "./cloud/relay.ts"
-import { deny, request } from "./cloud/requests.ts"
+import { denyRequest, requestViews } from "./cloud/requests.ts"
 import { Vault } from "./cloud/Vault.ts"
 import { RateLimited } from "./PeerError.ts"
 import type { PeerId } from "../transport/PeerId.ts"
@@ -57,9 +58,9 @@ const Handlers = Services.toLayer(
   Effect.gen(function* () {
     const { cloud } = yield* Directory
     const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
-    const mayConnect = rateLimit("connections", connectsPerMinute)
-    const mayView = rateLimit("views", viewsPerMinute)
-    const limitPolls = longPollLimit()
+    const checkConnectRate = makeRateLimiter("connections", connectsPerMinute)
+    const checkViewRate = makeRateLimiter("views", viewsPerMinute)
+    const limitPolls = makeLongPollLimiter()
     return Services.of({
       "distri/CloudName": () => Effect.succeed(cloud),
       "distri/Enrol": enrol,
@@ -68,13 +69,13 @@ const Handlers = Services.toLayer(
       "distri/ListPeers": listPeers,
       "distri/ListCatalog": listCatalog,
       "distri/Publish": publish,
-      "distri/RequestViews": request,
-      "distri/DenyRequest": deny,
+      "distri/RequestViews": requestViews,
+      "distri/DenyRequest": denyRequest,
       "distri/FindGrant": findGrant,
       "distri/CreateGrant": createGrant,
       "distri/ChangeGrant": changeGrant,
-      "distri/TakeView": (view) => Effect.andThen(mayView, takeView(view)),
-      "distri/ConnectPeer": (call) => Effect.andThen(mayConnect, connectPeer(call)),
+      "distri/TakeView": (view) => Effect.andThen(checkViewRate, takeView(view)),
+      "distri/ConnectPeer": (call) => Effect.andThen(checkConnectRate, connectPeer(call)),
       "distri/AnswerPeer": answerPeer,
       "distri/FollowRequests": (poll) => limitPolls(followRequests(poll)),
       "distri/FollowGrants": (poll) => limitPolls(followGrants(poll)),
@@ -88,7 +89,7 @@ const Handlers = Services.toLayer(
  * @since 0.1.0
  */
 export class PeerServices extends Services {
-  /** The handlers of these services. The node needs the cloud key. */
+  /** The handlers of these services. The node needs the cloud's secret key (`DISTRI_KEY`). */
   static readonly layer: Layer.Layer<
     Rpc.ToHandler<RpcGroup.Rpcs<typeof Services>>,
     never,
@@ -102,7 +103,7 @@ export class PeerServices extends Services {
 }
 
 /** Counts the calls of each peer on this node, in fixed windows of a minute. */
-const rateLimit = (what: RateLimited["what"], perMinute: number) => {
+const makeRateLimiter = (what: RateLimited["what"], perMinute: number) => {
   let window = { endMs: -Infinity, counts: new Map<PeerId, number>() }
   return Effect.gen(function* () {
     const { id } = yield* caller
@@ -119,10 +120,10 @@ const rateLimit = (what: RateLimited["what"], perMinute: number) => {
 const longPollsMax = 64
 
 /**
- * Limits the long polls of each peer. All peers share the node's slots for long polls, so one peer that
- * took them all would make the others unreachable.
+ * Limits the long polls of each peer. Peers learn of connection requests by long polling, and share the
+ * node's slots for it, so one peer that took them all would make the others unreachable.
  */
-const longPollLimit = () => {
+const makeLongPollLimiter = () => {
   const counts = new Map<PeerId, number>()
   return <A, E, R>(poll: Effect.Effect<A, E, R>) =>
     Effect.flatMap(caller, ({ id }) => {

@@ -1,9 +1,13 @@
 /**
- * The services between a peer and its cloud, and the one between two peers. Programs use `Peer`.
+ * The services between a peer and its cloud, and `ReadResource`, which one peer calls on another. Programs
+ * use `Peer`.
  *
  * The connection authenticates the caller, so no payload identifies it. Every call is safe to retry. A
  * write to a catalog or grant either detects that it was already applied, or carries the version that it
  * expects and fails with `Conflict` on any other. So a delayed duplicate cannot undo a newer write.
+ *
+ * A catalog lists the resources that a peer has published. `terms` is a grant as its owner signed it (see
+ * `Grant.ts`). A credential is a peer's certificate.
  */
 import * as Schema from "effect/Schema"
 import type { CallError } from "../client/CallError.ts"
@@ -42,7 +46,7 @@ const grantEndedErrors = [Errors.Exhausted, Errors.Revoked, Errors.Expired] as c
 const contentErrors = [Errors.NoSuchResource, Errors.ContentReplaced] as const
 
 /** The error for using a grant that has ended. */
-export const errorOfEnd = (state: Ended) =>
+export const grantEndedError = (state: Ended) =>
   new { exhausted: Errors.Exhausted, revoked: Errors.Revoked, expired: Errors.Expired }[state]()
 
 /** What any of these services may fail with. @category errors */
@@ -54,24 +58,24 @@ export type CloudError = CallError | DatabaseError
 const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...own: Own) =>
   Schema.Union([...own, ...databaseErrors])
 
-const small = { repeat: "pure", bodyBytesMax: 8192 } as const
-const forPeers = {
-  ...small,
+const baseOptions = { repeat: "pure", bodyBytesMax: 8192 } as const
+const peerOnlyOptions = {
+  ...baseOptions,
   callers: ({ _tag }: Identity) =>
     _tag === "Client" ? undefined : "this service is for peers; enrol with an invite"
 }
-const waiting = { ...forPeers, waits: true, concurrency: 10_000 }
+const longPollOptions = { ...peerOnlyOptions, waits: true, concurrency: 10_000 }
 
 /** Returns the cloud's name, which a peer needs to sign its card (see `Grant.Card`) before it enrols. */
 export class CloudName extends Service.make("distri/CloudName", {
-  ...small,
+  ...baseOptions,
   success: Schema.String,
   callers: "anyone"
 }) {}
 
 /** Redeems an invite, stores the peer's card, and returns a credential for the peer's key. */
 export class Enrol extends Service.make("distri/Enrol", {
-  ...small,
+  ...baseOptions,
   payload: Schema.Struct({ invite: Schema.String, card: Signed }),
   success: Schema.String,
   error: withDatabaseErrors(
@@ -87,7 +91,7 @@ export class Enrol extends Service.make("distri/Enrol", {
 
 /** Returns a credential signed with the current cloud key. Stores the card again if the cloud has lost it. */
 export class Renew extends Service.make("distri/Renew", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Signed,
   success: Schema.String,
   error: withDatabaseErrors(Errors.NameInUse, ...signatureErrors)
@@ -95,7 +99,7 @@ export class Renew extends Service.make("distri/Renew", {
 
 /** Finds a peer by id or by name. `edition` counts the changes of its catalog. */
 export class FindPeer extends Service.make("distri/FindPeer", {
-  ...small,
+  ...baseOptions,
   payload: Schema.String,
   success: Schema.Struct({ card: Signed, edition: Schema.Natural }),
   error: withDatabaseErrors(Errors.UnknownPeer)
@@ -107,14 +111,14 @@ const pageOf = <Item extends Schema.Top>(item: Item) =>
   Schema.Struct({ items: Schema.Array(item), next: after })
 
 export class ListPeers extends Service.make("distri/ListPeers", {
-  ...small,
+  ...baseOptions,
   payload: Schema.Struct({ after }),
   success: pageOf(PeerInfo),
   error: withDatabaseErrors()
 }) {}
 
 export class ListCatalog extends Service.make("distri/ListCatalog", {
-  ...small,
+  ...baseOptions,
   payload: Schema.Struct({
     owner: Schema.optional(PeerId),
     name: Schema.optional(ResourceName),
@@ -124,12 +128,15 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
   error: withDatabaseErrors()
 }) {}
 
-/** The limit for each of `put` and `remove` in one `Publish`. A database batch has at most 100 operations. */
+/**
+ * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
+ * of a database batch, which holds at most 100.
+ */
 export const publishMax = 96
 
 /** Changes the caller's catalog, if that is still at `edition`. */
 export class Publish extends Service.make("distri/Publish", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({
     edition: Schema.Natural,
     put: Schema.Array(Content).check(Schema.isMaxLength(publishMax)),
@@ -140,14 +147,14 @@ export class Publish extends Service.make("distri/Publish", {
 }) {}
 
 export class RequestViews extends Service.make("distri/RequestViews", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({ owner: PeerId, name: ResourceName, views: Views, note: Note }),
   success: Schema.String,
   error: withDatabaseErrors(Errors.NoSuchResource, Errors.AlreadyGranted, Errors.PeerLimitReached)
 }) {}
 
 export class DenyRequest extends Service.make("distri/DenyRequest", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({ viewer: PeerId, name: ResourceName }),
   error: withDatabaseErrors(Errors.NoSuchRequest)
 }) {}
@@ -157,7 +164,7 @@ export class DenyRequest extends Service.make("distri/DenyRequest", {
  * published version of the resource, or is `null` if the resource was withdrawn.
  */
 export class FindGrant extends Service.make("distri/FindGrant", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Union([
     GrantId,
     Schema.Struct({ owner: PeerId, viewer: PeerId, name: ResourceName })
@@ -177,7 +184,7 @@ const Share = Schema.Uint8Array.check(
 
 /** Stores a grant. `replaces` must be the viewer's current grant for this resource, or `null` if none. */
 export class CreateGrant extends Service.make("distri/CreateGrant", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({ terms: Signed, share: Share, replaces: Schema.NullOr(GrantId) }),
   error: withDatabaseErrors(
     Conflict,
@@ -191,7 +198,7 @@ export class CreateGrant extends Service.make("distri/CreateGrant", {
 
 /** Changes a grant, if its change counter still equals `changes`. */
 export class ChangeGrant extends Service.make("distri/ChangeGrant", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({
     grant: GrantId,
     changes: Schema.Natural,
@@ -203,9 +210,12 @@ export class ChangeGrant extends Service.make("distri/ChangeGrant", {
   error: withDatabaseErrors(Conflict, Errors.NoSuchGrant, ...grantEndedErrors)
 }) {}
 
-/** Counts one view, and releases the share. For 2 minutes the same nonce gets the same answer (PE2). */
+/**
+ * Counts one view, and returns the share, the secret that the viewer needs to decrypt the resource. For 2
+ * minutes the same nonce gets the same reply (PE2).
+ */
 export class TakeView extends Service.make("distri/TakeView", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({ grant: GrantId, nonce: RandomId }),
   success: Schema.Struct({ share: Share, used: Schema.Natural, remaining: Schema.Natural }),
   error: withDatabaseErrors(
@@ -220,7 +230,10 @@ export class TakeView extends Service.make("distri/TakeView", {
 export const addressesMax = 8
 export const Addresses = Schema.Array(Address).check(Schema.isMaxLength(addressesMax))
 
-/** One peer's request to connect to another. `addresses` are the caller's, and `relay` is a node's. */
+/**
+ * One peer's request to connect to another. `session` identifies the attempt, and is unrelated to write
+ * sessions. `addresses` are those of `from`. `relay` is the node that forwards frames if dialling fails.
+ */
 export const Call = Schema.Struct({
   session: RandomId,
   from: PeerId,
@@ -235,7 +248,7 @@ export type Call = typeof Call.Type
  * `avoid` is a relay that has already failed.
  */
 export class ConnectPeer extends Service.make("distri/ConnectPeer", {
-  ...waiting,
+  ...longPollOptions,
   payload: Schema.Struct({
     session: RandomId,
     to: PeerId,
@@ -249,8 +262,9 @@ export class ConnectPeer extends Service.make("distri/ConnectPeer", {
   error: withDatabaseErrors(Errors.UnknownPeer, Errors.RateLimited)
 }) {}
 
+/** Accepts a connection request, and passes this peer's addresses to the peer that made it. */
 export class AnswerPeer extends Service.make("distri/AnswerPeer", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({ session: RandomId, addresses: Addresses }),
   error: withDatabaseErrors()
 }) {}
@@ -260,11 +274,11 @@ export const paired = "paired"
 export const tooManyRelayed = "the caller has too many relayed connections (relaysOfPeerMax)"
 
 /**
- * Options for a long poll. Without `after` it returns the whole list; with it, waits up to 20 s for
- * changes.
+ * The definition of a service that long-polls a list. Without `after` the service returns the whole list;
+ * with it, waits up to 20 s for changes.
  */
 const longPollOf = <Item extends Schema.Top>(item: Item) => ({
-  ...waiting,
+  ...longPollOptions,
   success: Schema.Struct({
     changes: Schema.Array(
       Schema.Union([
@@ -299,9 +313,9 @@ export class FollowCalls extends Service.make("distri/FollowCalls", {
 
 export const pieceMaxBytes = 1024 * 1024
 
-/** Served by a peer: a piece of the sealed file of a grant that it has signed for the caller. */
+/** Served by an owner: returns a byte range of the encrypted resource that `terms` grants to the caller. */
 export class ReadResource extends Service.make("distri/ReadResource", {
-  ...forPeers,
+  ...peerOnlyOptions,
   payload: Schema.Struct({
     terms: Signed,
     offset: Schema.Natural,

@@ -14,7 +14,7 @@ import { InvalidName } from "./PeerError.ts"
 import { PeerId } from "../transport/PeerId.ts"
 import { printable } from "./pure/printable.ts"
 
-const issueOfName = (name: string): string | undefined => {
+const findNameIssue = (name: string): string | undefined => {
   if (name === "" || utf8Bytes(name) > 200) return "it must have 1 to 200 bytes"
   if (printable(name) !== name) return "it contains a control character"
   if (/[/\\]|^\.\.?$/.test(name)) return "it is a path; use the name of the file alone"
@@ -22,12 +22,12 @@ const issueOfName = (name: string): string | undefined => {
 }
 
 /** 1 to 200 bytes in NFC, without control characters and slashes. @category schemas @since 0.1.0 */
-export const ResourceName = Schema.String.check(Schema.makeFilter(issueOfName))
+export const ResourceName = Schema.String.check(Schema.makeFilter(findNameIssue))
 
 /** Normalizes a resource name to NFC, because macOS decomposes accents, and validates it. */
-export const resourceName = (given: string): Effect.Effect<string, InvalidName> => {
-  const name = String(given ?? "").normalize()
-  const issue = issueOfName(name)
+export const parseResourceName = (rawName: string): Effect.Effect<string, InvalidName> => {
+  const name = String(rawName ?? "").normalize()
+  const issue = findNameIssue(name)
   return issue === undefined ? Effect.succeed(name) : Effect.fail(new InvalidName({ issue }))
 }
 
@@ -35,6 +35,7 @@ export const PeerName = Schema.String.check(
   Schema.makeFilter((name) => isClientName(name) || "no peer can have this name")
 )
 
+/** A viewer's message to the owner, sent with a request. */
 export const Note = Schema.String.check(
   Schema.makeFilter(
     (note) =>
@@ -43,6 +44,7 @@ export const Note = Schema.String.check(
   )
 )
 
+/** How many times a viewer may access a resource. */
 export const Views = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1_000_000 }))
 
 /** 16 random bytes in hexadecimal. */
@@ -53,16 +55,16 @@ export const GrantId = RandomId.pipe(Schema.brand("@distri/core/peer/GrantId"))
 /** @category models @since 0.1.0 */
 export type GrantId = typeof GrantId.Type
 
-/** One version of a resource. `contentId` and `bytes` are the SHA-256 and the size of the sealed file. */
+/** One version of a resource. `contentId` and `bytes` are the SHA-256 and the size of its envelope. */
 export const Content = Schema.Struct({
   name: ResourceName,
   contentId: Schema.String.check(Schema.isPattern(/^[\da-f]{64}$/)),
-  // An envelope adds 60 bytes.
+  // An envelope adds 60 bytes: a header of 32, a nonce of 12 and a tag of 16.
   bytes: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: contentMaxBytes + 60 }))
 })
 export type Content = typeof Content.Type
 
-/** A peer that has enrolled. @category schemas @since 0.1.0 */
+/** A peer that has joined the cloud. @category schemas @since 0.1.0 */
 export const PeerInfo = Schema.Struct({ id: PeerId, name: PeerName })
 /** @category models @since 0.1.0 */
 export type PeerInfo = typeof PeerInfo.Type
@@ -113,7 +115,7 @@ export type ListChange<A> =
   | { readonly kind: "entered" | "changed" | "left"; readonly item: A }
 
 /**
- * Each item that is in a list, and then each one that enters it or changes.
+ * Emits each item that is in a list, and then each one that enters it or changes.
  *
  * @category combinators
  * @since 0.1.0

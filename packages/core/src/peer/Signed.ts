@@ -17,7 +17,7 @@ import { BadSignature, WrongKind } from "./PeerError.ts"
 import { PeerId } from "../transport/PeerId.ts"
 import type { PeerKeys } from "./PeerPlatform.ts"
 
-/** `payload` is JSON, and `by` the Ed25519 public key. @category schemas */
+/** `payload` is JSON, and `by` is the signer's Ed25519 public key. @category schemas */
 export const Signed = Schema.Struct({
   payload: Schema.Uint8Array.check(Schema.isMaxLength(2048)),
   by: Schema.Uint8Array,
@@ -27,14 +27,14 @@ export const Signed = Schema.Struct({
 export type Signed = typeof Signed.Type
 
 /** The DER prefix of a 32-byte Ed25519 public key in SPKI form. */
-const spki = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
+const spkiPrefix = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
 
 /** The id of the public key in the statement. Does not verify the signature. @category getters */
 export const signerOf = ({ by }: Pick<Signed, "by">): PeerId =>
-  PeerId.make(Base64Url.encode(sha256(concat([spki, by]))))
+  PeerId.make(Base64Url.encode(sha256(concat([spkiPrefix, by]))))
 
 /** Defines one kind of statement. @category constructors */
-export const statement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
+export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
   const Payload = Schema.fromJsonString(
     Schema.Struct({ kind: Schema.Literal(kind), cloud: Schema.String, body })
   )
@@ -49,7 +49,7 @@ export const statement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
 
     /** Returns the body, if `signer` has signed it for this cloud. */
     verify: Effect.fnUntraced(function* (signed: Signed, signer: PeerId, cloud: string) {
-      if (signerOf(signed) !== signer || !(yield* isGenuine(signed)))
+      if (signerOf(signed) !== signer || !(yield* hasValidSignature(signed)))
         return yield* new BadSignature({ kind })
       const payload = yield* Effect.option(decode(textOf(signed.payload)))
       if (payload._tag === "None" || payload.value.cloud !== cloud)
@@ -66,7 +66,7 @@ const sign = Effect.fnUntraced(function* (seed: Uint8Array, payload: Uint8Array)
   return { payload, by, signature: yield* sign(key, payload) } satisfies Signed
 }, Effect.orDie)
 
-const isGenuine = Effect.fnUntraced(
+const hasValidSignature = Effect.fnUntraced(
   function* ({ by, payload, signature }: Signed) {
     const { verify } = yield* Signature.Signature
     return yield* verify(yield* Signature.publicKey(Signature.ed25519, by), signature, payload)

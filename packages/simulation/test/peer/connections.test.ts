@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { pair } from "../../../core/src/peer/device/rendezvous.ts"
+import { joinRelay } from "../../../core/src/peer/device/rendezvous.ts"
 import { answering, fails, granted, join, Nodes, photo, story, wiretap } from "./story.ts"
 
 class Rude extends Schema.TaggedError<Rude>()("Rude", {}) {}
@@ -182,7 +182,7 @@ it.effect(
         const enter = (peer: typeof ben) =>
           fails(
             "DialFailed",
-            peer.as(Transport.use((cloud) => pair(cloud, call.relay, call.session)))
+            peer.as(Transport.use((cloud) => joinRelay(cloud, call.relay, call.session)))
           )
         const refusals = yield* Effect.all(
           [enter(ben), Effect.delay(enter(eve), 500), Effect.delay(enter(ben), 500)],

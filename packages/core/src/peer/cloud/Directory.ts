@@ -2,11 +2,11 @@
  * The collections that a cloud keeps for peers, and how handlers read and write them.
  *
  * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
- * conditions and unique keys fail if the data has changed. `transaction` then retries the handler.
- * Clients cannot access these collections through the database services.
+ * conditions (expected document revisions) and unique keys fail if the data has changed. `transaction` then
+ * retries the handler. Clients cannot access these collections through the database services.
  *
- * A handler that rejects a request commits nothing, so its reads are not validated. The rejection must be
- * correct even if other writes came between those reads.
+ * A handler that rejects a request commits nothing, so no condition checks that its reads are still
+ * current. The rejection must be correct even if other writes came between those reads.
  */
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
@@ -40,39 +40,43 @@ import { Signed } from "../Signed.ts"
 const _id = Schema.String
 /** The database deletes the document when the log reaches this time. */
 const until = Schema.NullOr(Schema.DateTimeUtcFromDate)
-const by = <const Key extends string>(key: Key, unique = false) => ({
+const indexOn = <const Key extends string>(key: Key, unique = false) => ({
   name: key,
   keys: [key] as const,
   unique
 })
 
-/** A grant's secret share (see `Grant.ts`), encrypted with the data key whose id is `key`. */
+/**
+ * A grant's secret share (see `Grant.ts`), encrypted with the data key (see `Vault.ts`) whose id is `key`.
+ */
 const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array })
 export type SealedShare = typeof SealedShare.Type
 
 export const collections = {
+  /** `edition` counts the changes to the peer's published resources. */
   peers: Collection.make(`${systemPrefix}peers`, {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
-    indexes: [by("name", true)]
+    indexes: [indexOn("name", true)]
   }),
   /** The invites that were used. */
   invites: Collection.make(`${systemPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
-  /** The catalog. `_id` is `keyOf(owner, name)`. */
+  /** The published resources. `_id` is `hashParts(owner, name)` (see `internal/bytes.ts`). */
   resources: Collection.make(`${systemPrefix}resources`, {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
-    indexes: [by("owner")]
+    indexes: [indexOn("owner")]
   }),
-  /** `_id` is `keyOf(owner, viewer, name)`, the same as the `slot` of a grant. */
+  /** Viewers' requests for grants. `_id` equals the `slot` of the grant asked for. */
   requests: Collection.make(`${systemPrefix}requests`, {
     document: Schema.Struct({ _id, ...Struct.omit(ResourceRequest.fields, ["id"]), until }),
-    indexes: [by("owner"), by("viewer")],
+    indexes: [indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
   grants: Collection.make(`${systemPrefix}grants`, {
     document: Schema.Struct({
       _id: GrantId,
+      /** `hashParts(owner, viewer, name)`. It is unique, so a viewer has one grant per resource. */
       slot: Schema.String,
       ...Struct.pick(GrantStatus.fields, ["owner", "ownerName", "viewer", "viewerName", "name"]),
       contentId: Schema.String,
@@ -83,10 +87,11 @@ export const collections = {
         isRevoked: Schema.Boolean,
         expiresMs: ExpiresMs
       }),
+      /** Counts the owner's changes to the grant. */
       changes: Schema.Natural,
       until
     }),
-    indexes: [by("slot", true), by("owner"), by("viewer")],
+    indexes: [indexOn("slot", true), indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
   /** The shares of active grants. */
@@ -94,7 +99,9 @@ export const collections = {
     document: Schema.Struct({ _id: GrantId, share: SealedShare, until }),
     expires: "until"
   }),
-  /** The `TakeView` replies of the last 2 minutes, for retries. `_id` is `keyOf(viewer, grant, nonce)`. */
+  /**
+   * The `TakeView` replies of the last 2 minutes, for retries. `_id` is `hashParts(viewer, grant, nonce)`.
+   */
   views: Collection.make(`${systemPrefix}views`, {
     document: Schema.Struct({
       _id,
@@ -105,12 +112,12 @@ export const collections = {
     }),
     expires: "until"
   }),
-  /** Connection requests between peers. `_id` is the session id, and `answer` the callee's addresses. */
+  /** Connection requests between peers. `_id` is `Call.session`, and `answer` the callee's addresses. */
   calls: Collection.make(`${systemPrefix}calls`, {
     document: Schema.Struct({ _id, ...Call.fields, answer: Schema.NullOr(Addresses), until }),
     expires: "until"
   }),
-  /** The data keys of `Vault`, each encrypted once for each line of the cloud key file. */
+  /** The data keys of `Vault`, each encrypted once with each of `CloudKeys.sealing`. */
   keys: Collection.make(`${systemPrefix}keys`, {
     document: Schema.Struct({ _id, sealed: Schema.Array(Schema.Uint8Array) })
   })
@@ -141,23 +148,23 @@ export class Directory extends Context.Service<
     Effect.gen(function* () {
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
-      const creating = yield* Collections.offer(Object.values(collections))
+      const creationFiber = yield* Collections.offer(Object.values(collections))
       // A grant, a name or a key that does not decode must not look absent.
-      const clients = Record.map(collections, (one: Collection.Any) =>
-        Collection.over(documents, one, { onUndecodable: "fail" })
+      const clients = Record.map(collections, (collection: Collection.Any) =>
+        Collection.over(documents, collection, { onUndecodable: "fail" })
       )
       // An idle log has no recent time, so this writes an entry that changes nothing.
-      const tick = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
+      const readLogTime = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
       return Directory.of({
         ...(clients as unknown as Pick<Directory["Service"], keyof Collections>),
         cloud: local.info.cluster,
-        created: Fiber.join(creating),
+        created: Fiber.join(creationFiber),
         commit: (...all) =>
           Effect.flatMap(Effect.all(all), (operations) =>
             documents.execute({ _tag: "Batch", operations })
           ),
         appliedMs: time,
-        nowMs: extrapolated(tick)
+        nowMs: extrapolateClock(readLogTime)
       })
     })
   )
@@ -168,7 +175,7 @@ export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
 )
 
 /** Reads `clock` at most once a second, and adds the time that has passed since. */
-const extrapolated = <E>(clock: Effect.Effect<number, E>) => {
+const extrapolateClock = <E>(clock: Effect.Effect<number, E>) => {
   let last = { timeMs: 0, atMs: -Infinity }
   return Effect.gen(function* () {
     if ((yield* monotonicMs) - last.atMs > 1000)
@@ -184,7 +191,7 @@ export const expiresIn = (ms: number) =>
   Directory.use(({ nowMs }) => Effect.map(nowMs, (now) => DateTime.makeUnsafe(now + ms)))
 
 /** Unwraps the result of a `get` to the document found, or undefined. */
-export const find = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
+export const orUndefined = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
   Effect.map(get, Option.getOrUndefined)
 
 /** The calling peer. The service's `callers` rule has already rejected callers without a client key. */

@@ -1,11 +1,11 @@
 /**
  * Encrypts the secret shares of grants (see `Grant.ts`), so that a disk or backup reveals none of them
- * without the cloud key.
+ * without the cloud key, the secret that all nodes hold.
  *
- * Shares are encrypted with a random data key, and the data key with each line of the cloud key file. To
- * follow a key rotation, a starting node re-encrypts only the data key. If the cloud key was replaced in
- * one step, as after a theft, no line decrypts the data key. The node then adds a new data key, and older
- * grants become unusable.
+ * Shares are encrypted with a random data key, and the data key with each line of the cloud key file, which
+ * holds both the old and the new key during a rotation. To follow a key rotation, a starting node
+ * re-encrypts only the data key. If the cloud key was replaced in one step, as after a theft, no line
+ * decrypts the data key. The node then adds a new data key, and older grants become unusable.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -22,7 +22,7 @@ import type { GrantId } from "../Records.ts"
 import { Directory, type SealedShare, type Stored } from "./Directory.ts"
 import { cloudKeys } from "./members.ts"
 
-type Sealing<A> = Effect.Effect<
+type VaultEffect<A> = Effect.Effect<
   A,
   ReadError | WriteError | DocumentDecodeError,
   Aead | SecureRandom
@@ -31,9 +31,9 @@ type Sealing<A> = Effect.Effect<
 export class Vault extends Context.Service<
   Vault,
   {
-    readonly seal: (grant: GrantId, share: Uint8Array) => Sealing<SealedShare>
+    readonly seal: (grant: GrantId, share: Uint8Array) => VaultEffect<SealedShare>
     /** Returns `None` if the current cloud key cannot decrypt the share. */
-    readonly unseal: (grant: GrantId, share: SealedShare) => Sealing<Option.Option<Uint8Array>>
+    readonly unseal: (grant: GrantId, share: SealedShare) => VaultEffect<Option.Option<Uint8Array>>
   }
 >()("@distri/core/peer/Vault") {
   static readonly layer = Layer.effect(
@@ -44,49 +44,53 @@ export class Vault extends Context.Service<
 
 const make = Effect.gen(function* () {
   const { created, keys } = yield* Directory
-  const lines = (yield* cloudKeys).sealing.map(Redacted.value)
-  const known = new Map<string, Uint8Array>()
+  /** One key per line of the cloud key file. */
+  const masterKeys = (yield* cloudKeys).sealing.map(Redacted.value)
+  const dataKeys = new Map<string, Uint8Array>()
 
-  const document = (_id: string, key: Uint8Array) =>
+  const sealDataKey = (_id: string, key: Uint8Array) =>
     Effect.map(
-      Effect.forEach(lines, (line) => seal(line, _id, key)),
+      Effect.forEach(masterKeys, (masterKey) => seal(masterKey, _id, key)),
       (sealed) => ({ _id, sealed })
     )
 
   const loadKey = Effect.fnUntraced(function* ({ _id, sealed }: Stored<"keys">) {
-    const attempts = lines.flatMap((line) => sealed.map((one) => unseal(line, _id, one)))
+    const attempts = masterKeys.flatMap((masterKey) =>
+      sealed.map((one) => unseal(masterKey, _id, one))
+    )
     const key = yield* Effect.option(Effect.firstSuccessOf(attempts))
-    if (Option.isSome(key)) known.set(_id, key.value)
+    if (Option.isSome(key)) dataKeys.set(_id, key.value)
   })
 
   const loadKeys = Effect.flatMap(keys.read(), ({ found }) =>
     Effect.forEach(found, (one) => loadKey(one.document))
   )
 
-  const current = Effect.gen(function* () {
-    while (known.size === 0) {
+  const getOrCreateDataKey = Effect.gen(function* () {
+    while (dataKeys.size === 0) {
       const { length } = yield* loadKeys
       // If two nodes add a key at once, they choose the same id, and the second retries its transaction.
-      if (known.size === 0) yield* keys.add(yield* document(String(length), yield* randomBytes(32)))
+      if (dataKeys.size === 0)
+        yield* keys.add(yield* sealDataKey(String(length), yield* randomBytes(32)))
     }
-    return Array.from(known)[0]!
+    return Array.from(dataKeys)[0]!
   })
 
   const resealKeys = Effect.gen(function* () {
     yield* created
     yield* loadKeys
-    for (const [id, key] of known) yield* keys.replace(yield* document(id, key))
+    for (const [id, key] of dataKeys) yield* keys.replace(yield* sealDataKey(id, key))
   })
   yield* Effect.forkScoped(Effect.retry(resealKeys, Schedule.spaced("1 second")))
 
   return {
     seal: Effect.fnUntraced(function* (grant: GrantId, share: Uint8Array) {
-      const [id, key] = yield* current
+      const [id, key] = yield* getOrCreateDataKey
       return { key: id, bytes: yield* seal(key, grant, share) }
     }),
     unseal: Effect.fnUntraced(function* (grant: GrantId, share: SealedShare) {
-      if (!known.has(share.key)) yield* loadKeys
-      const key = known.get(share.key)
+      if (!dataKeys.has(share.key)) yield* loadKeys
+      const key = dataKeys.get(share.key)
       return key === undefined
         ? Option.none()
         : yield* Effect.option(unseal(key, grant, share.bytes))

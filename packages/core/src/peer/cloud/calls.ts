@@ -15,30 +15,34 @@ import { redirect } from "../../rpc/RequestContext.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
-import { caller, Directory, find, expiresIn, transaction } from "./Directory.ts"
-import { memberOf } from "./members.ts"
+import { caller, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
+import { getPeer } from "./members.ts"
 
 const answerTimeout = "5 seconds"
-const callKeptMs = 10_000
+const callTtlMs = 10_000
 
+/** Stores the request under its random id, `session`, and waits for the other peer's addresses. */
 export const connectPeer = Effect.fnUntraced(function* ({
   avoid,
   ...call
 }: Payload<typeof ConnectPeer>) {
   const { calls } = yield* Directory
   const { id: from } = yield* caller
-  const { name } = (yield* memberOf(call.to)).document
+  const { name } = (yield* getPeer(call.to)).document
   const _id = call.session
-  yield* calls
-    .add({
-      ...call,
-      _id,
-      from,
-      relay: yield* chooseRelay(avoid),
-      answer: null,
-      until: yield* expiresIn(callKeptMs)
-    })
-    .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
+  yield* (
+    calls
+      .add({
+        ...call,
+        _id,
+        from,
+        relay: yield* chooseRelay(avoid),
+        answer: null,
+        until: yield* expiresIn(callTtlMs)
+      })
+      // On a retry, the request is already stored.
+      .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
+  )
   const found = yield* calls
     .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
     .pipe(
@@ -59,17 +63,20 @@ export const answerPeer = Effect.fnUntraced(function* ({
   session
 }: Payload<typeof AnswerPeer>) {
   const { calls } = yield* Directory
-  const call = yield* find(calls.get(session))
+  const call = yield* orUndefined(calls.get(session))
   if (call?.document.to === (yield* caller).id && call.document.answer === null)
     yield* calls.update(session, { set: { answer: addresses } }, { ifRev: call.rev })
 }, transaction)
 
-/** Relaying shares a thread with the log, so the leader relays only if no other node is ready. */
+/**
+ * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than
+ * `avoid`, which has just failed. The leader comes last, because relaying shares a thread with the log.
+ */
 const chooseRelay = Effect.fnUntraced(function* (avoid: Address.Address | undefined) {
-  const known = yield* SubscriptionRef.get((yield* NodeTable).nodes)
+  const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)
   const rankOf = ({ info }: NodeView) =>
     info.role === "leader" ? 2 : Number(info.address === avoid)
-  const best = (yield* Random.shuffle(known.values()))
+  const best = (yield* Random.shuffle(nodeViews.values()))
     .filter(({ info, status }) => status === "up" && info.state === "ready")
     .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
     .toSorted((one, other) => rankOf(one) - rankOf(other))

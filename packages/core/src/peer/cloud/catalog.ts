@@ -1,14 +1,15 @@
 /** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../rpc/Service.ts"
-import { keyOf } from "../internal/bytes.ts"
+import { hashParts } from "../internal/bytes.ts"
 import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
-import { caller, Directory, find, transaction } from "./Directory.ts"
-import { memberOf } from "./members.ts"
+import { caller, Directory, orUndefined, transaction } from "./Directory.ts"
+import { getPeer } from "./members.ts"
 
+/** Changes the caller's entries. `edition` counts such changes; an outdated one fails with `Conflict`. */
 export const publish = Effect.fnUntraced(function* ({
   edition,
   put,
@@ -17,12 +18,12 @@ export const publish = Effect.fnUntraced(function* ({
   const { commit, peers, requests, resources } = yield* Directory
   const { resourcesMax } = yield* PeerLimits
   const { id: owner, name: ownerName } = yield* caller
-  const { document, rev } = yield* memberOf(owner)
+  const { document, rev } = yield* getPeer(owner)
   if (document.edition !== edition) return yield* new Conflict()
-  const added = new Map(put.map((content) => [keyOf(owner, content.name), content]))
-  const touched = [...added.keys(), ...remove.map((name) => keyOf(owner, name))]
-  const others = yield* resources.count({ owner, _id: { $nin: touched } })
-  if (added.size > 0 && others + added.size > resourcesMax)
+  const added = new Map(put.map((content) => [hashParts(owner, content.name), content]))
+  const touchedIds = [...added.keys(), ...remove.map((name) => hashParts(owner, name))]
+  const untouchedCount = yield* resources.count({ owner, _id: { $nin: touchedIds } })
+  if (added.size > 0 && untouchedCount + added.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
   // Requests for withdrawn resources can no longer be granted. They are deleted separately, because a
   // batch allows only one deletion by filter.
@@ -30,15 +31,15 @@ export const publish = Effect.fnUntraced(function* ({
     yield* requests.deleteAll({ owner, name: { $in: remove } }, { limit: 10_000 })
   yield* commit(
     peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: rev }),
-    resources.operations.deleteAll({ owner, _id: { $in: touched } }),
+    resources.operations.deleteAll({ owner, _id: { $in: touchedIds } }),
     ...Array.from(added, ([_id, content]) =>
       resources.operations.add({ ...content, _id, owner, ownerName })
     )
   )
 }, transaction)
 
-export const entryOf = Effect.fnUntraced(function* (owner: PeerId, name: string) {
+export const getCatalogEntry = Effect.fnUntraced(function* (owner: PeerId, name: string) {
   const { resources } = yield* Directory
-  const entry = yield* find(resources.get(keyOf(owner, name)))
+  const entry = yield* orUndefined(resources.get(hashParts(owner, name)))
   return entry?.document ?? (yield* new NoSuchResource({ resource: name }))
 })

@@ -1,8 +1,11 @@
 /**
  * Stores grants, and counts their views. The rules are in `pure/Quota.ts`.
  *
- * Every write of a grant carries `ifRev`, which the database checks in the order of the log. So two nodes
- * that both read "one view left" cannot both give it (PE1).
+ * Every write of a grant carries `ifRev`, the expected revision, which the database checks in the order of
+ * the log. So two nodes that both read "one view left" cannot both allow that view (PE1).
+ *
+ * A share is the secret that a viewer needs to decrypt the resource (see `Grant.ts`). A slot is the hash of
+ * owner, viewer and resource name, and holds at most one grant.
  */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -11,7 +14,7 @@ import * as Struct from "effect/Struct"
 import type { Found } from "../../database/Documents.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import { Terms } from "../Grant.ts"
-import { keyOf } from "../internal/bytes.ts"
+import { hashParts } from "../internal/bytes.ts"
 import {
   BadSignature,
   ContentReplaced,
@@ -25,107 +28,108 @@ import {
   type ChangeGrant,
   Conflict,
   type CreateGrant,
-  errorOfEnd,
+  grantEndedError,
   type FindGrant,
   type TakeView
 } from "../Protocol.ts"
 import * as Quota from "../pure/Quota.ts"
 import type { GrantId, GrantStatus } from "../Records.ts"
-import { entryOf } from "./catalog.ts"
+import { getCatalogEntry } from "./catalog.ts"
 import {
   caller,
   dayMs,
   Directory,
-  find,
+  orUndefined,
   expiresIn,
   type Operation,
   type Stored,
   transaction
 } from "./Directory.ts"
-import { memberOf } from "./members.ts"
+import { getPeer } from "./members.ts"
 import { Vault } from "./Vault.ts"
 
 type Grant = Stored<"grants">
 
-/** How long an ended grant stays in the lists. */
-const keptMs = 30 * dayMs
+/** How long an ended grant stays visible to its owner and viewer. */
+const endedGrantTtlMs = 30 * dayMs
 /** How long a retry with the same nonce gets the original reply. */
-const answerKeptMs = 2 * 60_000
+const replyTtlMs = 2 * 60_000
 
-export const createGrant = Effect.fnUntraced(function* (wanted: Payload<typeof CreateGrant>) {
+export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof CreateGrant>) {
   const { cloud, commit, grants, nowMs, requests, shares } = yield* Directory
   const { grantsMax } = yield* PeerLimits
-  const { _id: owner, name: ownerName } = (yield* memberOf((yield* caller).id)).document
-  const terms = yield* Terms.verify(wanted.terms, owner, cloud)
+  const { _id: owner, name: ownerName } = (yield* getPeer((yield* caller).id)).document
+  const terms = yield* Terms.verify(payload.terms, owner, cloud)
   const { contentId, expiresMs, id: _id, name, viewer, views } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
-  const slot = keyOf(owner, viewer, name)
-  const before = (yield* grantIn(slot))?._id ?? null
-  const same = yield* find(grants.get(_id))
-  if (same?.document.slot === slot) return
-  if (same !== undefined || before !== wanted.replaces) return yield* new Conflict()
-  yield* checkContent(terms)
+  const slot = hashParts(owner, viewer, name)
+  const previousId = (yield* findGrantInSlot(slot))?._id ?? null
+  const existing = yield* orUndefined(grants.get(_id))
+  // This call is a retry, and the grant is already stored.
+  if (existing?.document.slot === slot) return
+  if (existing !== undefined || previousId !== payload.replaces) return yield* new Conflict()
+  yield* checkContentUnchanged(terms)
   if (expiresMs !== null && expiresMs <= (yield* nowMs)) return yield* new Expired()
-  if (before === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
+  if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
-  const parties = { owner, ownerName, viewer, viewerName: (yield* memberOf(viewer)).document.name }
+  const parties = { owner, ownerName, viewer, viewerName: (yield* getPeer(viewer)).document.name }
   const quota = { limit: views, used: 0, isRevoked: false, expiresMs }
-  const grant = { _id, slot, ...parties, name, contentId, terms: wanted.terms, quota, changes: 0 }
-  const share = yield* (yield* Vault).seal(_id, wanted.share)
-  const wasActive = before !== null && Option.isSome(yield* shares.get(before))
+  const grant = { _id, slot, ...parties, name, contentId, terms: payload.terms, quota, changes: 0 }
+  const share = yield* (yield* Vault).seal(_id, payload.share)
+  const wasActive = previousId !== null && Option.isSome(yield* shares.get(previousId))
   yield* commit(
-    ...(before === null ? [] : [grants.operations.delete(before)]),
-    ...(wasActive ? [shares.operations.delete(before)] : []),
-    grants.operations.add({ ...grant, until: timeOf(expiresMs, keptMs) }),
-    shares.operations.add({ _id, share, until: timeOf(expiresMs) }),
+    ...(previousId === null ? [] : [grants.operations.delete(previousId)]),
+    ...(wasActive ? [shares.operations.delete(previousId)] : []),
+    grants.operations.add({ ...grant, until: toDateTime(expiresMs, endedGrantTtlMs) }),
+    shares.operations.add({ _id, share, until: toDateTime(expiresMs) }),
     requests.operations.deleteAll({ _id: slot })
   )
 }, transaction)
 
 export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof ChangeGrant>) {
   const { appliedMs } = yield* Directory
-  const found = yield* grantOf("owner", change.grant)
+  const found = yield* getGrantAs("owner", change.grant)
   const { changes, quota: before } = found.document
   const quota = Quota.change(before, change, yield* appliedMs)
-  if (typeof quota === "string") return yield* errorOfEnd(quota)
+  if (typeof quota === "string") return yield* grantEndedError(quota)
   if (quota !== before) {
     if (changes !== change.changes) return yield* new Conflict()
-    yield* save(found, { quota, changes: changes + 1 })
+    yield* commitQuota(found, { quota, changes: changes + 1 })
   }
   return statusOf({ ...found.document, quota }, yield* appliedMs)
 }, transaction)
 
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
   const { appliedMs, shares, views } = yield* Directory
-  const _id = keyOf((yield* caller).id, grant, nonce)
+  const _id = hashParts((yield* caller).id, grant, nonce)
   // The order of these reads matters. If the share is gone, the grant, read later, shows why. If a retry
   // with this nonce has meanwhile used the last view on another node, the final read finds its reply.
-  const share = (yield* find(shares.get(grant)))?.document.share
-  const found = yield* grantOf("viewer", grant)
-  const answered = yield* find(views.get(_id))
-  if (answered !== undefined) return yield* answerTo(found.document, answered.document)
+  const share = (yield* orUndefined(shares.get(grant)))?.document.share
+  const found = yield* getGrantAs("viewer", grant)
+  const storedReply = yield* orUndefined(views.get(_id))
+  if (storedReply !== undefined) return yield* makeViewReply(found.document, storedReply.document)
 
   const quota = Quota.view(found.document.quota, yield* appliedMs)
-  if (typeof quota === "string") return yield* errorOfEnd(quota)
+  if (typeof quota === "string") return yield* grantEndedError(quota)
   if (share === undefined) return yield* new NoSuchGrant()
-  yield* checkContent(found.document)
+  yield* checkContentUnchanged(found.document)
   const { limit, used } = quota
-  const view = { _id, share, used, remaining: limit - used, until: yield* expiresIn(answerKeptMs) }
-  const answer = yield* answerTo(found.document, view)
-  yield* save(found, { quota }, views.operations.add(view))
-  return answer
+  const view = { _id, share, used, remaining: limit - used, until: yield* expiresIn(replyTtlMs) }
+  const reply = yield* makeViewReply(found.document, view)
+  yield* commitQuota(found, { quota }, views.operations.add(view))
+  return reply
 }, transaction)
 
-export const findGrant = Effect.fnUntraced(function* (which: Payload<typeof FindGrant>) {
+export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof FindGrant>) {
   const { appliedMs, grants, resources } = yield* Directory
   const { id } = yield* caller
   const grant =
-    typeof which === "string"
-      ? (yield* find(grants.get(which)))?.document
-      : yield* grantIn(keyOf(which.owner, which.viewer, which.name))
+    typeof selector === "string"
+      ? (yield* orUndefined(grants.get(selector)))?.document
+      : yield* findGrantInSlot(hashParts(selector.owner, selector.viewer, selector.name))
   if (grant?.owner !== id && grant?.viewer !== id) return yield* new NoSuchGrant()
-  const entry = yield* find(resources.get(keyOf(grant.owner, grant.name)))
+  const entry = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
   return {
     status: statusOf(grant, yield* appliedMs),
     terms: grant.terms,
@@ -134,7 +138,7 @@ export const findGrant = Effect.fnUntraced(function* (which: Payload<typeof Find
   }
 }, transaction)
 
-export const grantIn = (slot: string) =>
+export const findGrantInSlot = (slot: string) =>
   Directory.use(({ grants }) =>
     Effect.map(grants.read({ filter: { slot } }), ({ found }) => found[0]?.document)
   )
@@ -149,18 +153,18 @@ export const statusOf = (grant: Grant, nowMs: number): GrantStatus => {
     used,
     remaining: state === "active" ? limit - used : 0,
     state,
-    expires: timeOf(expiresMs)
+    expires: toDateTime(expiresMs)
   }
 }
 
 /** The grant, if the caller has this role in it (PE4). */
-const grantOf = Effect.fnUntraced(function* (role: "owner" | "viewer", id: GrantId) {
-  const found = yield* find((yield* Directory).grants.get(id))
+const getGrantAs = Effect.fnUntraced(function* (role: "owner" | "viewer", id: GrantId) {
+  const found = yield* orUndefined((yield* Directory).grants.get(id))
   return found?.document[role] === (yield* caller).id ? found : yield* new NoSuchGrant()
 })
 
 /** Commits a new quota. The share expires with the grant, and is deleted when the grant ends (PE6). */
-const save = Effect.fnUntraced(function* (
+const commitQuota = Effect.fnUntraced(function* (
   { document: { _id }, rev }: Found<Grant>,
   fields: Pick<Grant, "quota"> & Partial<Pick<Grant, "changes">>,
   ...more: ReadonlyArray<Operation>
@@ -168,30 +172,39 @@ const save = Effect.fnUntraced(function* (
   const { appliedMs, commit, grants, shares } = yield* Directory
   const { expiresMs } = fields.quota
   const isActive = Quota.stateOf(fields.quota, yield* appliedMs) === "active"
-  const until = isActive ? timeOf(expiresMs, keptMs) : yield* expiresIn(keptMs)
+  const until = isActive
+    ? toDateTime(expiresMs, endedGrantTtlMs)
+    : yield* expiresIn(endedGrantTtlMs)
   yield* commit(
-    grants.operations.update(_id, { set: { ...fields, until: dateOf(until) } }, { ifRev: rev }),
-    // Both fail if the share has expired since it was read.
+    grants.operations.update(_id, { set: { ...fields, until: toDate(until) } }, { ifRev: rev }),
+    // The update and the delete both fail if the share has expired since it was read.
     isActive
-      ? shares.operations.update(_id, { set: { until: dateOf(timeOf(expiresMs)) } })
+      ? shares.operations.update(_id, { set: { until: toDate(toDateTime(expiresMs)) } })
       : shares.operations.delete(_id),
     ...more
   )
 })
 
-const answerTo = Effect.fnUntraced(function* ({ _id, ownerName }: Grant, view: Stored<"views">) {
+const makeViewReply = Effect.fnUntraced(function* (
+  { _id, ownerName }: Grant,
+  view: Stored<"views">
+) {
   const share = yield* (yield* Vault).unseal(_id, view.share)
   if (Option.isNone(share)) return yield* new GrantUnusable({ owner: ownerName })
   return { share: share.value, used: view.used, remaining: view.remaining }
 })
 
-const checkContent = ({ contentId, name, owner }: Pick<Grant, "contentId" | "name" | "owner">) =>
+const checkContentUnchanged = ({
+  contentId,
+  name,
+  owner
+}: Pick<Grant, "contentId" | "name" | "owner">) =>
   Effect.filterOrFail(
-    entryOf(owner, name),
+    getCatalogEntry(owner, name),
     (entry) => entry.contentId === contentId,
     () => new ContentReplaced({ resource: name })
   )
 
-const timeOf = (ms: number | null, laterMs = 0) =>
-  ms === null ? null : DateTime.makeUnsafe(ms + laterMs)
-const dateOf = (time: DateTime.Utc | null) => time && DateTime.toDateUtc(time)
+const toDateTime = (ms: number | null, offsetMs = 0) =>
+  ms === null ? null : DateTime.makeUnsafe(ms + offsetMs)
+const toDate = (time: DateTime.Utc | null) => time && DateTime.toDateUtc(time)

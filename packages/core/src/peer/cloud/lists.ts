@@ -1,6 +1,7 @@
 /**
- * The node-side handlers for lists. Any client may list the peers and the catalog. A peer may watch only
- * the requests, grants and connection requests that it is a party to (PE7).
+ * The node-side handlers for lists. Any client may list the peers and the catalog of published resources. A
+ * peer may watch only the requests for grants, the grants, and the connection requests (`calls`) that it is
+ * a party to (PE7).
  */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -17,13 +18,16 @@ import type { ListChange } from "../Records.ts"
 import { caller, collections, Directory, transaction } from "./Directory.ts"
 import { statusOf } from "./grants.ts"
 
-const limit = 500
+const pageSize = 500
 
 export const listPeers = Effect.fnUntraced(function* ({
   after = ""
 }: Payload<typeof Protocol.ListPeers>) {
-  const page = yield* (yield* Directory).peers.read({ filter: { _id: { $gt: after } } }, { limit })
-  return itemsOf(page, ({ _id, name }) => ({ id: _id, name }))
+  const page = yield* (yield* Directory).peers.read(
+    { filter: { _id: { $gt: after } } },
+    { limit: pageSize }
+  )
+  return toPageReply(page, ({ _id, name }) => ({ id: _id, name }))
 }, transaction)
 
 export const listCatalog = Effect.fnUntraced(function* (
@@ -31,15 +35,15 @@ export const listCatalog = Effect.fnUntraced(function* (
 ) {
   const { after = "", name, owner } = query
   const filter = { _id: { $gt: after }, ...(owner && { owner }), ...(name && { name }) }
-  const page = yield* (yield* Directory).resources.read({ filter }, { limit })
-  return itemsOf(page, (entry) => Struct.omit(entry, ["_id"]))
+  const page = yield* (yield* Directory).resources.read({ filter }, { limit: pageSize })
+  return toPageReply(page, (entry) => Struct.omit(entry, ["_id"]))
 }, transaction)
 
-const itemsOf = <D extends { readonly _id: string }, A>(
+const toPageReply = <D extends { readonly _id: string }, A>(
   { found, next }: Page<D>,
-  show: (document: D) => A
+  toItem: (document: D) => A
 ) => ({
-  items: found.map(({ document }) => show(document)),
+  items: found.map(({ document }) => toItem(document)),
   next: next && found.at(-1)?.document._id
 })
 
@@ -48,21 +52,21 @@ type RolePosition = Payload<typeof Protocol.FollowGrants>
 export const followRequests = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
   const { id } = yield* caller
   const filter = role === "owner" ? { owner: id, state: "open" } : { viewer: id }
-  return yield* follow(collections.requests, filter, after, (request) => ({
+  return yield* pollChanges(collections.requests, filter, after, (request) => ({
     id: request._id,
     ...Struct.omit(request, ["_id", "until"])
   }))
 }, transaction)
 
 export const followGrants = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
-  return yield* follow(collections.grants, { [role]: (yield* caller).id }, after, statusOf)
+  return yield* pollChanges(collections.grants, { [role]: (yield* caller).id }, after, statusOf)
 }, transaction)
 
 export const followCalls = Effect.fnUntraced(function* ({
   after
 }: Payload<typeof Protocol.FollowCalls>) {
   const filter = { to: (yield* caller).id, answer: null }
-  return yield* follow(collections.calls, filter, after, (call) =>
+  return yield* pollChanges(collections.calls, filter, after, (call) =>
     Struct.omit(call, ["_id", "answer", "until"])
   )
 }, transaction)
@@ -71,17 +75,17 @@ export const followCalls = Effect.fnUntraced(function* ({
  * One long poll: returns the changes since `after`, or the whole list if that token is missing or
  * unusable.
  */
-const follow = Effect.fnUntraced(function* <S extends Collection.DocumentSchema, A>(
+const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSchema, A>(
   { collection, document }: Collection.Collection<string, S>,
   filter: Fields,
   after: ResumeToken | undefined,
-  show: (document: S["Type"], nowMs: number) => A
+  toItem: (document: S["Type"], nowMs: number) => A
 ) {
   const { documents, poll } = yield* Database
   const { appliedMs } = yield* Directory
   const decode = Schema.decodeUnknownSync(document)
   const itemOf = (fields: Fields | undefined) =>
-    Effect.map(appliedMs, (ms) => show(decode(fields), ms))
+    Effect.map(appliedMs, (ms) => toItem(decode(fields), ms))
   // This linearizable read makes a partitioned node redirect the peer, instead of reporting no changes.
   yield* documents.count(collection)
 

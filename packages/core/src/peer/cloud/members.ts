@@ -1,6 +1,9 @@
 /**
  * The node-side handlers that enrol peers, renew their credentials, and look up their cards
  * (`Grant.Card`).
+ *
+ * A peer enrols (joins) with an invite, a single-use token that carries its name. It receives a credential:
+ * a certificate for its public key, `card.by`.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -19,7 +22,7 @@ import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"
 import { type Signed, signerOf } from "../Signed.ts"
-import { caller, Directory, find, transaction } from "./Directory.ts"
+import { caller, Directory, orUndefined, transaction } from "./Directory.ts"
 
 export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
   keys === undefined
@@ -40,13 +43,14 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payloa
   const peer = { id: signerOf(card), name: invite.name }
   // Check the name before reading the invite, but report its error last. If another key has just taken
   // the name with this invite, the caller then gets `InviteUsed`.
-  const checked = yield* Effect.result(addCard(peer, card))
-  const use = yield* find(invites.get(invite.id))
-  if (use !== undefined && use.document.peer !== peer.id) return yield* new InviteUsed()
+  const cardResult = yield* Effect.result(prepareAddCard(peer, card))
+  const redemption = yield* orUndefined(invites.get(invite.id))
+  if (redemption !== undefined && redemption.document.peer !== peer.id)
+    return yield* new InviteUsed()
   if (invite.expiresMs <= (yield* nowMs)) return yield* new InviteExpired()
-  const adding = yield* Effect.fromResult(checked)
-  if (use === undefined)
-    yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...adding)
+  const addOperations = yield* Effect.fromResult(cardResult)
+  if (redemption === undefined)
+    yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...addOperations)
   return certify(peer.name, card.by)
 }, transaction)
 
@@ -54,20 +58,20 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
   const { commit } = yield* Directory
   const { certify } = yield* cloudKeys
   const peer = yield* caller
-  const adding = yield* addCard(peer, card)
-  if (adding.length > 0) yield* commit(...adding)
+  const addOperations = yield* prepareAddCard(peer, card)
+  if (addOperations.length > 0) yield* commit(...addOperations)
   return certify(peer.name, card.by)
 }, transaction)
 
 /** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
-const addCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
+const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
   const { cloud, peers } = yield* Directory
   const signed = yield* Card.verify(card, id, cloud)
-  const known = yield* find(peers.get(id))
+  const stored = yield* orUndefined(peers.get(id))
   // A key cannot change its name, or a peer could evade a ban on that name.
-  if (signed.name !== name || (known !== undefined && known.document.name !== name))
+  if (signed.name !== name || (stored !== undefined && stored.document.name !== name))
     return yield* new BadSignature({ kind: "card" })
-  if (known !== undefined) return []
+  if (stored !== undefined) return []
   if ((yield* peers.count({ name, _id: { $ne: id } })) > 0)
     return yield* new NameInUse({ peer: name })
   return [peers.operations.add({ _id: id, name, card, edition: 0 })]
@@ -76,13 +80,13 @@ const addCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signe
 const isPeerId = Schema.is(PeerId)
 
 /** The document of a peer, by id or by name. */
-export const memberOf = Effect.fnUntraced(function* (peer: string) {
+export const getPeer = Effect.fnUntraced(function* (peer: string) {
   const { peers } = yield* Directory
   const { found } = yield* peers.read({ filter: isPeerId(peer) ? { _id: peer } : { name: peer } })
   return found[0] ?? (yield* new UnknownPeer({ peer }))
 })
 
 export const findPeer = Effect.fnUntraced(function* (peer: string) {
-  const { card, edition } = (yield* memberOf(peer)).document
+  const { card, edition } = (yield* getPeer(peer)).document
   return { card, edition }
 }, transaction)

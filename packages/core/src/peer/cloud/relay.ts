@@ -1,9 +1,9 @@
 /**
  * Passes frames between two peers that cannot dial each other.
  *
- * Both peers send the session id of their `Call` in the handshake. The relay accepts only the two
- * identities in that call, so knowing the id is not enough. The peers encrypt end to end, and the node
- * sees only frame sizes (PE12).
+ * Both peers send the id of their connection request (`Call.session`) in the handshake. The relay accepts
+ * only the two identities in that call, so knowing the id is not enough. The peers encrypt end to end, and
+ * the node sees only frame sizes (PE12).
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -14,12 +14,13 @@ import { utf8 } from "../internal/bytes.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { type Call, paired, tooManyRelayed } from "../Protocol.ts"
-import { Directory, find, monotonicMs } from "./Directory.ts"
+import { Directory, orUndefined, monotonicMs } from "./Directory.ts"
 
 const pairTimeout = "5 seconds"
 const idleMaxMs = 60_000
 
-interface Session {
+interface RelayedCall {
+  /** The peer that asked for the connection. The call counts towards its `relaysOfPeerMax`. */
   readonly caller: PeerId
   /** The peer that connected first. Its fiber forwards both directions. */
   readonly first: PeerId
@@ -32,40 +33,46 @@ export const layer = Layer.effect(
   Effect.gen(function* () {
     const { calls } = yield* Directory
     const limits = yield* PeerLimits
-    const sessions = new Map<string, Session>()
+    const relayedCalls = new Map<string, RelayedCall>()
 
-    const open = Effect.fnUntraced(function* (call: Call, first: PeerId, connection: Connection) {
-      const own = Array.from(sessions.values()).filter(({ caller }) => caller === call.from)
-      if (own.length >= limits.relaysOfPeerMax) return yield* Effect.fail(tooManyRelayed)
-      if (sessions.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
+    const waitAndForward = Effect.fnUntraced(function* (
+      call: Call,
+      first: PeerId,
+      connection: Connection
+    ) {
+      const ofSameCaller = Array.from(relayedCalls.values()).filter(
+        ({ caller }) => caller === call.from
+      )
+      if (ofSameCaller.length >= limits.relaysOfPeerMax) return yield* Effect.fail(tooManyRelayed)
+      if (relayedCalls.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
       const second = Deferred.makeUnsafe<Connection>()
       const ended = Deferred.makeUnsafe<void>()
-      sessions.set(call.session, { caller: call.from, first, second, ended })
+      relayedCalls.set(call.session, { caller: call.from, first, second, ended })
       yield* Effect.addFinalizer(() => {
-        sessions.delete(call.session)
+        relayedCalls.delete(call.session)
         return Deferred.succeed(ended, undefined)
       })
-      // A peer sends nothing before it is paired, so `receive` ends only if it leaves.
-      const alone = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
+      // A peer sends nothing until the relay sends `paired`, so `receive` ends only if the peer disconnects.
+      const leftOrTimedOut = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
       const other = yield* Effect.raceFirst(
         Deferred.await(second),
-        Effect.andThen(alone, Effect.fail("the other peer did not come"))
+        Effect.andThen(leftOrTimedOut, Effect.fail("the other peer did not come"))
       )
       yield* forward(connection, other, limits)
     }, Effect.scoped)
 
     return Effect.fnUntraced(
       function* (connection: Connection, peer: PeerId, id: string) {
-        const call = (yield* Effect.mapError(find(calls.get(id)), ({ message }) => message))
+        const call = (yield* Effect.mapError(orUndefined(calls.get(id)), ({ message }) => message))
           ?.document
         if (call?.from !== peer && call?.to !== peer)
           return yield* Effect.fail("this peer has no such call")
-        const session = sessions.get(id)
-        if (session === undefined) return yield* open(call, peer, connection)
-        const isOther = session.first !== peer || call.from === call.to
-        if (!isOther || !(yield* Deferred.succeed(session.second, connection)))
+        const relayedCall = relayedCalls.get(id)
+        if (relayedCall === undefined) return yield* waitAndForward(call, peer, connection)
+        const isOther = relayedCall.first !== peer || call.from === call.to
+        if (!isOther || !(yield* Deferred.succeed(relayedCall.second, connection)))
           return yield* Effect.fail("this peer is in the call already")
-        yield* Deferred.await(session.ended)
+        yield* Deferred.await(relayedCall.ended)
       },
       (relaying, connection) =>
         relaying.pipe(Effect.catch((why) => Effect.ignore(connection.send(utf8(why)))))
@@ -97,10 +104,10 @@ export const forward = Effect.fnUntraced(function* (
       }
     }
   })
-  const idle = Effect.gen(function* () {
+  const untilIdle = Effect.gen(function* () {
     while ((yield* monotonicMs) < dueMs + idleMaxMs) yield* Effect.sleep("5 seconds")
   })
-  yield* Effect.ignore(Effect.raceAllFirst([pump(one, other), pump(other, one), idle]))
+  yield* Effect.ignore(Effect.raceAllFirst([pump(one, other), pump(other, one), untilIdle]))
 })
 
 /** Smaller frames count as this size for the rate limit, since they cost the node as much work. */

@@ -2,19 +2,20 @@
  * A disk cache of the sealed (encrypted) files downloaded from other peers, limited to `cacheBytesMax`.
  *
  * File names are hashes that this peer computes, never strings from another peer (PE9). A download is a
- * `.part` file until its hash matches the content id. The hash is checked again at each use, so nothing
- * here needs a sync. The file `order` lists the names from least to most recently used.
+ * `.part` file until its hash matches the `contentId` in the grant (`Terms`), and a `.dst` file afterwards.
+ * The hash is checked again at each use, so nothing here needs an fsync. The file `order` lists the names
+ * from least to most recently used.
  */
 import * as Effect from "effect/Effect"
 import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
 import { pathOf, readFile, removeFile } from "../../log/storage/internal/dataFolder.ts"
 import type { Terms } from "../Grant.ts"
-import { hashOf, keyOf, textOf, utf8 } from "../internal/bytes.ts"
+import { sha256Hex, hashParts, textOf, utf8 } from "../internal/bytes.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 
 export type Cache = Effect.Success<ReturnType<typeof open>>
 
-const nameOf = ({ contentId, name, owner }: Terms) => keyOf(owner, name, contentId)
+const nameOf = ({ contentId, name, owner }: Terms) => hashParts(owner, name, contentId)
 
 export const open = Effect.fnUntraced(function* (directory: string) {
   const disk = yield* Disk
@@ -26,17 +27,17 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   /** File sizes, least recently used first. A partial download counts with its final size. */
   const sizes = new Map<string, number>()
   const downloading = new Set<string>()
-  const moveLast = (name: string, bytes = sizes.get(name)) => {
+  const moveToEnd = (name: string, bytes = sizes.get(name)) => {
     sizes.delete(name)
     if (bytes !== undefined) sizes.set(name, bytes)
   }
   yield* disk.makeDirectory(directory)
-  for (const file of yield* disk.list(directory))
-    if (/^[\da-f]{64}\.(dst|part)$/.test(file))
-      sizes.set(file.slice(0, 64), yield* withFile(file, ({ size }) => size))
+  for (const fileName of yield* disk.list(directory))
+    if (/^[\da-f]{64}\.(dst|part)$/.test(fileName))
+      sizes.set(fileName.slice(0, 64), yield* withFile(fileName, ({ size }) => size))
   const order = textOf((yield* readFile(folder, "order")) ?? new Uint8Array())
   // The file is overwritten without truncation, so an empty line marks the end of the list.
-  for (const name of order.split("\n\n")[0]!.split("\n")) moveLast(name)
+  for (const name of order.split("\n\n")[0]!.split("\n")) moveToEnd(name)
 
   const remove = Effect.fnUntraced(function* (name: string) {
     sizes.delete(name)
@@ -46,7 +47,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
 
   /** Marks the file as most recently used, and evicts older files while the cache is over its limit. */
   const touch = Effect.fnUntraced(function* (name: string, bytes: number) {
-    moveLast(name, bytes)
+    moveToEnd(name, bytes)
     let total = Array.from(sizes.values()).reduce((sum, size) => sum + size, 0)
     for (const [oldest, size] of sizes) {
       if (total <= cacheBytesMax || oldest === name) break
@@ -61,10 +62,10 @@ export const open = Effect.fnUntraced(function* (directory: string) {
     /** Returns the sealed file if it is cached and intact. */
     get: Effect.fnUntraced(function* (terms: Terms) {
       const name = nameOf(terms)
-      const file = yield* readFile(folder, `${name}.dst`)
-      if (file === undefined) return undefined
-      return yield* hashOf(file) === terms.contentId
-        ? Effect.as(touch(name, file.length), file)
+      const contents = yield* readFile(folder, `${name}.dst`)
+      if (contents === undefined) return undefined
+      return yield* sha256Hex(contents) === terms.contentId
+        ? Effect.as(touch(name, contents.length), contents)
         : Effect.as(remove(name), undefined)
     }),
 
@@ -79,12 +80,13 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         // The user may have deleted the cache folder.
         yield* disk.makeDirectory(directory)
         yield* touch(name, terms.bytes)
-        const file = yield* withFile(`${name}.part`, (part) =>
+        const contents = yield* withFile(`${name}.part`, (part) =>
           Effect.andThen(download(part), part.readAt(0, terms.bytes))
         )
-        if (hashOf(file) !== terms.contentId) return yield* Effect.as(remove(name), undefined)
+        if (sha256Hex(contents) !== terms.contentId)
+          return yield* Effect.as(remove(name), undefined)
         yield* disk.rename(pathOf(folder, `${name}.part`), pathOf(folder, `${name}.dst`))
-        return file
+        return contents
       }).pipe(Effect.ensuring(Effect.sync(() => downloading.delete(nameOf(terms))))),
 
     remove: (terms: Terms) => remove(nameOf(terms))

@@ -1,4 +1,8 @@
-/** Connects to other peers, and calls their services. All calls to one peer share a connection. */
+/**
+ * Connects to other peers, and calls their services. All calls to one peer share a connection.
+ *
+ * A connection is direct, or passes through a node, the relay. `rendezvous.ts` dials both routes.
+ */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -23,11 +27,11 @@ import type { PeerId } from "../../transport/PeerId.ts"
 import { ConnectPeer, tooManyRelayed } from "../Protocol.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
-/** A body of 16 MiB, and its encoding. */
+/** Allows a body of 16 MiB, plus 1 MiB of encoding overhead. */
 const replyMaxBytes = 17 * 1024 * 1024
 /** A connection without calls is closed after this time, which frees its slot at the relay. */
 const idleTimeout = "20 seconds"
-/** The second attempt goes through another relay. */
+/** Attempts to connect. The second one asks for another relay. */
 const attemptsMax = 2
 
 export interface PeerConnection {
@@ -41,43 +45,45 @@ export type Connections = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const scope = yield* Effect.scope
-  const relayed = new Set<PeerId>()
+  const relayedPeers = new Set<PeerId>()
   /** Makes the next call reconnect. Running calls keep their connection. */
   const drop = (peer: PeerId): Effect.Effect<void> =>
     Effect.suspend(() => {
-      relayed.delete(peer)
-      return RcMap.invalidate(links, peer)
+      relayedPeers.delete(peer)
+      return RcMap.invalidate(pool, peer)
     })
-  const freeRelays = Effect.suspend(() => Effect.forEach([...relayed], drop, { discard: true }))
-  const links = yield* RcMap.make({
+  const dropRelayedConnections = Effect.suspend(() =>
+    Effect.forEach([...relayedPeers], drop, { discard: true })
+  )
+  const pool = yield* RcMap.make({
     lookup: (peer: PeerId) =>
-      connect(rendezvous, peer, freeRelays).pipe(
-        Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayed.add(peer))),
+      connect(rendezvous, peer, dropRelayedConnections).pipe(
+        Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayedPeers.add(peer))),
         // `RcMap` would cache the failure. Forked, because `drop` interrupts this fiber.
         Effect.tapError(() => Effect.forkIn(drop(peer), scope, { startImmediately: true }))
       ),
     idleTimeToLive: idleTimeout
   })
-  return { drop, to: (peer: PeerId) => RcMap.get(links, peer) }
+  return { drop, to: (peer: PeerId) => RcMap.get(pool, peer) }
 })
 
 /**
- * Signals the peer through the cloud, and tries all routes. Keeps the first connection that completes the
- * handshake, until the scope closes.
+ * Exchanges addresses with the peer through the cloud, and tries all routes. Keeps the first connection
+ * that completes the handshake, until the scope closes.
  */
 const connect = Effect.fnUntraced(function* (
   { addresses, expect }: Rendezvous,
   peer: PeerId,
-  freeRelays: Effect.Effect<void>
+  dropRelayedConnections: Effect.Effect<void>
 ) {
   const { call } = yield* Client
-  const first = yield* Deferred.make<PeerConnection>()
+  const firstConnection = yield* Deferred.make<PeerConnection>()
   const released = Latch.makeUnsafe(false)
   yield* Effect.addFinalizer(() => released.open)
-  const use = Effect.fnUntraced(function* (way: Connection, path: Path) {
-    const name = way.proof?._tag === "Client" ? way.proof.name : peer
-    const connection = yield* ClientConnection.toPeer(way, name, replyMaxBytes)
-    if (yield* Deferred.succeed(first, { name, path, connection }))
+  const use = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
+    const name = rawConnection.proof?._tag === "Client" ? rawConnection.proof.name : peer
+    const connection = yield* ClientConnection.toPeer(rawConnection, name, replyMaxBytes)
+    if (yield* Deferred.succeed(firstConnection, { name, path, connection }))
       yield* Effect.race(connection.lost, released.await)
   }, Effect.scoped)
 
@@ -87,25 +93,25 @@ const connect = Effect.fnUntraced(function* (
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const session = yield* randomId
     const dial = yield* expect({ session, peer, side: "caller", use })
-    const signalled: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
+    const signalReply: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
       session,
       to: peer,
       addresses: addresses(),
       avoid
     })
-    name = signalled.name
-    if (signalled.answer === null) {
+    name = signalReply.name
+    if (signalReply.answer === null) {
       tried.set("through the cloud", "it did not answer")
       break
     }
-    avoid = signalled.answer.relay
-    const failures = yield* Effect.forkScoped(dial(signalled.answer))
+    avoid = signalReply.answer.relay
+    const failures = yield* Effect.forkScoped(dial(signalReply.answer))
     // Wait before giving up: the other peer may have dialled this one, with its handshake still to come.
     const failed = Effect.tap(Fiber.join(failures), () => Effect.sleep("1 second"))
-    const outcome = yield* Effect.race(Deferred.await(first), failed)
+    const outcome = yield* Effect.race(Deferred.await(firstConnection), failed)
     if ("connection" in outcome) return outcome
     for (const { way, why } of outcome) tried.set(way, why)
-    if (outcome.some(({ why }) => why === tooManyRelayed)) yield* freeRelays
+    if (outcome.some(({ why }) => why === tooManyRelayed)) yield* dropRelayedConnections
   }
   return yield* new PeerUnreachable({
     peer: name,
@@ -114,7 +120,7 @@ const connect = Effect.fnUntraced(function* (
 })
 
 /** Sends one request. If the other peer rejects its encoding, resends it in one that the peer accepts. */
-const exchange = (
+const sendNegotiatingEncoding = (
   { connection }: PeerConnection,
   service: Service.Any,
   payload: unknown,
@@ -131,13 +137,13 @@ const exchange = (
   })
 
 /** Calls a service on an open connection, with a timeout. */
-export const ask = <S extends Service.Any>(
-  link: PeerConnection,
+export const callOnConnection = <S extends Service.Any>(
+  peerConnection: PeerConnection,
   service: S,
   payload: Service.Payload<S>,
   remainingMs: number
 ): Effect.Effect<Service.Success<S>, Service.Error<S> | RpcError | ClientConnection.RequestLost> =>
-  exchange(link, service, payload, { remainingMs }).pipe(
+  sendNegotiatingEncoding(peerConnection, service, payload, { remainingMs }).pipe(
     Effect.flatMap(({ form, reply }) => form.codecs.decode(reply)),
     Effect.timeoutOrElse({
       duration: remainingMs,
@@ -153,8 +159,8 @@ type CallArguments = [
 ]
 
 /** `call`, `stream` and `upload` of a `Peer`. */
-export const calls = (connections: Connections) => {
-  const streamed = (
+export const makeCallMethods = (connections: Connections) => {
+  const prepareStream = (
     method: "stream" | "upload",
     [peer, service, payload, options]: CallArguments
   ) =>
@@ -165,29 +171,30 @@ export const calls = (connections: Connections) => {
         timeout: options?.timeout,
         open: (opened) =>
           Effect.map(
-            send(connections, [peer, service, fields, options], opened),
+            sendWithReconnect(connections, [peer, service, fields, options], opened),
             ({ form }) => form
           )
       })
     )
-  const upload = (...args: CallArguments) => Streaming.result(streamed("upload", args))
+  const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
+    // `flow` is set if the service streams its input or output.
     if (ServiceCodec.of(args[1]).flow !== undefined) return yield* upload(...args)
-    const { form, reply } = yield* Effect.scoped(send(connections, args))
+    const { form, reply } = yield* Effect.scoped(sendWithReconnect(connections, args))
     return yield* form.codecs.decode(reply)
   })
   return {
     call,
     upload,
-    stream: (...args: CallArguments) => Streaming.items(streamed("stream", args))
+    stream: (...args: CallArguments) => Streaming.items(prepareStream("stream", args))
   }
 }
 
 /**
- * Sends a request. If the connection breaks, reconnects and retries once, unless that could repeat an
+ * Sends a request. If the connection breaks, reconnects and retries once, unless that could repeat a side
  * effect.
  */
-const send = Effect.fnUntraced(function* (
+const sendWithReconnect = Effect.fnUntraced(function* (
   { drop, to }: Connections,
   [peer, service, payload, { timeout = "30 seconds" } = {}]: CallArguments,
   opened?: ClientConnection.Request["opened"]
@@ -195,13 +202,16 @@ const send = Effect.fnUntraced(function* (
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
   let started = false
-  type Exchanged = Effect.Success<ReturnType<typeof exchange>>
+  type Exchanged = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
   const attempt = (isLast: boolean): Effect.Effect<Exchanged, unknown, Scope.Scope> =>
-    Effect.flatMap(to(peer), (link) => {
+    Effect.flatMap(to(peer), (peerConnection) => {
       started = true
-      return exchange(link, service, payload, { remainingMs: timeoutMs, opened })
-    }).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), afterLoss(lost, isLast))))
-  const afterLoss = (
+      return sendNegotiatingEncoding(peerConnection, service, payload, {
+        remainingMs: timeoutMs,
+        opened
+      })
+    }).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), retryOrFail(lost, isLast))))
+  const retryOrFail = (
     { message: why, node, started }: ClientConnection.RequestLost,
     isLast: boolean
   ) => {

@@ -1,5 +1,5 @@
 /**
- * Fetches a sealed file from its owner, piece by piece.
+ * Fetches an encrypted resource from its owner, one byte range ("piece") per request.
  *
  * Pieces are appended to a partial file on disk, so a download resumes after a disconnect or restart. The
  * owner is not trusted: the file is accepted only if it matches the hash in the grant.
@@ -15,23 +15,25 @@ import { ContentDamaged, PeerUnreachable } from "../PeerError.ts"
 import { pieceMaxBytes, ReadResource } from "../Protocol.ts"
 import type { Signed } from "../Signed.ts"
 import type { Cache } from "./cache.ts"
-import { ask, type Connections, type PeerConnection } from "./connections.ts"
+import { callOnConnection, type Connections, type PeerConnection } from "./connections.ts"
 
 /** The number of pieces requested concurrently. */
-const window = 4
+const piecesInFlight = 4
 const pieceMinBytes = 16 * 1024
 /**
- * The target duration of one piece. The keepalive counts only complete frames as activity, so slow links
- * need small pieces.
+ * The target duration of one piece. The keepalive counts only complete frames as activity, so a large piece
+ * on a slow link would look like a dead connection.
  */
 const pieceTargetMs = 1000
 /** The timeout for one piece. It allows for links down to 3 kB/s. */
-const pieceMaxMs = 30_000
+const pieceTimeoutMs = 30_000
 /** The download fails after this many consecutive connections that deliver no piece. */
 const emptyAttemptsMax = 3
 
 interface Download {
+  /** The verified contents of the grant. */
   readonly terms: Terms
+  /** The same grant with its signature, which the owner checks on each request. */
   readonly signed: Signed
   readonly cache: Cache
   readonly connections: Connections
@@ -45,30 +47,31 @@ export const download = Effect.fnUntraced(function* (
   let path: Viewed["path"] = "local"
 
   /** Downloads over one connection. Fails with `Broken` if a retry on a new connection may help. */
-  const append = Effect.fnUntraced(function* (part: DiskFile, from: number) {
-    const link = yield* connections.to(owner)
-    path = link.path
-    const report = (received: number) => onProgress?.({ received, total, path: link.path })
+  const append = Effect.fnUntraced(function* (partialFile: DiskFile, from: number) {
+    const peerConnection = yield* connections.to(owner)
+    path = peerConnection.path
+    const report = (received: number) =>
+      onProgress?.({ received, total, path: peerConnection.path })
     report(from)
-    yield* pieces(link, { signed, terms }, from).pipe(
+    yield* streamPieces(peerConnection, { signed, terms }, from).pipe(
       Stream.mapError((error) =>
         error._tag === "ContentDamaged"
           ? error
-          : ({ _tag: "Broken", link, why: error.message } as const)
+          : ({ _tag: "Broken", link: peerConnection, why: error.message } as const)
       ),
       Stream.runForEach(({ bytes, offset }) =>
-        Effect.map(part.writeAt(offset, bytes), () => report(offset + bytes.length))
+        Effect.map(partialFile.writeAt(offset, bytes), () => report(offset + bytes.length))
       )
     )
   }, Effect.scoped)
 
-  const complete = Effect.fnUntraced(function* (part: DiskFile) {
+  const downloadRemainder = Effect.fnUntraced(function* (partialFile: DiskFile) {
     let emptyAttempts = 0
-    for (let from = yield* part.size; from < total; from = yield* part.size) {
-      const broken = yield* Effect.catchTag(append(part, from), "Broken", Effect.succeed)
+    for (let from = yield* partialFile.size; from < total; from = yield* partialFile.size) {
+      const broken = yield* Effect.catchTag(append(partialFile, from), "Broken", Effect.succeed)
       if (broken === undefined) return
       yield* connections.drop(owner)
-      emptyAttempts = (yield* part.size) > from ? 0 : emptyAttempts + 1
+      emptyAttempts = (yield* partialFile.size) > from ? 0 : emptyAttempts + 1
       if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
           peer: broken.link.name,
@@ -77,26 +80,27 @@ export const download = Effect.fnUntraced(function* (
     }
   })
 
-  const fetch = cache.fill(terms, (part) =>
-    Effect.catchTag(complete(part), "ContentDamaged", () => Effect.void)
+  const fetch = cache.fill(terms, (partialFile) =>
+    Effect.catchTag(downloadRemainder(partialFile), "ContentDamaged", () => Effect.void)
   )
+  // `cache.fill` discards a file with a wrong hash, so the second try starts from the first byte.
   const file = (yield* fetch) ?? (yield* fetch)
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
 })
 
 /** Streams the rest of the file in order, and adapts the piece size to the speed of the link. */
-const pieces = (
-  link: PeerConnection,
+const streamPieces = (
+  peerConnection: PeerConnection,
   { signed, terms }: Pick<Download, "signed" | "terms">,
   from: number
 ) => {
   let size = pieceMinBytes
-  const piece = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
-    const [took, bytes] = yield* ask(
-      link,
+  const fetchPiece = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
+    const [took, bytes] = yield* callOnConnection(
+      peerConnection,
       ReadResource,
       { terms: signed, ...range },
-      pieceMaxMs
+      pieceTimeoutMs
     ).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "Overloaded",
@@ -106,8 +110,8 @@ const pieces = (
       Effect.timed
     )
     if (bytes.length !== range.length) return yield* new ContentDamaged({ resource: terms.name })
-    const fitting = bytes.length * Math.min(4, pieceTargetMs / Duration.toMillis(took))
-    size = Math.min(Math.max(Math.floor(fitting), pieceMinBytes), pieceMaxBytes)
+    const targetBytes = bytes.length * Math.min(4, pieceTargetMs / Duration.toMillis(took))
+    size = Math.min(Math.max(Math.floor(targetBytes), pieceMinBytes), pieceMaxBytes)
     return { bytes, offset: range.offset }
   })
   const ranges = Stream.unfold(from, (offset) => {
@@ -116,6 +120,8 @@ const pieces = (
   })
   // Failures are emitted in order too, so that the pieces before a failed one are kept.
   return Stream.flattenEffect(
-    Stream.mapEffect(ranges, (range) => Effect.exit(piece(range)), { concurrency: window })
+    Stream.mapEffect(ranges, (range) => Effect.exit(fetchPiece(range)), {
+      concurrency: piecesInFlight
+    })
   )
 }

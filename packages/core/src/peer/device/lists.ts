@@ -1,4 +1,7 @@
-/** Reads the lists that the cloud keeps: page by page, as a whole, or as a stream of changes. */
+/**
+ * Reads the lists that the cloud keeps (peers, resources, requests, grants): page by page, as a whole, or
+ * as a stream of changes.
+ */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
@@ -7,15 +10,19 @@ import type { ResumeToken } from "../../database/Documents.ts"
 import type { CloudError } from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
 
-export const pages = <A, E>(
-  page: (
+export const streamPages = <A, E>(
+  fetchPage: (
     after?: string
   ) => Effect.Effect<{ readonly items: ReadonlyArray<A>; readonly next?: string | undefined }, E>
 ): Stream.Stream<A, E> =>
   Stream.paginate("", (after) =>
-    Effect.map(page(after), ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const)
+    Effect.map(
+      fetchPage(after),
+      ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const
+    )
   )
 
+/** Without `after`, returns the whole list as one `list` change. With it, waits for later changes. */
 type Poll<A> = (
   after?: ResumeToken
 ) => Effect.Effect<
@@ -23,7 +30,7 @@ type Poll<A> = (
   CloudError
 >
 
-export const whole = <A>(poll: Poll<A>): Effect.Effect<ReadonlyArray<A>, CloudError> =>
+export const readAll = <A>(poll: Poll<A>): Effect.Effect<ReadonlyArray<A>, CloudError> =>
   Effect.map(poll(), ({ changes }) =>
     changes.flatMap((change) => (change.kind === "list" ? change.items : []))
   )
@@ -40,7 +47,7 @@ const permanentErrors: ReadonlyArray<CloudError["_tag"]> = [
  * Streams changes by long polling. Retries while the cloud is unreachable, and resumes without gaps
  * (PE13).
  */
-export const changes = <A>(poll: Poll<A>): Stream.Stream<ListChange<A>, CloudError> =>
+export const streamChanges = <A>(poll: Poll<A>): Stream.Stream<ListChange<A>, CloudError> =>
   Stream.paginate(undefined as ResumeToken | undefined, (after) =>
     poll(after).pipe(
       Effect.retry({

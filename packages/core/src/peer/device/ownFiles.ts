@@ -1,7 +1,8 @@
 /**
  * Stores this peer's own resources on disk. `CONTENT_ID.dst` is the sealed (encrypted) file, and
- * `CONTENT_ID.json` describes it, with its name and key. The description is written last and deleted
- * first, so a crash never leaves a description without its file.
+ * `CONTENT_ID.json` describes it, with its name and key. The content id is the SHA-256 of the sealed file.
+ * The description is written last and deleted first, so a crash never leaves a description without its
+ * file.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -10,7 +11,7 @@ import * as Schema from "effect/Schema"
 import { Disk } from "../../log/storage/Disk.ts"
 import { pathOf, readFile, removeFile, replaceFile } from "../../log/storage/internal/dataFolder.ts"
 import * as Envelope from "../Envelope.ts"
-import { hashOf, textOf, utf8 } from "../internal/bytes.ts"
+import { sha256Hex, textOf, utf8 } from "../internal/bytes.ts"
 import { Content } from "../Records.ts"
 
 /** `digest` is the SHA-256 of the plaintext. */
@@ -23,40 +24,50 @@ export type OwnFiles = Effect.Success<ReturnType<typeof open>>
 export const open = Effect.fnUntraced(function* (directory: string) {
   const disk = yield* Disk
   const folder = { disk, directory }
-  const all = new Map<string, typeof Description.Type>()
+  const descriptions = new Map<string, typeof Description.Type>()
   yield* disk.makeDirectory(directory)
   for (const name of yield* disk.list(directory)) {
     const bytes = name.endsWith(".json") ? yield* readFile(folder, name) : undefined
     if (bytes === undefined) continue
-    const own = Schema.decodeOption(Description)(textOf(bytes))
-    if (Option.isSome(own)) all.set(own.value.contentId, own.value)
+    const description = Schema.decodeOption(Description)(textOf(bytes))
+    if (Option.isSome(description)) descriptions.set(description.value.contentId, description.value)
     else yield* Effect.logWarning(`${pathOf(folder, name)} is damaged; publish its resource again`)
   }
 
   const isIntact = (contentId: string) =>
-    Effect.map(readFile(folder, `${contentId}.dst`), (file) => file && hashOf(file) === contentId)
+    Effect.map(
+      readFile(folder, `${contentId}.dst`),
+      (envelope) => envelope && sha256Hex(envelope) === contentId
+    )
 
   return {
     /** Seals and durably stores `content`, unless an intact copy is already stored under this name. */
     put: Effect.fnUntraced(function* (name: string, content: Uint8Array) {
-      const digest = hashOf(content)
-      for (const { bytes, contentId, ...own } of all.values())
+      const digest = sha256Hex(content)
+      for (const { bytes, contentId, ...own } of descriptions.values())
         if (own.name === name && own.digest === digest && (yield* isIntact(contentId)))
           return { name, contentId, bytes }
       const sealed = yield* Envelope.seal(content)
-      const file = Envelope.toBytes(sealed)
-      const entry: Content = { name, contentId: hashOf(file), bytes: file.length }
-      const own = { ...entry, digest, key: Redacted.value(sealed.key) }
-      yield* replaceFile(folder, `${own.contentId}.dst`, file)
-      yield* replaceFile(folder, `${own.contentId}.json`, utf8(Schema.encodeSync(Description)(own)))
-      all.set(own.contentId, own)
+      const envelope = Envelope.toBytes(sealed)
+      const entry: Content = { name, contentId: sha256Hex(envelope), bytes: envelope.length }
+      const description = { ...entry, digest, key: Redacted.value(sealed.key) }
+      yield* replaceFile(folder, `${description.contentId}.dst`, envelope)
+      yield* replaceFile(
+        folder,
+        `${description.contentId}.json`,
+        utf8(Schema.encodeSync(Description)(description))
+      )
+      descriptions.set(description.contentId, description)
       return entry
     }),
 
-    /** The key of a catalog entry. The name has to match: a node could swap two entries of one owner. */
+    /**
+     * The decryption key of a resource that the cloud lists. The name has to match too: otherwise a node
+     * could swap two content ids, and make the owner grant the wrong resource.
+     */
     keyOf: ({ contentId, name }: Content): Envelope.ContentKey | undefined => {
-      const own = all.get(contentId)
-      return own?.name === name ? Envelope.contentKey(own.key) : undefined
+      const description = descriptions.get(contentId)
+      return description?.name === name ? Envelope.contentKey(description.key) : undefined
     },
 
     read: (contentId: string, offset: number, length: number) =>
@@ -65,7 +76,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         Effect.scoped
       ),
 
-    /** The files that belong to none of these content ids. */
+    /** Lists the files of all other content ids. The reverse order puts each `.json` before its `.dst`. */
     unused: (used: ReadonlySet<string>) =>
       Effect.map(disk.list(directory), (names) =>
         names
@@ -73,10 +84,10 @@ export const open = Effect.fnUntraced(function* (directory: string) {
           .toReversed()
       ),
 
-    remove: (file: string) =>
+    remove: (fileName: string) =>
       Effect.suspend(() => {
-        all.delete(file.slice(0, 64))
-        return removeFile(folder, file)
+        descriptions.delete(fileName.slice(0, 64))
+        return removeFile(folder, fileName)
       })
   }
 })

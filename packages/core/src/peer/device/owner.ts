@@ -29,8 +29,8 @@ import {
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import * as Protocol from "../Protocol.ts"
-import { type Content, GrantId, resourceName } from "../Records.ts"
-import { pages } from "./lists.ts"
+import { type Content, GrantId, parseResourceName } from "../Records.ts"
+import { streamPages } from "./lists.ts"
 import type { OwnFiles } from "./ownFiles.ts"
 
 export interface Owner {
@@ -39,8 +39,8 @@ export interface Owner {
 }
 
 /**
- * Writes the new files, then updates the catalog, then deletes unused files. In this order, every catalog
- * entry is readable at all times (PE11).
+ * Writes the new files, then updates the catalog (the cloud's list of resources), then deletes unused
+ * files. In this order, every catalog entry is readable at all times (PE11).
  */
 export const publish = Effect.fnUntraced(function* (
   { files, id }: Owner,
@@ -49,7 +49,7 @@ export const publish = Effect.fnUntraced(function* (
 ) {
   const { keep = () => false } = yield* checkOptions("publishInfo", options, "keep")
   if (typeof keep !== "function")
-    return yield* invalid("publishInfo", "keep is a function, such as () => true")
+    return yield* invalidPayload("publishInfo", "keep is a function, such as () => true")
   const { call } = yield* Client
   const wanted = new Map<string, Content>()
   for (const [name, bytes] of yield* validateResources(resources))
@@ -57,14 +57,16 @@ export const publish = Effect.fnUntraced(function* (
 
   const [changed, removed] = [new Set<string>(), new Set<string>()]
   /** Publishes one batch of changes. Returns whether the catalog is up to date. */
-  const step = Effect.gen(function* () {
+  const publishBatch = Effect.gen(function* () {
     const { edition } = yield* call(Protocol.FindPeer, id)
     const catalog = yield* Stream.runCollect(
-      pages((after) => call(Protocol.ListCatalog, { owner: id, after }))
+      streamPages((after) => call(Protocol.ListCatalog, { owner: id, after }))
     )
     const listed = new Set(catalog.map(({ contentId }) => contentId))
-    const gone = catalog.map(({ name }) => name).filter((name) => !wanted.has(name) && !keep(name))
-    const remove = gone.slice(0, Protocol.publishMax)
+    const withdrawn = catalog
+      .map(({ name }) => name)
+      .filter((name) => !wanted.has(name) && !keep(name))
+    const remove = withdrawn.slice(0, Protocol.publishMax)
     const put = [...wanted.values()]
       .filter(({ contentId }) => !listed.has(contentId))
       .slice(0, Protocol.publishMax)
@@ -73,52 +75,53 @@ export const publish = Effect.fnUntraced(function* (
     if (isDone && unused.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
-    // Publish even if only files remain to delete: the new edition makes the cloud reject a delayed call
-    // that would list one of those files.
+    // Publish even if only files remain to delete: that increments `edition`, the catalog's version, so the
+    // cloud rejects a delayed call that would list one of those files.
     yield* call(Protocol.Publish, { edition, put, remove })
     yield* Effect.forEach(unused, files.remove)
     return isDone
   })
-  yield* Effect.repeat(retryOnConflict(step), { until: (isDone) => isDone })
+  yield* Effect.repeat(retryOnConflict(publishBatch), { until: (isDone) => isDone })
   return { changed: [...changed], removed: [...removed] } satisfies Published
 })
 
 const validateResources = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
   if (!Array.isArray(resources) || !resources.every((one) => Predicate.isUint8Array(one?.bytes)))
-    return yield* invalid(
+    return yield* invalidPayload(
       "publishInfo",
       'it takes a list like [{ name: "cat.jpg", bytes }], with a Uint8Array as bytes'
     )
   const byName = new Map<string, Uint8Array>()
   for (const resource of resources) {
-    const name = yield* resourceName(resource.name)
+    const name = yield* parseResourceName(resource.name)
     if (byName.has(name)) return yield* new InvalidName({ issue: `"${name}" is given twice` })
     byName.set(name, resource.bytes)
   }
   return byName
 })
 
+/** Encrypts the resource's key for `viewer`, and stores the signed grant. `views: 0` denies the request. */
 export const grant = Effect.fnUntraced(function* (
   { files, id: owner }: Owner,
   viewer: PeerId,
-  given: string,
+  rawName: string,
   views: number,
   options: GrantOptions = {}
 ) {
   const { expires = null } = yield* checkOptions("grantResource", options, "expires")
   const { call } = yield* Client
   const keys = yield* PeerKeys
-  const name = yield* resourceName(given)
+  const name = yield* parseResourceName(rawName)
   if (views === 0) return yield* Effect.as(call(Protocol.DenyRequest, { viewer, name }), undefined)
-  const expiresMs = yield* millisOf("grantResource", expires)
-  const previous = call(Protocol.FindGrant, { owner, viewer, name }).pipe(
+  const expiresMs = yield* parseExpiryMs("grantResource", expires)
+  const findPreviousGrantId = call(Protocol.FindGrant, { owner, viewer, name }).pipe(
     Effect.map(({ status }) => status.id),
     Effect.catchTag("NoSuchGrant", () => Effect.succeed(null))
   )
 
   return yield* retryOnConflict(
     Effect.gen(function* () {
-      const replaces = yield* previous
+      const replaces = yield* findPreviousGrantId
       const [entry] = (yield* call(Protocol.ListCatalog, { owner, name })).items
       if (entry?.name !== name) return yield* new NoSuchResource({ resource: name })
       const key = files.keyOf(entry)
@@ -136,14 +139,14 @@ export const grant = Effect.fnUntraced(function* (
         ...wrapping,
         views,
         expiresMs
-      }).pipe(Effect.mapError(({ message }) => invalid("grantResource", message)))
+      }).pipe(Effect.mapError(({ message }) => invalidPayload("grantResource", message)))
       yield* call(Protocol.CreateGrant, { terms, share, replaces })
       return subject.id
     })
   )
 })
 
-export const update = Effect.fnUntraced(function* (grant: GrantId, change: GrantChange) {
+export const updateGrant = Effect.fnUntraced(function* (grant: GrantId, change: GrantChange) {
   const { expires, revoke, views } = yield* checkOptions(
     "updatePermissions",
     change,
@@ -153,7 +156,7 @@ export const update = Effect.fnUntraced(function* (grant: GrantId, change: Grant
   )
   const { call } = yield* Client
   const expiresMs =
-    expires === undefined ? undefined : yield* millisOf("updatePermissions", expires)
+    expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
   return yield* retryOnConflict(
     Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes }) =>
       call(Protocol.ChangeGrant, { grant, changes, views, expiresMs, revoke })
@@ -165,7 +168,7 @@ export const update = Effect.fnUntraced(function* (grant: GrantId, change: Grant
  * Serves a piece of a file. The caller presents a grant signed by this peer, so the cloud is not
  * consulted.
  */
-export const read = Effect.fnUntraced(function* (
+export const readPiece = Effect.fnUntraced(function* (
   { files, id }: Owner,
   { length, offset, terms }: Payload<typeof Protocol.ReadResource>
 ) {
@@ -210,16 +213,18 @@ const checkOptions = <A extends object>(
   !Predicate.isDate(options) &&
   Object.keys(options).every((key) => known.includes(key as keyof A))
     ? Effect.succeed<A>(options)
-    : Effect.fail(invalid(operation, `its options are { ${known.join(", ")} }`))
+    : Effect.fail(invalidPayload(operation, `its options are { ${known.join(", ")} }`))
 
-const invalid = (service: string, issue: string) => new InvalidPayload({ service, issue })
+const invalidPayload = (service: string, issue: string) => new InvalidPayload({ service, issue })
 
-const millisOf = (operation: string, time: DateTime.DateTime | Date | null) => {
+const parseExpiryMs = (operation: string, time: DateTime.DateTime | Date | null) => {
   if (time === null) return Effect.succeed(null)
   // Reject strings and numbers: a duration would be misread as a time long ago.
   const valid =
     DateTime.isDateTime(time) || Predicate.isDate(time) ? DateTime.make(time) : Option.none()
   return Option.isSome(valid)
     ? Effect.succeed(DateTime.toEpochMillis(valid.value))
-    : Effect.fail(invalid(operation, "expires takes a Date or a DateTime, or null for never"))
+    : Effect.fail(
+        invalidPayload(operation, "expires takes a Date or a DateTime, or null for never")
+      )
 }

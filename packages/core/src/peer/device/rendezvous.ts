@@ -3,9 +3,9 @@
  * run the same steps.
  *
  * Each peer dials all addresses of the other, so a direct connection needs only one of them to be
- * reachable. If there is no connection after a second, both dial the relay. On every route, the other
- * end's key is verified before any data is sent (PT1). The dialling end then sends the session id, by
- * which the listener finds the matching attempt.
+ * reachable. If there is no connection after a second, both dial the relay, a node that forwards their
+ * frames. On every route, the other end's key is verified before any data is sent (PT1). The dialling end
+ * then sends `session`, the random id by which the listener finds the matching attempt.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ import { PeerTransport } from "../PeerPlatform.ts"
 import { addressesMax, type Call, paired } from "../Protocol.ts"
 import { isRoutable } from "../pure/isRoutable.ts"
 
-const relayAfter = "1 second"
+const relayDelay = "1 second"
 /** The timeout for opening a connection. */
 const openTimeout = "10 seconds"
 
@@ -29,6 +29,7 @@ const openTimeout = "10 seconds"
 export interface ConnectAttempt {
   readonly session: string
   readonly peer: PeerId
+  /** The `"caller"` asked for the connection. Both sides dial. */
   readonly side: "caller" | "callee"
   /** Runs for each connection that is authenticated as `peer`. The connection is closed afterwards. */
   readonly use: (connection: Connection, path: Path) => Effect.Effect<void, Error>
@@ -42,15 +43,16 @@ export const make = Effect.fnUntraced(function* ({
   listen = "0.0.0.0:0"
 }: PeerOptions) {
   const transport = yield* PeerTransport
-  const cloud = yield* Transport
+  const nodeTransport = yield* Transport
   const listenAddress = yield* Effect.fromResult(Address.parse(listen))
-  const expected = new Map<string, ConnectAttempt>()
+  const pendingAttempts = new Map<string, ConnectAttempt>()
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
+    // The first frame is only the attempt's id, so reject one over 64 bytes.
     connection.limitNext?.(64)
-    const [session, rest] = yield* Effect.timeout(firstText(connection), openTimeout)
-    const attempt = expected.get(session)
+    const [session, rest] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
+    const attempt = pendingAttempts.get(session)
     if (attempt !== undefined) yield* attempt.use(yield* verifyPeer(rest, attempt), "direct")
   })
   const addresses = direct ? yield* startListener(listenAddress, advertise, accept) : () => []
@@ -62,7 +64,7 @@ export const make = Effect.fnUntraced(function* ({
   }, Effect.scoped)
 
   const dialRelay = Effect.fnUntraced(function* (attempt: ConnectAttempt, relay: Address.Address) {
-    const opening = Effect.flatMap(pair(cloud, relay, attempt.session), (carrier) =>
+    const opening = Effect.flatMap(joinRelay(nodeTransport, relay, attempt.session), (carrier) =>
       transport.tunnel(carrier, attempt.side)
     )
     yield* attempt.use(
@@ -71,7 +73,10 @@ export const make = Effect.fnUntraced(function* ({
     )
   }, Effect.scoped)
 
-  /** A loopback address is dialled only if this peer listens on loopback too: all peers share a machine. */
+  /**
+   * A loopback address is dialled only if this peer listens on loopback too, as when all peers run on one
+   * machine.
+   */
   const mayDial = (address: Address.Address) =>
     direct &&
     (isRoutable(address) || (Address.isLoopback(address) && Address.isLoopback(listenAddress)))
@@ -80,27 +85,27 @@ export const make = Effect.fnUntraced(function* ({
    * Accepts connections from the other peer until the scope closes. Returns a function that dials the
    * other peer on all routes and, once all have ended, returns the reason for each failure.
    */
-  const expect = Effect.fnUntraced(function* (given: ConnectAttempt) {
+  const expect = Effect.fnUntraced(function* (original: ConnectAttempt) {
     const connected = Latch.makeUnsafe(false)
     const attempt: ConnectAttempt = {
-      ...given,
-      use: (...way) => Effect.andThen(connected.open, given.use(...way))
+      ...original,
+      use: (...args) => Effect.andThen(connected.open, original.use(...args))
     }
     yield* Effect.acquireRelease(
-      Effect.sync(() => expected.set(attempt.session, attempt)),
-      () => Effect.sync(() => expected.delete(attempt.session))
+      Effect.sync(() => pendingAttempts.set(attempt.session, attempt)),
+      () => Effect.sync(() => pendingAttempts.delete(attempt.session))
     )
     return ({
       addresses: theirs,
       relay
     }: Pick<Call, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
       const relayed = Effect.timeoutOrElse(connected.await, {
-        duration: direct && theirs.length > 0 ? relayAfter : 0,
+        duration: direct && theirs.length > 0 ? relayDelay : 0,
         orElse: () => dialRelay(attempt, relay)
       })
       const routes = [
-        ...theirs.filter(mayDial).map((address) => failureOf(address, dial(attempt, address))),
-        failureOf(`relay ${relay}`, relayed)
+        ...theirs.filter(mayDial).map((address) => collectFailure(address, dial(attempt, address))),
+        collectFailure(`relay ${relay}`, relayed)
       ]
       return Effect.map(Effect.all(routes, { concurrency: "unbounded" }), Arr.flatten)
     }
@@ -117,10 +122,12 @@ const startListener = Effect.fnUntraced(function* (
 ) {
   const transport = yield* PeerTransport
   const advertised = yield* Effect.fromResult(Address.seeds(advertise ?? []))
-  const text = advertised.find((address) => !isRoutable(address) && !Address.isLoopback(address))
-  if (text !== undefined)
+  const undiallable = advertised.find(
+    (address) => !isRoutable(address) && !Address.isLoopback(address)
+  )
+  if (undiallable !== undefined)
     return yield* new Address.InvalidAddress({
-      text,
+      text: undiallable,
       issue: "peers dial only the IP address of a machine"
     })
   const listener = yield* transport.listen(listenAddress)
@@ -132,10 +139,12 @@ const startListener = Effect.fnUntraced(function* (
     )
 })
 
-const failureOf = (way: string, dialling: Effect.Effect<void, Error>) =>
+const collectFailure = (route: string, dialling: Effect.Effect<void, Error>) =>
   Effect.match(dialling, {
     onSuccess: () => [],
-    onFailure: (error) => [{ way, why: error instanceof DialFailed ? error.reason : error.message }]
+    onFailure: (error) => [
+      { way: route, why: error instanceof DialFailed ? error.reason : error.message }
+    ]
   })
 
 const verifyPeer = (connection: Connection, { peer }: ConnectAttempt) =>
@@ -144,19 +153,19 @@ const verifyPeer = (connection: Connection, { peer }: ConnectAttempt) =>
     : Effect.fail(new IdentityMismatch({ peer }))
 
 /** Connects to the relay, and waits until the other peer has connected too. */
-export const pair = Effect.fnUntraced(function* (
-  cloud: Transport["Service"],
+export const joinRelay = Effect.fnUntraced(function* (
+  nodeTransport: Transport["Service"],
   relay: Address.Address,
   session: string
 ) {
-  const connection = yield* cloud.dial(relay)
+  const connection = yield* nodeTransport.dial(relay)
   const { rest } = yield* Handshake.exchange(connection, { relay: session })
-  const [reply, carrier] = yield* firstText(unread(connection, rest))
+  const [reply, carrier] = yield* readTextFrame(unread(connection, rest))
   return reply === paired ? carrier : yield* new DialFailed({ address: relay, reason: reply })
 })
 
 /** Reads the next frame as a string. Also returns a connection that delivers the frames after it. */
-export const firstText = (connection: Connection) =>
+export const readTextFrame = (connection: Connection) =>
   Effect.map(
     connection.receive,
     ([first, ...rest]) => [textOf(first), unread(connection, rest)] as const

@@ -26,7 +26,10 @@ import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
-/** Connections per remote peer. One attempt may briefly open 17: to and from 8 addresses, and the relay. */
+/**
+ * Connections per remote peer. One attempt may briefly open 17: to and from 8 addresses, and one through a
+ * relaying node.
+ */
 const connectionsMax = 32
 /**
  * Concurrent requests per remote peer. This also bounds the replies buffered for a peer that does not
@@ -48,7 +51,7 @@ export const start = Effect.fnUntraced(function* (
   const { call } = yield* Client
   const server = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
     Layer.provide([
-      ReadResource.toLayer((piece) => Owner.read(owner, piece)),
+      ReadResource.toLayer((piece) => Owner.readPiece(owner, piece)),
       Layer.succeed(ServiceLimits, {
         ...defaultLimits,
         connectionMax: requestsMax,
@@ -60,10 +63,11 @@ export const start = Effect.fnUntraced(function* (
     Layer.build,
     Effect.map(Context.get(Server))
   )
-  const serve = yield* makeServe(server)
-  const sessions = yield* FiberMap.make<string>()
+  const serve = yield* makeConnectionHandler(server)
+  const attempts = yield* FiberMap.make<string>()
 
-  const answer = Effect.fnUntraced(function* ({ from: peer, session, ...routes }: Call) {
+  /** Sends this peer's addresses to the requesting peer, and dials it. `session` identifies the attempt. */
+  const acceptRequest = Effect.fnUntraced(function* ({ from: peer, session, ...routes }: Call) {
     const dial = yield* expect({
       session,
       peer,
@@ -80,10 +84,10 @@ export const start = Effect.fnUntraced(function* (
   yield* server.open
   const idle = Effect.timeoutOption(server.idle, drainTimeout)
   yield* Effect.addFinalizer(() => Effect.all([server.drain, idle, server.stop]))
-  yield* Lists.changes((after) => call(FollowCalls, { after })).pipe(
+  yield* Lists.streamChanges((after) => call(FollowCalls, { after })).pipe(
     eachItem,
     Stream.runForEach((call) =>
-      FiberMap.run(sessions, call.session, answer(call), { onlyIfMissing: true })
+      FiberMap.run(attempts, call.session, acceptRequest(call), { onlyIfMissing: true })
     ),
     Effect.tapError(({ message }) =>
       Effect.logWarning(`other peers cannot reach this one: ${message}`)
@@ -93,7 +97,7 @@ export const start = Effect.fnUntraced(function* (
   )
 })
 
-const makeServe = Effect.fnUntraced(function* (server: Server["Service"]) {
+const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Service"]) {
   const { cloud, name } = yield* PeerKeys
   const context: ServerConnection.ServerContext = {
     node: NodeId.make(name),
@@ -107,19 +111,21 @@ const makeServe = Effect.fnUntraced(function* (server: Server["Service"]) {
     onAlive: constUndefined,
     onEnd: constUndefined
   }
-  // All connections of one peer get the same connection number, so that they share the admission limits.
+  // All connections of one peer get the same connection number, so that they share one `requestsMax`.
   const peers = new Map<
     PeerId,
     { readonly number: number; readonly permits: Semaphore.Semaphore }
   >()
   return (peer: PeerId, connection: Connection) => {
-    const own = peers.get(peer) ?? {
+    const peerState = peers.get(peer) ?? {
       number: peers.size,
       permits: Semaphore.makeUnsafe(connectionsMax)
     }
-    peers.set(peer, own)
+    peers.set(peer, peerState)
     return Effect.asVoid(
-      own.permits.withPermitsIfAvailable(1)(ServerConnection.serve(context, connection, own.number))
+      peerState.permits.withPermitsIfAvailable(1)(
+        ServerConnection.serve(context, connection, peerState.number)
+      )
     )
   }
 })

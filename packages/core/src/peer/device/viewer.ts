@@ -3,11 +3,13 @@
  * resource.
  *
  * ```
- *   verify the grant -> download and check the file -> store a nonce -> take the view -> open -> forget the nonce
+ *   verify the grant -> download and check the file -> store a nonce -> TakeView -> decrypt -> delete the
+ *   nonce
  * ```
  *
- * The steps that are likely to fail come before the view is counted (PE3). If the cloud's reply is lost,
- * or this process crashes, the next attempt finds the nonce on disk and gets the same reply (PE2).
+ * `TakeView` makes the cloud count the view, once per nonce, and return the secret share that decryption
+ * needs. The steps that are likely to fail come before the view is counted (PE3). If the cloud's reply is
+ * lost, or this process crashes, the next attempt finds the nonce on disk and gets the same reply (PE2).
  */
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
@@ -24,14 +26,14 @@ import {
 import type { Success } from "../../rpc/Service.ts"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"
-import { keyOf, randomId, textOf, utf8 } from "../internal/bytes.ts"
+import { hashParts, randomId, textOf, utf8 } from "../internal/bytes.ts"
 import type { AccessError, AccessOptions, Viewed } from "../Operations.ts"
 import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
-import { errorOfEnd, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"
-import { RandomId, resourceName } from "../Records.ts"
+import { grantEndedError, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"
+import { RandomId, parseResourceName } from "../Records.ts"
 import * as Cache from "./cache.ts"
 import type { Connections } from "./connections.ts"
 import { download } from "./download.ts"
@@ -45,7 +47,7 @@ export const make = Effect.fnUntraced(function* (
   const { cloud, exchange } = yield* PeerKeys
   const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
-  const transfers = yield* Semaphore.make((yield* PeerLimits).transfersMax)
+  const downloadPermits = yield* Semaphore.make((yield* PeerLimits).transfersMax)
   const locks = yield* RcMap.make({ lookup: (_resource: string) => Semaphore.make(1) })
 
   const view = Effect.fnUntraced(function* (
@@ -59,61 +61,67 @@ export const make = Effect.fnUntraced(function* (
     if (terms.owner !== owner || terms.viewer !== viewer || terms.name !== name)
       return yield* new BadSignature({ kind: "grant" })
 
-    const nonce = nonceIn(folder, `${keyOf(owner, name)}.nonce`)
-    const forget = Effect.andThen(cache.remove(terms), nonce.remove)
-    const unanswered = yield* nonce.read
-    // A view whose answer was lost may be the one that ended the grant.
-    if (unanswered === undefined && status.state !== "active")
-      return yield* Effect.andThen(forget, Effect.fail(errorOfEnd(status.state)))
+    const nonceFile = makeNonceFile(folder, `${hashParts(owner, name)}.nonce`)
+    const removeLocalFiles = Effect.andThen(cache.remove(terms), nonceFile.remove)
+    const pendingNonce = yield* nonceFile.read
+    // With a pending nonce, continue even if the grant has ended: the lost reply may be that of its last
+    // view.
+    if (pendingNonce === undefined && status.state !== "active")
+      return yield* Effect.andThen(removeLocalFiles, Effect.fail(grantEndedError(status.state)))
 
     const cached = yield* cache.get(terms)
     if (cached === undefined && contentId !== terms.contentId)
       return yield* new (contentId === null ? NoSuchResource : ContentReplaced)({ resource: name })
     const { file, path } =
       cached === undefined
-        ? yield* transfers.withPermit(download({ cache, connections, signed, terms }, options))
+        ? yield* downloadPermits.withPermit(
+            download({ cache, connections, signed, terms }, options)
+          )
         : ({ file: cached, path: "local" } as const)
 
     const { remaining, share } = yield* call(TakeView, {
       grant: terms.id,
-      nonce: unanswered ?? (yield* nonce.write)
+      nonce: pendingNonce ?? (yield* nonceFile.write)
     }).pipe(
       Effect.tapErrorTag(
         ["Exhausted", "Revoked", "Expired", "ContentReplaced", "NoSuchResource"],
-        () => forget
+        () => removeLocalFiles
       )
     )
     const bytes = yield* Grant.unwrap(terms, exchange, share).pipe(
       Effect.flatMap((key) => Envelope.open(file, key)),
       Effect.mapError(() => new GrantUnusable({ owner: status.ownerName }))
     )
-    yield* remaining === 0 ? forget : nonce.remove
+    yield* remaining === 0 ? removeLocalFiles : nonceFile.remove
     return { bytes, remaining, path } satisfies Viewed
   })
 
   // One view of a resource at a time: concurrent views would share the nonce and the partial download.
-  return Effect.fnUntraced(function* (owner: PeerId, given: string, options: AccessOptions = {}) {
-    const name = yield* resourceName(given)
-    const lock = yield* RcMap.get(locks, keyOf(owner, name))
+  return Effect.fnUntraced(function* (owner: PeerId, rawName: string, options: AccessOptions = {}) {
+    const name = yield* parseResourceName(rawName)
+    const lock = yield* RcMap.get(locks, hashParts(owner, name))
     return yield* lock.withPermit(
       withGrant({ owner, viewer, name }, (found) => view(owner, name, found, options))
     )
   }, Effect.scoped)
 })
 
-/** Runs `use` once more if it has failed because the owner replaced the grant or the resource meanwhile. */
+/**
+ * Looks up the grant and runs `use`. Retries once if `use` failed because the owner replaced the grant or
+ * the resource meanwhile.
+ */
 const withGrant = Effect.fnUntraced(function* <A, R>(
-  which: { readonly owner: PeerId; readonly viewer: PeerId; readonly name: string },
+  selector: { readonly owner: PeerId; readonly viewer: PeerId; readonly name: string },
   use: (found: Success<typeof FindGrant>) => Effect.Effect<A, AccessError, R>
 ) {
   const { call } = yield* Client
-  const { name, owner } = which
-  const isPublished = Effect.filterOrFail(
+  const { name, owner } = selector
+  const checkPublished = Effect.filterOrFail(
     call(ListCatalog, { owner, name }),
     ({ items }) => items.length > 0,
     () => new NoSuchResource({ resource: name })
   )
-  const find = Effect.tapErrorTag(call(FindGrant, which), "NoSuchGrant", () => isPublished)
+  const find = Effect.tapErrorTag(call(FindGrant, selector), "NoSuchGrant", () => checkPublished)
   const before = yield* find
   return yield* Effect.catchTag(use(before), ["NoSuchGrant", "ContentDamaged"], (error) =>
     Effect.flatMap(find, (now) =>
@@ -124,7 +132,7 @@ const withGrant = Effect.fnUntraced(function* <A, R>(
   )
 })
 
-const nonceIn = (folder: Folder, file: string) => ({
+const makeNonceFile = (folder: Folder, file: string) => ({
   read: Effect.map(readFile(folder, file), (bytes) => {
     const nonce = bytes && textOf(bytes)
     return Schema.is(RandomId)(nonce) ? nonce : undefined

@@ -1,4 +1,4 @@
-/** Hashes, random ids and small sealed secrets. */
+/** Helpers for hashing, random ids, and the encryption of small secrets. */
 import { concat } from "effect/Bytes"
 import * as Aead from "effect/crypto/Aead"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -15,11 +15,11 @@ export const sha256 = (bytes: Uint8Array): Uint8Array => {
   return hash.digest()
 }
 
-export const hashOf = (bytes: Uint8Array): string => Hex.encode(sha256(bytes))
+export const sha256Hex = (bytes: Uint8Array): string => Hex.encode(sha256(bytes))
 
-/** Hashes `parts` into a fixed-length key that is safe as a document id and as a file name. */
-export const keyOf = (...parts: ReadonlyArray<string>): string =>
-  hashOf(utf8(JSON.stringify(parts)))
+/** Hashes `parts` into a fixed-length string that is safe as a document id and as a file name. */
+export const hashParts = (...parts: ReadonlyArray<string>): string =>
+  sha256Hex(utf8(JSON.stringify(parts)))
 
 export const randomBytes = (size: number) => SecureRandom.use((random) => random.randomBytes(size))
 
@@ -27,7 +27,7 @@ export const randomId = Effect.map(randomBytes(16), Hex.encode)
 
 const { nonceLength } = Aead.aes256Gcm
 
-/** Encrypts with AES-256-GCM. The result opens only with the same `key` and `label`. */
+/** Encrypts with AES-256-GCM. `unseal` decrypts the result only with the same `key` and `label`. */
 export const seal = Effect.fnUntraced(function* (
   key: Uint8Array,
   label: string,

@@ -1,5 +1,5 @@
 /**
- * The errors of sealing content and of opening a sealed file.
+ * The errors of sealing (encrypting) content and of opening (decrypting) a sealed file.
  *
  * None of them contains content, a key or a name, so they are safe to send and to log (IM10).
  */
@@ -72,7 +72,7 @@ export class UnsupportedVersion extends Schema.TaggedError<UnsupportedVersion>()
 }
 
 /**
- * The key does not open the body. A wrong key and an altered file look the same, on purpose.
+ * The key does not decrypt the file. AES-GCM cannot tell a wrong key from an altered file.
  *
  * @category errors
  * @since 0.1.0

@@ -1,5 +1,5 @@
 /**
- * Writes and reads the 32 bytes in front of a sealed body.
+ * Writes and reads the 32 bytes in front of an envelope's encrypted body.
  *
  * ```
  * 0    4       5    6     7        8              12         28
@@ -9,7 +9,8 @@
  * ```
  *
  * `bits` is 0 if the body is stored directly. Otherwise the body is hidden in that many low bits of each
- * sample of a picture. The header only locates the body; the body's authentication tag protects the
+ * sample (one colour channel of one pixel) of a picture. The seal id is a random value that is
+ * authenticated with the body. The header only locates the body; the body's authentication tag protects the
  * content.
  *
  * **Gotchas.** The checksum is verified before the version, so a damaged file is never reported as
@@ -27,16 +28,16 @@ export const bodyOverheadBytes = 28
 
 const version = 1
 const magic = [0x44, 0x53, 0x54, 0x49] // "DSTI"
-const checkedBytes = 28
-const carriers = [0, 1, 2, 4] as const
+const checksumOffset = 28
+const allowedBits = [0, 1, 2, 4] as const
 
 /**
- * Low bits per sample of a picture; 0 when the body travels as it is.
+ * Low bits per sample of a picture; 0 when the body is stored directly.
  *
  * @category models
  * @since 0.1.0
  */
-export type CarrierBits = (typeof carriers)[number]
+export type CarrierBits = (typeof allowedBits)[number]
 
 /**
  * @category models
@@ -50,7 +51,7 @@ export interface EnvelopeHeader {
 }
 
 /**
- * The 32 bytes for a body of `bodyBytes` bytes.
+ * Encodes the header for a body of `bodyBytes` bytes.
  *
  * @category functions
  * @since 0.1.0
@@ -63,7 +64,7 @@ export const write = (bits: CarrierBits, sealId: Uint8Array, bodyBytes: number):
   bytes[5] = bits
   view.setUint32(8, bodyBytes)
   bytes.set(sealId, 12)
-  view.setUint32(checkedBytes, crc32(bytes.subarray(0, checkedBytes)))
+  view.setUint32(checksumOffset, crc32(bytes.subarray(0, checksumOffset)))
   return bytes
 }
 
@@ -84,16 +85,16 @@ export const read = (
   }
   if (bytes.length < headerBytes) return new HeaderDamaged()
   const view = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
-  if (view.getUint32(checkedBytes) !== crc32(bytes.subarray(0, checkedBytes))) {
+  if (view.getUint32(checksumOffset) !== crc32(bytes.subarray(0, checksumOffset))) {
     return new HeaderDamaged()
   }
   if (bytes[4] !== version) return new UnsupportedVersion({ found: `version ${bytes[4]}` })
   if (bytes[6] !== 0) return new UnsupportedVersion({ found: `flags ${bytes[6]}` })
   if (bytes[7] !== 0) return new UnsupportedVersion({ found: `reserved byte ${bytes[7]}` })
-  const bits = carriers.find((known) => known === bytes[5])
+  const bits = allowedBits.find((known) => known === bytes[5])
   const bodyBytes = view.getUint32(8)
   if (bits === undefined || bodyBytes <= bodyOverheadBytes || !fits(bits, bodyBytes)) {
     return new HeaderDamaged()
   }
-  return { _tag: "EnvelopeHeader", bits, bodyBytes, sealId: bytes.slice(12, checkedBytes) }
+  return { _tag: "EnvelopeHeader", bits, bodyBytes, sealId: bytes.slice(12, checksumOffset) }
 }

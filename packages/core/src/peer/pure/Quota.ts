@@ -11,8 +11,9 @@
 import { invariant } from "../../invariant.ts"
 
 export interface Quota {
+  /** The total number of views allowed. */
   readonly limit: number
-  /** Invariant: used <= limit (PE1), and it never decreases (PE5). */
+  /** The views so far. It never exceeds `limit` (PE1), and never decreases (PE5). */
   readonly used: number
   readonly isRevoked: boolean
   /** The expiry time by the replicated log's clock, or `null` for no expiry. */
@@ -23,6 +24,7 @@ export type Ended = "exhausted" | "revoked" | "expired"
 
 /** A change by the owner. Omitted fields stay unchanged. */
 export interface Change {
+  /** The new `limit`. A value below `used` is raised to `used`. */
   readonly views?: number | undefined
   readonly expiresMs?: number | null | undefined
   readonly revoke?: boolean | undefined

@@ -1,5 +1,6 @@
 /** Filters the addresses that another peer advertises, so it cannot make this peer dial local services. */
 
+/** Dotted decimal, except 0.x, 127.x and 169.254.x. Leading zeros are rejected: they can mean octal. */
 const ipv4 = /^(?!127\.|169\.254\.)[1-9]\d{0,2}(\.(0|[1-9]\d{0,2})){3}:/
 /** Global unicast (2000::/3) and unique local (fc00::/7) addresses. */
 const ipv6 = /^\[([23][\da-f]|f[cd])[\da-f]{2}:/
