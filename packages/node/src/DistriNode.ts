@@ -12,9 +12,9 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as CloudKeys from "./internal/cloudKeys.ts"
 import * as Shutdown from "./internal/shutdown.ts"
 import { Environment } from "./internal/machine.ts"
-import { Machine, type Platform } from "./internal/platform.ts"
+import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
-import { ofClient, ofNode, type Settings } from "./internal/settings.ts"
+import { readForClient, readForNode, type Settings } from "./internal/settings.ts"
 import * as KeyFile from "./KeyFile.ts"
 import * as TcpTransport from "./TcpTransport.ts"
 import * as TlsTransport from "./TlsTransport.ts"
@@ -28,14 +28,14 @@ const withoutStack = <A, E extends Error, R>(
   Effect.mapError(effect, (error) => Object.assign(error, { stack: error.message }))
 
 const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Platform, E> =>
-  Layer.merge(transport, Machine)
+  Layer.merge(transport, PlatformWithoutTransport)
 
 /**
- * The network, the disk, the load of this process, and WebCrypto.
+ * Provides the network, the disk, the load of this process, and WebCrypto.
  *
- * Building the layer reads the environment variable `DISTRI_KEY`: the path of a key file, or its contents.
- * With a key, all connections are encrypted and authenticated. Without one, they are plain TCP on loopback
- * only. An invalid value ends the program.
+ * Building the layer reads the environment variable `DISTRI_KEY`: the path of a key file (see
+ * `KeyFile.ts`), or its contents. With a key, all connections are encrypted and authenticated. Without one,
+ * they are plain TCP on loopback only. An invalid value ends the program.
  *
  * @category layers
  * @since 0.1.0
@@ -46,7 +46,7 @@ export const layer: Layer.Layer<Platform> = withTransport(
       const { DISTRI_KEY } = yield* Environment
       return DISTRI_KEY === undefined
         ? TcpTransport.layer
-        : yield* withKey(DISTRI_KEY, "DISTRI_KEY")
+        : yield* loadTlsLayer(DISTRI_KEY, "DISTRI_KEY")
     }).pipe(withoutStack, Effect.orDie)
   )
 )
@@ -58,9 +58,9 @@ export const layer: Layer.Layer<Platform> = withTransport(
  * @since 0.1.0
  */
 export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDamaged> =>
-  withTransport(Layer.unwrap(withKey(key, "the option key")))
+  withTransport(Layer.unwrap(loadTlsLayer(key, "the option key")))
 
-const withKey = (key: string, source: string) =>
+const loadTlsLayer = (key: string, source: string) =>
   Effect.map(KeyFile.read(key, source), (key) =>
     Layer.merge(TlsTransport.layer(key), CloudKeys.layer(key))
   )
@@ -69,7 +69,7 @@ const withKey = (key: string, source: string) =>
  * Reads the options for `CloudNode.layer` from the environment:
  *
  * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
- *   machine is found in it by its name or its addresses. Default: `127.0.0.1:7400` alone.
+ *   node finds its entry by host name or IP address. Default: `127.0.0.1:7400` alone.
  * - `DISTRI_SELF`: where others reach this node, if it cannot be found or is not in the list.
  * - `DISTRI_NAME`: the node's name. Default: its address. Set it if the node has moved to a new address.
  * - `DISTRI_DATA`: the folder for its data. Default: memory.
@@ -79,15 +79,17 @@ const withKey = (key: string, source: string) =>
  * @category configuration
  * @since 0.1.0
  */
-export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(ofNode))
+export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(readForNode))
 
 /**
- * Reads the seeds for `Client.layer` from `DISTRI_NODES`. Throws `SettingRefused`.
+ * Reads the seeds (the node addresses to dial first) for `Client.layer` from `DISTRI_NODES`. Throws
+ * `SettingRefused`.
  *
  * @category configuration
  * @since 0.1.0
  */
-export const clientSettings = (): Pick<Settings, "seeds"> => Effect.runSync(withoutStack(ofClient))
+export const clientSettings = (): Pick<Settings, "seeds"> =>
+  Effect.runSync(withoutStack(readForClient))
 
 /**
  * Runs a node or a client as the main program. SIGTERM and Ctrl-C interrupt the program, so that a node

@@ -5,9 +5,11 @@
  *   distri-invite-1.TERMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it
  * ```
  *
- * The certificate is the cloud's, so the device can check a node before it sends the invite there.
+ * TERMS is JSON with the peer's name, the expiry and the node addresses. CERTIFICATE is the cloud's CA
+ * certificate, so the device can authenticate a node before it sends the invite there.
  *
- * **Gotchas**: until it is used, an invite is a secret. The first device that uses it gets the name.
+ * **Gotchas**: until it is used, an invite is a secret. The first device that uses it becomes the peer that
+ * it names.
  */
 import { millisOf } from "@distri/core/millisOf"
 import * as Address from "@distri/core/transport/Address"
@@ -67,7 +69,9 @@ export const make = Effect.fnUntraced(function* (
   return `${signed}.${crypto.sign(null, Buffer.from(signed), signer).toString("base64url")}`
 })
 
-/** An Ed25519 signature has 86 characters, so the end is found even if words follow. */
+/**
+ * An Ed25519 signature has 86 characters in base64url, so the invite's end is found even if words follow.
+ */
 const pattern = new RegExp(`(${prefix}\\.([\\w-]+)\\.([\\w-]+))\\.([\\w-]{86})`)
 
 /** Extracts the invite from `text`, even if an email has wrapped it, quoted it or put words around it. */

@@ -58,7 +58,7 @@ export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
  */
 export interface CloudKey {
   readonly _tag: "Cloud"
-  /** The private key of each line. The first one signs. */
+  /** The signing key derived from each line of the key file. The first one signs. */
   readonly signers: Arr.NonEmptyReadonlyArray<crypto.KeyObject>
 }
 
@@ -70,8 +70,9 @@ export interface ClientKey {
   readonly _tag: "Client"
   readonly name: string
   readonly privateKey: crypto.KeyObject
-  /** PEM. So are `authorities`, the CA certificates: one for each line of the cloud key. */
+  /** The client's certificate, as PEM. */
   readonly certificate: string
+  /** The CA certificates as PEM, one for each line of the cloud key. */
   readonly authorities: Arr.NonEmptyReadonlyArray<string>
 }
 
@@ -82,28 +83,28 @@ export interface ClientKey {
 export type Key = CloudKey | ClientKey
 
 /**
- * Reads a key. `given` is the path of a key file, or its contents. `source` names the origin of `given` in
- * errors, such as `DISTRI_KEY`. Logs a warning if the file is world-readable.
+ * Reads a key from a file or a string. `source` says in errors where `pathOrContents` came from, such as
+ * `DISTRI_KEY`. Logs a warning if the file is world-readable.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const read = Effect.fnUntraced(function* (
-  given: string,
+  pathOrContents: string,
   source: string
 ): Effect.fn.Return<Key, KeyFileDamaged> {
-  const text = given.trim()
-  const damaged = (issue: string) => new KeyFileDamaged({ source, issue })
-  if (text === "") return yield* damaged("it is empty")
-  const direct = parse(text)
-  if (Result.isSuccess(direct)) return direct.success
+  const text = pathOrContents.trim()
+  const keyError = (issue: string) => new KeyFileDamaged({ source, issue })
+  if (text === "") return yield* keyError("it is empty")
+  const parsedInline = parse(text)
+  if (Result.isSuccess(parsedInline)) return parsedInline.success
   // A multi-line string is not a path.
-  if (text.includes("\n")) return yield* damaged(direct.failure)
+  if (text.includes("\n")) return yield* keyError(parsedInline.failure)
 
   const file = path.resolve(text)
   const { bytes, mode } = yield* Effect.tryPromise({
     try: async () => ({ bytes: await fs.readFile(text), mode: (await fs.stat(text)).mode }),
-    catch: (cause) => damaged(describeReadError((cause as NodeJS.ErrnoException).code))
+    catch: (cause) => keyError(describeReadError((cause as NodeJS.ErrnoException).code))
   })
   // Windows has no POSIX permission bits.
   if ((mode & 0o004) !== 0 && process.platform !== "win32")
@@ -145,15 +146,15 @@ export const makeClient = (name: string, key: CloudKey): Effect.Effect<string, C
     return Effect.succeed(`${secret}${certify(name, privateKey, key)}`)
   })
 
-/** A client key without its private key: the certificate of `subject`, and those of the cloud. */
+/** Issues a client certificate for the key `subject`. Returns it and the CA certificates, as PEM. */
 export const certify = (name: string, subject: crypto.KeyObject, { signers }: CloudKey): string => {
-  const own = Certificate.make({
+  const clientCertificate = Certificate.make({
     subject,
     signer: signers[0],
     uri: clientUri + name,
     isAuthority: false
   })
-  return [own, ...signers.map(authority)].join("")
+  return [clientCertificate, ...signers.map(authority)].join("")
 }
 
 /** Returns the cloud's CA certificate for one line of the cloud key. */
@@ -177,9 +178,9 @@ const parse = (text: string): Result.Result<Key, string> =>
 
 const parseCloud = (text: string): Result.Result<CloudKey, string> => {
   const lines = text.split(/\s+/).filter((line) => line !== "")
-  const wrong = lines.findIndex((line) => !isSecret(line))
-  if (wrong !== -1) return Result.fail(`line ${wrong + 1} is not 32 bytes in base64`)
-  const [first, ...others] = lines.map(signerOf)
+  const invalidIndex = lines.findIndex((line) => !isSecret(line))
+  if (invalidIndex !== -1) return Result.fail(`line ${invalidIndex + 1} is not 32 bytes in base64`)
+  const [first, ...others] = lines.map(deriveSigningKey)
   if (first === undefined) return Result.fail("it is empty")
   return others.length > 1
     ? Result.fail(`it has ${lines.length} lines, and at most 2 are possible`)
@@ -193,7 +194,7 @@ const isSecret = (line: string) => {
 }
 
 /** Derives the signing key deterministically, so all machines with the secret get the same key. */
-const signerOf = (line: string): crypto.KeyObject => {
+const deriveSigningKey = (line: string): crypto.KeyObject => {
   const secret = Buffer.from(line, "base64")
   return Certificate.privateKey(
     Buffer.from(crypto.hkdfSync("sha256", secret, "", "distri/sign/1", 32))
@@ -211,13 +212,14 @@ const parseClient = (text: string): Result.Result<ClientKey, string> => {
     Result.try(() => {
       const [secret = "", certificate = "", first = "", ...others] = parts
       const privateKey = crypto.createPrivateKey(secret)
-      const own = new crypto.X509Certificate(certificate)
-      const name = clientNameIn(own)
+      const clientCertificate = new crypto.X509Certificate(certificate)
+      const name = clientNameIn(clientCertificate)
       const authorities = [first, ...others] as const
-      const isSigned = authorities.some((cloud) =>
-        own.verify(new crypto.X509Certificate(cloud).publicKey)
+      const isSigned = authorities.some((caPem) =>
+        clientCertificate.verify(new crypto.X509Certificate(caPem).publicKey)
       )
-      if (name === undefined || !isSigned || !own.checkPrivateKey(privateKey)) throw new Error()
+      if (name === undefined || !isSigned || !clientCertificate.checkPrivateKey(privateKey))
+        throw new Error()
       return { _tag: "Client" as const, name, privateKey, certificate, authorities }
     }),
     () => "it begins like a client key, but is invalid or truncated"

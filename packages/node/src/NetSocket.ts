@@ -16,7 +16,7 @@ const readMinBytes = 64 * 1024
  * One full TLS record. A read of this size indicates a bulk transfer, for which a dedicated buffer is cheaper
  * than copying.
  */
-const bulkBytes = 16 * 1024
+const bulkReadMinBytes = 16 * 1024
 
 /** The size of a dedicated buffer: enough to receive one chunk of a large body in one read. */
 const dedicatedBytes = 256 * 1024
@@ -25,18 +25,18 @@ const dedicatedBytes = 256 * 1024
 const sharedBuffer = Buffer.allocUnsafeSlow(readMinBytes)
 /** Small reads are copied into this slab back to back, to avoid one allocation per read. */
 let slab = Buffer.alloc(0)
-let filled = 0
+let slabOffset = 0
 
 /** Copies the first `bytes` of `sharedBuffer`, which the next read overwrites. */
 const copyToSlab = (bytes: number): Uint8Array => {
-  if (slab.length - filled < bytes) {
+  if (slab.length - slabOffset < bytes) {
     slab = Buffer.allocUnsafeSlow(slabBytes)
-    filled = 0
+    slabOffset = 0
   }
-  const start = filled
-  filled += bytes
+  const start = slabOffset
+  slabOffset += bytes
   sharedBuffer.copy(slab, start, 0, bytes)
-  return slab.subarray(start, filled)
+  return slab.subarray(start, slabOffset)
 }
 
 /**
@@ -68,12 +68,13 @@ export class ReadBuffer {
       return this.dedicated?.subarray(this.filled) ?? sharedBuffer
     },
     callback: (bytes) => {
-      this.isBulk = bytes >= bulkBytes
+      this.isBulk = bytes >= bulkReadMinBytes
       const start = this.filled
       if (this.dedicated !== undefined) this.filled += bytes
       const chunk = this.dedicated?.subarray(start, this.filled) ?? copyToSlab(bytes)
+      // `true` means that the receiver has copied the chunk, so its memory can be reused.
       if (this.onBytes(chunk) === true) {
-        BulkMemory.count(bytes)
+        BulkMemory.countReceived(bytes)
         this.filled = start
       }
       return true
@@ -82,7 +83,7 @@ export class ReadBuffer {
 }
 
 /** A smaller read holds too few requests to justify yielding to the event loop. */
-const batchBytes = 2048
+const yieldMinBytes = 2048
 
 /**
  * Reads a socket as a stream. After a large read, pauses for one event loop tick so that the replies are
@@ -101,11 +102,12 @@ const makeReader = (socket: net.Socket) => {
       socket.on("data", (chunk: Buffer) => {
         const unsent = socket.writableLength
         const { length } = chunk
-        if (onBytes(chunk) === true && length >= bulkBytes) {
-          BulkMemory.count(length)
+        if (onBytes(chunk) === true && length >= bulkReadMinBytes) {
+          BulkMemory.countReceived(length)
           BulkMemory.free(chunk)
         }
-        if (length < batchBytes || socket.writableLength <= unsent) return
+        // Pause only if the read was large, and handling it queued replies.
+        if (length < yieldMinBytes || socket.writableLength <= unsent) return
         socket.pause()
         setImmediate(resumeUnlessPaused)
       }),
@@ -121,15 +123,15 @@ const makeReader = (socket: net.Socket) => {
 }
 
 /**
- * Takes ownership of a connected socket, which must be paused or not yet reading. `reads`: the `ReadBuffer`
- * it was opened with, if any. `proof`: the authenticated identity of the remote end.
+ * Takes ownership of a connected socket, which must be paused or not yet reading. `readBuffer`: the one it
+ * was opened with, if any. `proof`: the authenticated identity of the remote end.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const fromNet = (
   socket: net.Socket,
-  reads?: ReadBuffer,
+  readBuffer?: ReadBuffer,
   proof: Proof = local
 ): Effect.Effect<ByteSocket, never, Scope.Scope> => {
   const reader = makeReader(socket)
@@ -140,8 +142,8 @@ export const fromNet = (
         // On Node.js 22.19, `tls.connect` ignores the option `noDelay`.
         socket.setNoDelay(true)
         socket.pause()
-        if (reads === undefined) reader.start(onBytes)
-        else reads.onBytes = onBytes
+        if (readBuffer === undefined) reader.start(onBytes)
+        else readBuffer.onBytes = onBytes
         socket.on("drain", onDrain)
         socket.on("end", onEnd)
         socket.on("error", ({ message }) => onBroken(message))

@@ -1,13 +1,13 @@
 /**
- * Measures how busy this Node.js process is, for placement and admission.
+ * Measures how busy this Node.js process is, for placement and for rejecting requests under overload.
  *
- * The event loop delay is the 99th percentile over about the last five seconds. A histogram cannot expire old
- * values, so two of them overlap: every half window the older one is reset, and a sample reads the one with
- * more history. Each histogram wakes the process 100 times a second, so both are disabled while the process
- * is idle.
+ * The event loop delay is the 99th percentile over about the last five seconds (the window). A histogram
+ * cannot expire old values, so two of them overlap: every half window the older one is reset, and a sample
+ * reads the one with more history. Each histogram wakes the process 100 times a second, so both are
+ * disabled while the process is idle.
  *
  * **Gotchas**: Node.js records the time between two timer ticks, so the timer's interval is subtracted. A
- * single long stall is one tick among hundreds and does not show: the figure measures sustained load.
+ * single long stall is one tick among hundreds and does not show: the percentile measures sustained load.
  */
 import { Load } from "@distri/core/rpc/Load"
 import * as Duration from "effect/Duration"
@@ -18,7 +18,7 @@ import * as fs from "node:fs"
 import * as os from "node:os"
 import * as perfHooks from "node:perf_hooks"
 import * as Memory from "./internal/memory.ts"
-import { cores } from "./internal/processLimits.ts"
+import { usableCores } from "./internal/processLimits.ts"
 
 const halfWindow = Duration.millis(2500)
 const intervalMs = 10
@@ -47,14 +47,15 @@ const make = Effect.gen(function* () {
   const { eventLoopUtilization } = perfHooks.performance
   let older = yield* makeHistogram
   let younger = yield* makeHistogram
-  let since = eventLoopUtilization()
-  const isBusy = () => eventLoopUtilization(eventLoopUtilization(), since).active >= busyMinMs
+  let utilizationAtReset = eventLoopUtilization()
+  const isBusy = () =>
+    eventLoopUtilization(eventLoopUtilization(), utilizationAtReset).active >= busyMinMs
 
   yield* Effect.sync(() => {
     if (!isBusy()) for (const histogram of [older, younger]) histogram.disable()
     older.reset()
     ;[older, younger] = [younger, older]
-    since = eventLoopUtilization()
+    utilizationAtReset = eventLoopUtilization()
   }).pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
 
   return Load.of({
@@ -66,7 +67,7 @@ const make = Effect.gen(function* () {
         heapRatio: ratio()
       }
     }),
-    cores: cores(os.availableParallelism(), readOrEmpty),
+    cores: usableCores(os.availableParallelism(), readOrEmpty),
     memory
   })
 })

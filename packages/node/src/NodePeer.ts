@@ -5,6 +5,9 @@
  * yield* NodePeer.enrol(invite, { folder: "ana" })               // once
  * yield* Effect.provide(program, NodePeer.layer({ folder: "ana" }))
  * ```
+ *
+ * To enrol is to join a cloud with an invite (see `Invite.ts`). The peer receives a credential: its
+ * certificate, signed with the cloud key (see `KeyFile.ts`), and the cloud's CA certificates.
  */
 import { Client } from "@distri/core/client/Client"
 import { Disk } from "@distri/core/log/storage/Disk"
@@ -29,7 +32,7 @@ import * as Certificate from "./internal/certificate.ts"
 import * as Credentials from "./internal/credentials.ts"
 import * as PeerFile from "./internal/peerFile.ts"
 import * as TlsPeerTransport from "./internal/peerTransport.ts"
-import { Machine } from "./internal/platform.ts"
+import { PlatformWithoutTransport } from "./internal/platform.ts"
 import { wildcardAddress } from "./internal/settings.ts"
 import * as TlsSockets from "./internal/tlsSockets.ts"
 import * as Invite from "./Invite.ts"
@@ -38,6 +41,8 @@ import * as KeyFile from "./KeyFile.ts"
 export { PeerFolderRefused } from "./internal/peerFile.ts"
 
 /**
+ * Where a peer stores its identity, and where it finds its cloud.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -67,16 +72,16 @@ export const enrol = Effect.fnUntraced(
     const disk = yield* Disk
     yield* disk.makeDirectory(folder)
     yield* disk.lock(folder)
-    const before = yield* PeerFile.read(folder)
-    const issue = before && enrolmentConflict(before, invite, again)
+    const existing = yield* PeerFile.read(folder)
+    const issue = existing && findEnrolmentConflict(existing, invite, again)
     if (issue !== undefined) return yield* new PeerFile.PeerFolderRefused({ folder, issue })
 
-    const { call } = yield* anonymousClient(nodes, invite)
+    const { call } = yield* connectAnonymously(nodes, invite)
     const cloud = yield* call(CloudName, undefined)
     const secrets =
-      before?.name === name ? before : { signing: randomBytes(32), exchange: randomBytes(32) }
+      existing?.name === name ? existing : { signing: randomBytes(32), exchange: randomBytes(32) }
     const file = { ...secrets, format: 1, name, cloud, nodes } as const
-    if (secrets !== before) yield* PeerFile.write(folder, file)
+    if (secrets !== existing) yield* PeerFile.write(folder, file)
     const card = yield* cardOf(keysOf(file))
     yield* PeerFile.write(folder, {
       ...file,
@@ -85,12 +90,12 @@ export const enrol = Effect.fnUntraced(
     return { id: signerOf(card), name } satisfies PeerInfo
   },
   Effect.scoped,
-  Effect.provide(Machine)
+  Effect.provide(PlatformWithoutTransport)
 )
 
 /**
- * Runs the peer that has enrolled in `folder`, and a `Client` with its key. It is built once the cloud has
- * answered. If all nodes are on this machine, the peer listens on loopback only.
+ * Runs the peer that has enrolled in `folder`, and a `Client` with its key. The layer is ready once the
+ * cloud has renewed the credential. If all nodes are on this machine, the peer listens on loopback only.
  *
  * `services`: what other peers may call. Requires a handler for each.
  *
@@ -102,7 +107,7 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 ): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
   Layer.unwrap(
     Effect.gen(function* () {
-      const { Cloud, Identity, seeds } = yield* open(options)
+      const { Cloud, Identity, seeds } = yield* loadPeer(options)
       const listen =
         options.listen ??
         (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* wildcardAddress(0))
@@ -111,7 +116,7 @@ export const layer = <Rpcs extends Rpc.Any = never>(
         Layer.provideMerge(Cloud)
       )
     })
-  ).pipe(Layer.provide(Machine))
+  ).pipe(Layer.provide(PlatformWithoutTransport))
 
 /**
  * Provides only the `Client` of an enrolled peer. Works even while another process runs the peer.
@@ -122,14 +127,19 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 export const layerClient = (
   home: Home
 ): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
-  Layer.unwrap(Effect.map(open(home), ({ Cloud }) => Cloud)).pipe(Layer.provide(Machine))
+  Layer.unwrap(Effect.map(loadPeer(home), ({ Cloud }) => Cloud)).pipe(
+    Layer.provide(PlatformWithoutTransport)
+  )
 
-/** Fails immediately if no node is reachable. By default a client would keep the user waiting for 30 s. */
-const anonymousClient = Effect.fnUntraced(function* (
+/**
+ * Connects without a certificate. Fails immediately if no node is reachable. By default a client would keep
+ * the user waiting for 30 s.
+ */
+const connectAnonymously = Effect.fnUntraced(function* (
   seeds: ReadonlyArray<Address.Address>,
   { authority }: Invite.Invite
 ) {
-  const credentials = Credentials.trusting([authority])
+  const credentials = Credentials.fromAuthorities([authority])
   const Anonymous = Layer.provideMerge(
     Client.layer({ seeds, warm: 1 }),
     layerNodeTransport(() => credentials)
@@ -144,20 +154,20 @@ const anonymousClient = Effect.fnUntraced(function* (
  * Returns why the invite must not replace the peer in the folder, or `undefined` if it may. A rotated cloud
  * key is indistinguishable from another cloud, so that case requires `again`.
  */
-const enrolmentConflict = (
+const findEnrolmentConflict = (
   { credential, name, nodes }: PeerFile.PeerFile,
   invite: Invite.Invite,
   again: boolean
 ) => {
   if (credential === undefined) return undefined
-  const taken = `belongs to the peer ${name} of the cloud at ${nodes.join(", ")}; choose another folder`
-  if (name !== invite.name) return taken
+  const folderTakenMessage = `belongs to the peer ${name} of the cloud at ${nodes.join(", ")}; choose another folder`
+  if (name !== invite.name) return folderTakenMessage
   return again || credential.includes(invite.authority)
     ? undefined
-    : `${taken}, or use the option "again" if that cloud has a new key`
+    : `${folderTakenMessage}, or use the option "again" if that cloud has a new key`
 }
 
-const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
+const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
   yield* checkFolder(folder)
   const disk = yield* Disk
   const file = yield* PeerFile.read(folder)
@@ -166,15 +176,20 @@ const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     return yield* new PeerFile.PeerFolderRefused({ folder, issue })
   }
   const seeds = yield* Effect.fromResult(Address.seeds(home.seeds ?? file.nodes))
-  const secret = Certificate.privateKey(file.signing).export({ type: "pkcs8", format: "pem" })
+  const privateKeyPem = Certificate.privateKey(file.signing).export({
+    type: "pkcs8",
+    format: "pem"
+  })
   const parse = (credential: string) =>
-    Effect.map(KeyFile.read(`${secret}${credential}`, "the certificate"), (key) => ({
+    Effect.map(KeyFile.read(`${privateKeyPem}${credential}`, "the certificate"), (key) => ({
       credential,
       tls: Credentials.make(key)
     }))
-  let current = yield* Effect.mapError(parse(file.credential), () => PeerFile.damaged(folder))
+  let current = yield* Effect.mapError(parse(file.credential), () =>
+    PeerFile.damagedFileError(folder)
+  )
 
-  const renewed = Effect.fnUntraced(
+  const installCredential = Effect.fnUntraced(
     function* (credential: string) {
       if (credential === current.credential) return
       const next = yield* parse(credential)
@@ -188,7 +203,7 @@ const open = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
   )
   const Identity = Layer.mergeAll(
     layerNodeTransport(() => current.tls),
-    Layer.succeed(PeerKeys, { ...keysOf(file), renewed }),
+    Layer.succeed(PeerKeys, { ...keysOf(file), renewed: installCredential }),
     Layer.effect(
       PeerTransport,
       TlsPeerTransport.make(() => current.tls)
@@ -206,7 +221,7 @@ const checkFolder = (folder: unknown) =>
 const layerNodeTransport = (credentials: () => Credentials.Credentials) =>
   Layer.effect(
     Transport,
-    TlsSockets.transport(
+    TlsSockets.makeTransport(
       credentials,
       "node",
       "it has another cloud key; ask for a new invite, and enrol with it"

@@ -6,9 +6,11 @@
  *   listener   accepts any certificate or none, and reports the verified identity in `Connection.proof`
  * ```
  *
+ * Nodes hold the cloud key, which signs the keys of clients (see `KeyFile.ts`).
+ *
  * **Gotchas**
  *
- * - A connection counts towards the connection limit as soon as it is accepted, before its handshake.
+ * - A connection counts towards `connectionsMax` as soon as it is accepted, before its handshake.
  * - A listener answers handshakes only after `run` is called. Until then a dial to it waits.
  */
 import type * as Address from "@distri/core/transport/Address"
@@ -21,7 +23,11 @@ import type { Key } from "./KeyFile.ts"
 
 const make = Effect.fnUntraced(function* (key: Key) {
   const credentials = Credentials.make(key)
-  const transport = yield* TlsSockets.transport(() => credentials, "node", keyMismatchMessage(key))
+  const transport = yield* TlsSockets.makeTransport(
+    () => credentials,
+    "node",
+    keyMismatchMessage(key)
+  )
   return key._tag === "Cloud"
     ? transport
     : Transport.of({

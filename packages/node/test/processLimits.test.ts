@@ -1,7 +1,7 @@
 import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Memory from "../src/internal/memory.ts"
-import { cores, oldHeapBytes } from "../src/internal/processLimits.ts"
+import { usableCores, oldHeapLimitBytes } from "../src/internal/processLimits.ts"
 
 const mebibyte = 1024 * 1024
 
@@ -14,7 +14,7 @@ it.each([
 ])(
   "[LI5] with the flags '%s' and a heap of %i MiB, the old generation has %i",
   (flags, total, old) => {
-    assert.closeTo(oldHeapBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
+    assert.closeTo(oldHeapLimitBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
   }
 )
 
@@ -52,5 +52,5 @@ it.each<readonly [string, string, Record<string, string>, number]>([
 ])("[LI8] counts the cores with %s", (_, groups, files, expected) => {
   const read = (file: string) =>
     file === "/proc/self/cgroup" ? groups : (files[file.replace("/sys/fs/cgroup/", "")] ?? "")
-  assert.strictEqual(cores(16, read), expected)
+  assert.strictEqual(usableCores(16, read), expected)
 })

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { Environment, Self } from "../src/internal/machine.ts"
+import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import * as Settings from "../src/internal/settings.ts"
 import { knowing } from "./names.ts"
 
@@ -20,7 +20,7 @@ const on =
   <A, E>(effect: Effect.Effect<A, E>) =>
     effect.pipe(
       Effect.provideService(Environment, environment),
-      Effect.provideService(Self, { hostname, addresses }),
+      Effect.provideService(LocalMachine, { hostname, addresses }),
       Effect.provide(names)
     )
 
@@ -36,10 +36,10 @@ const self = (name: string, listen: string, ...seeds: ReadonlyArray<string>) => 
 it.effect("without variables a node is alone on its machine", () =>
   Effect.gen(function* () {
     const alone = self("127.0.0.1:7400", "127.0.0.1:7400")
-    assert.deepStrictEqual(yield* on({})(Settings.ofNode), alone)
-    assert.deepStrictEqual(yield* on({ DISTRI_NODES: alone.name })(Settings.ofNode), alone)
-    assert.deepStrictEqual(yield* on({})(Settings.ofClient), { seeds: [alone.name] })
-    const { data } = yield* on({ DISTRI_DATA: " data " })(Settings.ofNode)
+    assert.deepStrictEqual(yield* on({})(Settings.readForNode), alone)
+    assert.deepStrictEqual(yield* on({ DISTRI_NODES: alone.name })(Settings.readForNode), alone)
+    assert.deepStrictEqual(yield* on({})(Settings.readForClient), { seeds: [alone.name] })
+    const { data } = yield* on({ DISTRI_DATA: " data " })(Settings.readForNode)
     assert.strictEqual(data, "data")
   })
 )
@@ -47,9 +47,11 @@ it.effect("without variables a node is alone on its machine", () =>
 it.effect("a node that has another address now keeps its name", () =>
   Effect.gen(function* () {
     const moved = { DISTRI_NODES: listed, DISTRI_NAME: "10.9.9.9:7400\n" }
-    const { advertise, name } = yield* on(moved)(Settings.ofNode)
+    const { advertise, name } = yield* on(moved)(Settings.readForNode)
     assert.deepStrictEqual([name, advertise], ["10.9.9.9:7400", "10.0.0.2:7400"])
-    const wrong = yield* Effect.flip(on({ ...moved, DISTRI_NAME: "two words" })(Settings.ofNode))
+    const wrong = yield* Effect.flip(
+      on({ ...moved, DISTRI_NAME: "two words" })(Settings.readForNode)
+    )
     assert.match(wrong.message, /^DISTRI_NAME: "two words" is not a valid name/)
   })
 )
@@ -59,20 +61,22 @@ it.effect("a node finds itself in the list by its addresses or its name", () =>
     const others = ["10.0.0.1:7400", "10.0.0.3:7400"]
     const second = self("10.0.0.2:7400", "0.0.0.0:7400", ...others)
     for (const spelling of [listed, ` ${listed.replaceAll(",", " ,\r\n")},\n`])
-      assert.deepStrictEqual(yield* on({ DISTRI_NODES: spelling })(Settings.ofNode), second)
+      assert.deepStrictEqual(yield* on({ DISTRI_NODES: spelling })(Settings.readForNode), second)
     const named = { DISTRI_NODES: "A:1,B:2,C:3" }
     assert.deepStrictEqual(
-      yield* on(named)(Settings.ofNode),
+      yield* on(named)(Settings.readForNode),
       self("b:2", "0.0.0.0:2", "a:1", "c:3")
     )
-    assert.deepStrictEqual(yield* on(named)(Settings.ofClient), { seeds: ["a:1", "b:2", "c:3"] })
+    assert.deepStrictEqual(yield* on(named)(Settings.readForClient), {
+      seeds: ["a:1", "b:2", "c:3"]
+    })
 
     // The host name matches even before DNS resolves it, as in a pod that has just started.
     const pods = { DISTRI_NODES: "distri-0.distri:7400,distri-1.distri:7400" }
     const pod = { hostname: "distri-1", addresses: ["127.0.0.1", "10.0.0.9"] }
-    assert.strictEqual((yield* on(pods, pod)(Settings.ofNode)).name, "distri-1.distri:7400")
+    assert.strictEqual((yield* on(pods, pod)(Settings.readForNode)).name, "distri-1.distri:7400")
     const whole = { ...pod, hostname: "Distri-0.distri.default.svc.cluster.local" }
-    assert.strictEqual((yield* on(pods, whole)(Settings.ofNode)).name, "distri-0.distri:7400")
+    assert.strictEqual((yield* on(pods, whole)(Settings.readForNode)).name, "distri-0.distri:7400")
   })
 )
 
@@ -81,7 +85,7 @@ it.effect("a node with IPv6 listens on both kinds of addresses", () =>
     const machine = { addresses: ["::1", "fd00::2"] }
     const nodes = { DISTRI_NODES: "[FD00::1]:7400,[fd00:0::2]:7400" }
     assert.deepStrictEqual(
-      yield* on(nodes, machine)(Settings.ofNode),
+      yield* on(nodes, machine)(Settings.readForNode),
       self("[fd00::2]:7400", "[::]:7400", "[fd00::1]:7400")
     )
   })
@@ -91,11 +95,11 @@ it.effect("DISTRI_SELF sets the node's address, whether or not it is in the list
   Effect.gen(function* () {
     const local = "127.0.0.1:1,127.0.0.1:2"
     assert.deepStrictEqual(
-      yield* on({ DISTRI_NODES: local, DISTRI_SELF: "127.0.0.1:2 " })(Settings.ofNode),
+      yield* on({ DISTRI_NODES: local, DISTRI_SELF: "127.0.0.1:2 " })(Settings.readForNode),
       self("127.0.0.1:2", "127.0.0.1:2", "127.0.0.1:1")
     )
     assert.deepStrictEqual(
-      yield* on({ DISTRI_NODES: listed, DISTRI_SELF: "D:7400" })(Settings.ofNode),
+      yield* on({ DISTRI_NODES: listed, DISTRI_SELF: "D:7400" })(Settings.readForNode),
       self("d:7400", "0.0.0.0:7400", ...listed.split(","))
     )
   })
@@ -118,6 +122,6 @@ it.effect("the error for an invalid value names the variable and the fix", () =>
       [{ DISTRI_DATA: " " }, /^DISTRI_DATA: it is empty; name a folder/]
     ]
     for (const [environment, message] of cases)
-      assert.match((yield* Effect.flip(on(environment)(Settings.ofNode))).message, message)
+      assert.match((yield* Effect.flip(on(environment)(Settings.readForNode))).message, message)
   })
 )

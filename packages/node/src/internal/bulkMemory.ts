@@ -1,6 +1,6 @@
 /// <reference lib="es2024.arraybuffer" />
 /**
- * Reduces garbage collection while large bodies are received.
+ * Reduces garbage collection while large requests or replies are received.
  *
  * In Node.js 24, V8 runs a full collection after every 20 to 60 MB of new buffers, which takes longer than
  * receiving them. So consumed buffers are freed immediately, and after 128 MiB of large frames a V8 flag is
@@ -10,17 +10,17 @@ import * as v8 from "node:v8"
 
 const flag = "external-memory-accounted-in-global-limit"
 
-const maySet =
+const maySetFlag =
   // Another V8 may not know the flag, and would print an error.
   process.versions.v8.startsWith("13.6.") &&
   // With the flag, V8 collects continuously once buffers exceed twice the heap limit.
   v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
-  !process.execArgv.some((given) => given.includes(flag))
+  !process.execArgv.some((argument) => argument.includes(flag))
 
-let bytesUntilSet = maySet ? 128 * 1024 * 1024 : Infinity
+let bytesUntilSet = maySetFlag ? 128 * 1024 * 1024 : Infinity
 
 /** Counts received bytes of large frames, and sets the V8 flag at the threshold. */
-export const count = (bytes: number): void => {
+export const countReceived = (bytes: number): void => {
   bytesUntilSet -= bytes
   if (bytesUntilSet > 0) return
   bytesUntilSet = Infinity

@@ -9,7 +9,7 @@ import * as crypto from "node:crypto"
 /**
  * @category models
  */
-export interface Content {
+export interface CertificateOptions {
   /** The key to certify. The public key is enough. */
   readonly subject: crypto.KeyObject
   /** The issuer's private key. */
@@ -20,19 +20,20 @@ export interface Content {
   readonly isAuthority: boolean
 }
 
-/** The certificate as PEM. */
-export const make = ({ isAuthority, signer, subject, uri }: Content): string => {
+/** Returns the signed certificate as PEM. */
+export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions): string => {
   const [subjectBytes, signerBytes] = [publicBytes(subject), publicBytes(signer)]
   const serial = sha256(subjectBytes, signerBytes).subarray(0, 16)
   // Makes the DER integer positive and free of leading zeros.
   serial[0] = (serial[0]! & 0x3f) | 0x40
-  const body = sequence(
+  // RFC 5280, 4.1: version 3, serial, algorithm, issuer, validity, subject, public key, extensions.
+  const toBeSigned = sequence(
     tlv(0xa0, tlv(0x02, Buffer.of(2))),
     tlv(0x02, serial),
-    ed25519,
-    name("distri"),
+    ed25519Algorithm,
+    distinguishedName("distri"),
     validity,
-    name(isAuthority ? "distri" : "distri key"),
+    distinguishedName(isAuthority ? "distri" : "distri key"),
     subjectBytes,
     tlv(
       0xa3,
@@ -46,8 +47,8 @@ export const make = ({ isAuthority, signer, subject, uri }: Content): string => 
       )
     )
   )
-  const signature = tlv(0x03, Buffer.of(0), crypto.sign(null, body, signer))
-  return pem("CERTIFICATE", sequence(body, ed25519, signature))
+  const signature = tlv(0x03, Buffer.of(0), crypto.sign(null, toBeSigned, signer))
+  return pem("CERTIFICATE", sequence(toBeSigned, ed25519Algorithm, signature))
 }
 
 /** Encodes bytes as PEM. */
@@ -58,14 +59,14 @@ export const pem = (label: string, bytes: Uint8Array): string =>
 
 /** Creates an Ed25519 private key from a 32-byte seed. */
 export const privateKey = (seed: Uint8Array): crypto.KeyObject => {
-  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519, octets(octets(seed)))
+  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519Algorithm, octets(octets(seed)))
   return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
 }
 
 /** Creates an Ed25519 public key from its 32 raw bytes. */
 export const publicKey = (bytes: Uint8Array): crypto.KeyObject =>
   crypto.createPublicKey({
-    key: sequence(ed25519, tlv(0x03, Buffer.of(0), bytes)),
+    key: sequence(ed25519Algorithm, tlv(0x03, Buffer.of(0), bytes)),
     format: "der",
     type: "spki"
   })
@@ -94,8 +95,8 @@ const sequence = (...parts: ReadonlyArray<Uint8Array>) => tlv(0x30, ...parts)
 const octets = (bytes: Uint8Array) => tlv(0x04, bytes)
 const oid = (hex: string) => tlv(0x06, Buffer.from(hex, "hex"))
 const derTrue = tlv(0x01, Buffer.of(0xff))
-const ed25519 = sequence(oid("2b6570"))
-const name = (text: string) =>
+const ed25519Algorithm = sequence(oid("2b6570"))
+const distinguishedName = (text: string) =>
   sequence(tlv(0x31, sequence(oid("550403"), tlv(0x0c, Buffer.from(text)))))
 const extension = (id: string, value: Uint8Array, criticality?: "critical") =>
   sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octets(value))

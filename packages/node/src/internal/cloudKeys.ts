@@ -1,4 +1,7 @@
-/** Implements `CloudKeys`, which a node uses to verify invites, certify peers and encrypt their data keys. */
+/**
+ * Implements `CloudKeys`, which a node uses to verify invites, issue certificates to peers, and encrypt the
+ * keys of `peer/cloud/Vault.ts` in `@distri/core`. `KeyFile.ts` describes the cloud key.
+ */
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import * as Arr from "effect/Array"
 import * as Layer from "effect/Layer"
@@ -14,7 +17,7 @@ export const layer = (key: KeyFile.Key): Layer.Layer<never> =>
 export const make = (key: KeyFile.CloudKey): CloudKeys => {
   const authorities = key.signers.map(KeyFile.authority)
   return {
-    sealing: Arr.map(key.signers, sealingKey),
+    sealing: Arr.map(key.signers, deriveEncryptionKey),
     readInvite: (line) => {
       const invite = Invite.read(line)
       return invite !== undefined && authorities.includes(invite.authority) ? invite : undefined
@@ -23,7 +26,7 @@ export const make = (key: KeyFile.CloudKey): CloudKeys => {
   }
 }
 
-const sealingKey = (signer: crypto.KeyObject) => {
+const deriveEncryptionKey = (signer: crypto.KeyObject) => {
   const seed = Buffer.from(signer.export({ format: "jwk" }).d!, "base64url")
   return Redacted.make(new Uint8Array(crypto.hkdfSync("sha256", seed, "", "distri/seal/1", 32)))
 }

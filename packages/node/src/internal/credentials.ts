@@ -1,7 +1,8 @@
 /**
  * Builds the TLS credentials of this process, and derives the remote identity from a certificate.
  *
- * A node makes a key and a certificate when it starts, and keeps them in memory only.
+ * Each line of the cloud key (see `KeyFile.ts`) yields one certificate authority (CA). A node generates its
+ * own TLS key and certificate when it starts, and keeps them in memory only.
  */
 import { PeerId } from "@distri/core/transport/PeerId"
 import type { Proof } from "@distri/core/transport/Proof"
@@ -19,21 +20,22 @@ export interface Credentials {
 export const nodeUri = "distri:node"
 
 export const make = (key: KeyFile.Key): Credentials => {
-  const { authorities, certificate, privateKey } = key._tag === "Cloud" ? ofNode(key) : key
-  return trusting(authorities, {
+  const { authorities, certificate, privateKey } =
+    key._tag === "Cloud" ? issueNodeCertificate(key) : key
+  return fromAuthorities(authorities, {
     key: privateKey.export({ type: "pkcs8", format: "pem" }),
     cert: certificate
   })
 }
 
-/** Trusts the cloud's `authorities`. Without `own`, this process connects anonymously. */
-export const trusting = (
+/** Trusts the cloud's `authorities`. Without `identity`, this process connects anonymously. */
+export const fromAuthorities = (
   authorities: ReadonlyArray<string>,
-  own: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
+  identity: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
 ): Credentials => ({
   authorities: authorities.map((text) => new crypto.X509Certificate(text).publicKey),
   context: tls.createSecureContext({
-    ...own,
+    ...identity,
     ca: [...authorities],
     minVersion: "TLSv1.3",
     // Disables session tickets, because a resumed session presents no certificate.
@@ -41,17 +43,18 @@ export const trusting = (
   })
 })
 
-const ofNode = ({ signers }: KeyFile.CloudKey) => {
+const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")
   const [signer, ...others] = signers
-  const own = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
-  // Cross-signs the new CA: a client key issued before a key rotation trusts only the second line.
+  const nodeOptions = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
+  // Cross-signs the new CA: a client key issued before a key rotation trusts only the old CA, now the
+  // second line.
   const crossSigned = others.map((other) =>
     Certificate.make({ subject: signer, signer: other, uri: "distri:cloud", isAuthority: true })
   )
   return {
     privateKey,
-    certificate: [Certificate.make(own), ...crossSigned].join(""),
+    certificate: [Certificate.make(nodeOptions), ...crossSigned].join(""),
     authorities: signers.map(KeyFile.authority)
   }
 }

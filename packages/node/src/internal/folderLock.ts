@@ -3,18 +3,19 @@
  * released when the process exits, work across containers that share the folder, and need no permissions
  * outside it.
  *
- * 1. `fcntl` on the empty file `lock`, through SQLite. Every release takes this one. The system drops it when
- *    the process closes any descriptor of that file, for example to copy the folder, so it is renewed.
- * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until the renewal.
- *    Node.js has no call for it: the program `flock` sets it on a descriptor that it inherits, and ends.
- *    Where that program is missing, only the first lock is taken.
+ * 1. `fcntl` on the empty file `lock`, through SQLite. This lock is always taken. POSIX drops it when
+ *    the process closes any descriptor of that file, for example to copy the folder, so it is retaken every
+ *    second.
+ * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until lock 1 is
+ * retaken.    Node.js has no call for it: the program `flock` sets it on a descriptor that it inherits, and
+ * ends.    Where that program is missing, only the first lock is taken.
  */
 import { DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 
-const renewEvery = "1 second"
+const renewInterval = "1 second"
 
 export const lockFile = Effect.fnUntraced(function* (directory: string) {
   // Loaded lazily, because older Node.js releases warn that the module is experimental.
@@ -24,7 +25,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
       new Error(`a node with data needs Node.js 22.19 or later, and this is ${process.version}`)
     )
   const attempt = <A>(run: () => A) =>
-    Effect.try({ try: run, catch: (cause) => failure(directory, cause) })
+    Effect.try({ try: run, catch: (cause) => toDiskFailed(directory, cause) })
   const database = yield* Effect.acquireRelease(
     attempt(() => new sqlite.DatabaseSync(`${fs.realpathSync.native(directory)}/lock`)),
     (opened) => Effect.sync(() => opened.close())
@@ -43,7 +44,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
   const renew = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
     Effect.ignore(execute(sql))
   )
-  yield* renew.pipe(Effect.delay(renewEvery), Effect.forever, Effect.forkScoped)
+  yield* renew.pipe(Effect.delay(renewInterval), Effect.forever, Effect.forkScoped)
 })
 
 /** Locks the folder until `descriptor`, an open descriptor of that folder, is closed. */
@@ -66,11 +67,11 @@ export const lockDescriptor = (directory: string, descriptor: number) =>
   )
 
 /** SQLITE_BUSY, SQLITE_READONLY and SQLITE_CANTOPEN. */
-const reasons: Record<number, DiskFailed["reason"]> = { 5: "InUse", 8: "Denied", 14: "Denied" }
+const reasonByCode: Record<number, DiskFailed["reason"]> = { 5: "InUse", 8: "Denied", 14: "Denied" }
 
-const failure = (directory: string, cause: unknown) => {
+const toDiskFailed = (directory: string, cause: unknown) => {
   const { errcode = 0 } = cause as { readonly errcode?: number }
-  const reason = reasons[errcode] ?? "Io"
+  const reason = reasonByCode[errcode] ?? "Io"
   const path = reason === "Denied" ? `${directory}/lock` : directory
   return new DiskFailed({ operation: "lock", path, reason, cause })
 }

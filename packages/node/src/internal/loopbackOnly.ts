@@ -13,9 +13,9 @@ export const loopbackOnly =
   (host, options, done) =>
     lookup(host, { ...options, all: true }, (error, found) => {
       if (error !== null) return done(error, [])
-      const here = found.filter(({ address }) => isLoopback(address))
-      const [first] = here
+      const loopbackAddresses = found.filter(({ address }) => isLoopback(address))
+      const [first] = loopbackAddresses
       if (first === undefined) return done(new NotLoopback(host), [])
-      if (options.all === true) return done(null, here)
+      if (options.all === true) return done(null, loopbackAddresses)
       done(null, first.address, first.family)
     })

@@ -17,13 +17,13 @@ export const Lookup = Context.Reference<typeof dns.lookup>("@distri/node/interna
   defaultValue: () => dns.lookup
 })
 
-interface Self {
+interface LocalMachine {
   readonly hostname: string
   /** The IP addresses of all network interfaces. */
   readonly addresses: ReadonlyArray<string>
 }
 
-export const Self = Context.Reference<Self>("@distri/node/internal/machine/Self", {
+export const LocalMachine = Context.Reference<LocalMachine>("@distri/node/internal/machine/Self", {
   defaultValue: () => ({
     hostname: os.hostname(),
     addresses: Object.values(os.networkInterfaces()).flatMap((all = []) =>

@@ -1,4 +1,8 @@
-/** Measures heap usage against V8's limit, and total memory usage against the container's limit. */
+/**
+ * Measures heap usage against V8's limit, and total memory usage against the container's limit.
+ *
+ * "Old" is V8's old generation, which holds long-lived objects. A collection is a garbage collection.
+ */
 import type { Memory } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -11,47 +15,56 @@ import {
 } from "node:perf_hooks"
 import * as v8 from "node:v8"
 import * as vm from "node:vm"
-import { oldHeapBytes } from "./processLimits.ts"
+import { oldHeapLimitBytes } from "./processLimits.ts"
 
-/** Both ratios are below 0.85, where a node sheds load, so writes that grow the database are rejected first. */
-const heapSafe = 0.7
-const containerSafe = 0.8
+/**
+ * The fractions of each limit that the process may fill. Both are below 0.85, where a node starts to shed
+ * load, so writes that grow the database are rejected before other requests.
+ */
+const heapSafeRatio = 0.7
+const containerSafeRatio = 0.8
 
 /** Forced collections are one second apart per 50 MB of heap limit, which bounds their share of CPU time. */
-const bytesPerPauseMs = 50_000
+const heapBytesPerIntervalMs = 50_000
 
 export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = heapAndBuffers) {
   const containerBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
-  const oldBytes = oldHeapBytes(v8.getHeapStatistics().heap_size_limit, flags, containerBytes)
+  const oldLimitBytes = oldHeapLimitBytes(
+    v8.getHeapStatistics().heap_size_limit,
+    flags,
+    containerBytes
+  )
   let spare = { bytes: Infinity }
-  let collectedMs = 0
+  let lastCollectionMs = 0
 
   yield* onFullCollection(() => {
-    collectedMs = performance.now()
-    const inContainer = containerSafe * containerBytes - residentBytes()
-    spare = { bytes: Math.min(heapSafe * oldBytes - usedOldBytes(), inContainer) }
+    lastCollectionMs = performance.now()
+    const containerSpareBytes = containerSafeRatio * containerBytes - residentBytes()
+    spare = { bytes: Math.min(heapSafeRatio * oldLimitBytes - usedOldBytes(), containerSpareBytes) }
   })
 
   const memory: Memory = {
-    heapBytes: Math.min(oldBytes, containerBytes / 2),
+    heapBytes: Math.min(oldLimitBytes, containerBytes / 2),
     spare: () => spare,
     collect: () => {
-      if (performance.now() - collectedMs < oldBytes / bytesPerPauseMs) return
-      collectedMs = performance.now()
+      if (performance.now() - lastCollectionMs < oldLimitBytes / heapBytesPerIntervalMs) return
+      lastCollectionMs = performance.now()
       // This is the only way to trigger an incremental collection, which does not block the event loop.
       void vm.measureMemory({ execution: "eager" })
     }
   }
-  const programBytes = residentBytes() - allocatedBytes()
+  /** Resident memory at startup that is neither heap nor buffers, such as the code of Node.js. */
+  const baselineBytes = residentBytes() - allocatedBytes()
+  /** The used fraction of the heap limit or of the container limit, whichever is higher. */
   const ratio = () => {
     // RSS is not used here: freed buffers stay resident for reuse, so load shedding might never end.
     const used = Math.max(
-      usedOldBytes() / oldBytes,
-      (programBytes + allocatedBytes()) / containerBytes
+      usedOldBytes() / oldLimitBytes,
+      (baselineBytes + allocatedBytes()) / containerBytes
     )
     // The memory may be garbage, and a node that sheds load allocates too little to trigger a collection.
-    if (used > containerSafe) memory.collect()
+    if (used > containerSafeRatio) memory.collect()
     return used
   }
   return { memory, ratio }
@@ -77,7 +90,7 @@ const onFullCollection = (listener: () => void) =>
   Effect.acquireRelease(
     Effect.sync(() => {
       const observer = new PerformanceObserver((list) => {
-        if (list.getEntries().some(isFull)) listener()
+        if (list.getEntries().some(isFullCollection)) listener()
       })
       observer.observe({ entryTypes: ["gc"] })
       return observer
@@ -85,5 +98,5 @@ const onFullCollection = (listener: () => void) =>
     (observer) => Effect.sync(() => observer.disconnect())
   )
 
-const isFull = (entry: object) =>
+const isFullCollection = (entry: object) =>
   (entry as { detail: NodeGCPerformanceDetail }).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR

@@ -44,54 +44,55 @@ export const dial =
       { remote: address, limits }
     )
 
-/** Listens on `wanted`. Pass `host` if the host name has already been resolved. */
+/** Listens on `requested`. Pass `host` if the host name has already been resolved. */
 export const listen = Effect.fnUntraced(function* (
   limits: TransportLimits,
   accept: Accept,
-  wanted: Address.Address,
-  host: string = Address.parts(wanted).host
+  requested: Address.Address,
+  host: string = Address.parts(requested).host
 ): Effect.fn.Return<Listener, ListenFailed, Scope.Scope> {
-  const { port } = Address.parts(wanted)
+  const { port } = Address.parts(requested)
   const server = yield* NodeSocketServer.make({ host, port, noDelay: true }).pipe(
-    Effect.mapError((error) => listenFailed(wanted, error.reason.cause))
+    Effect.mapError((error) => toListenFailed(requested, error.reason.cause))
   )
   const acceptor = yield* Acceptor.make(limits)
   const run: Listener["run"] = (handler) =>
     server
       .run(() =>
-        Effect.flatMap(accepted, (socket) =>
+        Effect.flatMap(acceptedSocket, (socket) =>
           acceptor.accept(accept(socket), remoteName(socket), handler)
         )
       )
       .pipe(Effect.orDie, Effect.ensuring(acceptor.endAll))
-  return { address: boundAddress(wanted, server.address), run }
+  return { address: boundAddress(requested, server.address), run }
 })
 
 // The server provides the socket to each handler, but its type does not declare that.
-const accepted = NodeSocket.NetSocket as unknown as Effect.Effect<net.Socket>
+const acceptedSocket = NodeSocket.NetSocket as unknown as Effect.Effect<net.Socket>
 
 const remoteName = ({ remoteAddress, remotePort }: net.Socket) =>
   remoteAddress === undefined ? "a disconnected client" : `${remoteAddress}:${remotePort}`
 
 // Keeps the requested host name, so that a client of `localhost` need not know which IP family was bound.
-const boundAddress = (wanted: Address.Address, bound: NetAddress.SocketAddress) =>
-  bound._tag === "UnixPathAddress" ? wanted : Address.withPort(wanted, bound.port)
+const boundAddress = (requested: Address.Address, bound: NetAddress.SocketAddress) =>
+  bound._tag === "UnixPathAddress" ? requested : Address.withPort(requested, bound.port)
 
 /** Waits until the socket emits `event`, or fails with `DialFailed`. */
-export const connected = (
+export const awaitConnected = (
   socket: net.Socket,
   event: "connect" | "secureConnect",
   address: Address.Address,
-  reasonOf: (error: Error) => string = dialReason
+  reasonOf: (error: Error) => string = describeDialError
 ): Effect.Effect<void, DialFailed> =>
   Effect.callback((resume) => {
-    let isReached = false
-    socket.once("connect", () => (isReached = true))
+    let isTcpConnected = false
+    socket.once("connect", () => (isTcpConnected = true))
     socket.once(event, () => resume(Effect.void))
     // Never removed: an error event without a listener would crash the process.
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
-      const isMismatch = isReached && !isBroken(error)
+      // TCP connected but TLS failed, so the remote end has another key or protocol.
+      const isMismatch = isTcpConnected && !isBroken(error)
       resume(
         Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused, isMismatch }))
       )
@@ -104,7 +105,7 @@ const isBroken = (error: Error) => "syscall" in error || codeOf(error) === "ECON
 export const codeOf = (cause: unknown): string =>
   Predicate.hasProperty(cause, "code") && typeof cause.code === "string" ? cause.code : ""
 
-export const dialReason = (error: Error): string => {
+export const describeDialError = (error: Error): string => {
   switch (codeOf(error)) {
     case "ECONNREFUSED":
       return "nothing listens there"
@@ -121,7 +122,7 @@ export const dialReason = (error: Error): string => {
   }
 }
 
-export const listenFailed = (address: Address.Address, cause: unknown): ListenFailed => {
+export const toListenFailed = (address: Address.Address, cause: unknown): ListenFailed => {
   const { host, port } = Address.parts(address)
   switch (codeOf(cause)) {
     case "EADDRINUSE":

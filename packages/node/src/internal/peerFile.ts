@@ -33,16 +33,20 @@ const PeerFile = Schema.fromJsonString(
     name: Schema.String,
     cloud: Schema.String,
     nodes: Schema.Array(Address),
+    /** The Ed25519 private key. */
     signing: Secret,
+    /** The X25519 private key. */
     exchange: Secret,
-    /** The peer's certificate and the cloud's CA certificates. Absent until enrolment succeeds. */
+    /**
+     * The peer's certificate and the cloud's CA certificates. Absent until the cloud has admitted the peer.
+     */
     credential: Schema.optionalKey(Schema.String)
   })
 )
 export type PeerFile = typeof PeerFile.Type
 
-/** The error of the schema is left out, since it may quote a key. */
-export const damaged = (folder: string) =>
+/** Omits the decoding error, since that may quote a private key. */
+export const damagedFileError = (folder: string) =>
   new PeerFolderRefused({
     folder,
     issue:
@@ -57,7 +61,9 @@ export const read = Effect.fnUntraced(function* (folder: string) {
       .catch((error) => (codeOf(error) === "ENOENT" ? undefined : Promise.reject(error)))
   )
   if (text === undefined) return undefined
-  return yield* Effect.mapError(Schema.decodeEffect(PeerFile)(text.trim()), () => damaged(folder))
+  return yield* Effect.mapError(Schema.decodeEffect(PeerFile)(text.trim()), () =>
+    damagedFileError(folder)
+  )
 })
 
 /** Replaces the file atomically. Only the file's owner can read it. */

@@ -1,4 +1,7 @@
-/** Connections between peers: mutual TLS 1.3, on a socket or inside the frames that a relay passes on. */
+/**
+ * Connections between peers: mutual TLS 1.3, on a socket or inside the frames that a relaying node
+ * forwards.
+ */
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import * as Wire from "@distri/core/rpc/Wire"
 import * as Address from "@distri/core/transport/Address"
@@ -15,7 +18,7 @@ import * as TlsSockets from "./tlsSockets.ts"
 
 export const make = Effect.fnUntraced(function* (credentials: () => Credentials) {
   const limits = yield* TransportLimits.current
-  const { dial, listen } = yield* TlsSockets.transport(
+  const { dial, listen } = yield* TlsSockets.makeTransport(
     credentials,
     "peer",
     "it is not a peer of this cloud"
@@ -24,10 +27,10 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
     dial,
     listen,
     addressesOf,
-    tunnel: (carrier, side) => {
-      const { remote } = carrier
-      const socket = streamOf(carrier).pipe(
-        Effect.flatMap((stream) => TlsSockets.over(stream, credentials(), side)),
+    tunnel: (relayConnection, side) => {
+      const { remote } = relayConnection
+      const socket = toDuplex(relayConnection).pipe(
+        Effect.flatMap((stream) => TlsSockets.secureStream(stream, credentials(), side)),
         Effect.mapError(
           ({ message }) => new ConnectionLost({ remote, reason: "Broken", detail: message })
         )
@@ -43,6 +46,7 @@ const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> 
   if (host !== "0.0.0.0" && host !== "::") return [listener]
   const all = Object.values(os.networkInterfaces())
     .flatMap((some = []) => some)
+    // Only link-local IPv6 addresses have a non-zero `scopeid`.
     .filter(({ internal, scopeid }) => !internal && !scopeid)
   const ofFamily = (wanted: string) =>
     all.filter(({ family }) => family === wanted).map(({ address }) => address)
@@ -50,34 +54,40 @@ const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> 
     ...ofFamily("IPv4"),
     ...(host === "::" ? ofFamily("IPv6").map((ip) => `[${ip}]`) : [])
   ]
-  return hosts.map((own) => `${own}:${port}`).filter(Address.is)
+  return hosts.map((ip) => `${ip}:${port}`).filter(Address.is)
 }
 
-/** Exposes a connection as a byte stream, with backpressure in both directions. The scope closes both. */
-export const streamOf = Effect.fnUntraced(function* (carrier: Connection) {
+/**
+ * Exposes a connection as a byte stream, with backpressure in both directions. Closing the scope closes the
+ * stream and the connection.
+ */
+export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection) {
   const fork = yield* FiberSet.makeRuntime()
-  const wanted = Latch.makeUnsafe(false)
+  const readRequested = Latch.makeUnsafe(false)
   const stream = new Duplex({
-    read: () => void wanted.openUnsafe(),
+    read: () => void readRequested.openUnsafe(),
     writev: (pieces, done) => {
       const frames = Wire.chunks(Buffer.concat(pieces.map(({ chunk }) => chunk)), 0)
-      const sent = Effect.forEach(frames, (frame) => carrier.send(frame))
+      const sent = Effect.forEach(frames, (frame) => relayConnection.send(frame))
       fork(Effect.match(sent, { onSuccess: () => done(), onFailure: done }))
     }
   })
   // Aborting is safe: when the stream closes, TLS has either shut down cleanly or never will.
-  const cut = carrier.cut ?? carrier.close
-  stream.once("close", () => fork(cut))
+  const abort = relayConnection.cut ?? relayConnection.close
+  stream.once("close", () => fork(abort))
   yield* Effect.addFinalizer(() =>
     Effect.andThen(
       Effect.sync(() => stream.destroy()),
-      cut
+      abort
     )
   )
-  const receive = Effect.map(Effect.andThen(wanted.await, carrier.receive), (frames) => {
-    wanted.closeUnsafe()
-    for (const frame of frames) stream.push(frame)
-  })
+  const receive = Effect.map(
+    Effect.andThen(readRequested.await, relayConnection.receive),
+    (frames) => {
+      readRequested.closeUnsafe()
+      for (const frame of frames) stream.push(frame)
+    }
+  )
   fork(
     Effect.orElseSucceed(Effect.forever(receive, { disableYield: true }), () => stream.push(null))
   )

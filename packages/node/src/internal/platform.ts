@@ -18,7 +18,7 @@ import * as Rejections from "./rejections.ts"
 
 export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
 
-export const Machine: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(
+export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(
   NodeDisk.layer,
   NodeLoad.layer,
   Aead.layerWebCrypto,

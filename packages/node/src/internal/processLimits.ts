@@ -7,16 +7,21 @@ const mebibyte = 1024 * 1024
  * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which includes
  * the young generation: by default less than a tenth, but 192 of 320 MiB with `--max-old-space-size=128`.
  */
-export const oldHeapBytes = (totalBytes: number, flags: string, machineBytes: number): number => {
-  const flag = (name: string) => {
+export const oldHeapLimitBytes = (
+  totalBytes: number,
+  flags: string,
+  machineBytes: number
+): number => {
+  const flagValue = (name: string) => {
     const all = flags.replaceAll("_", "-").matchAll(new RegExp(`--${name}[= ]"?([\\d.]+)`, "g"))
     return Number(Array.from(all).at(-1)?.[1] ?? 0)
   }
-  const given =
-    (flag("max-old-space-size-percentage") / 100) * machineBytes ||
-    flag("max-old-space-size") * mebibyte
-  const young = 3 * flag("max-semi-space-size") * mebibyte || totalBytes / 11
-  return Math.min(totalBytes, given || totalBytes - young)
+  const configuredBytes =
+    (flagValue("max-old-space-size-percentage") / 100) * machineBytes ||
+    flagValue("max-old-space-size") * mebibyte
+  // V8 reserves three semi-spaces for the young generation.
+  const youngBytes = 3 * flagValue("max-semi-space-size") * mebibyte || totalBytes / 11
+  return Math.min(totalBytes, configuredBytes || totalBytes - youngBytes)
 }
 
 /**
@@ -24,11 +29,12 @@ export const oldHeapBytes = (totalBytes: number, flags: string, machineBytes: nu
  * rounded up. With a quota below one core, Node.js 22 reports all cores of the machine. `read` must return ""
  * for a missing file.
  */
-export const cores = (reported: number, read: (file: string) => string): number => {
+export const usableCores = (reported: number, read: (file: string) => string): number => {
   let lowest = reported
   for (const [, controllers, group] of read("/proc/self/cgroup").matchAll(
     /^\d+:([^:]*):(\/.*)$/gm
   )) {
+    // The line of cgroup v2 lists no controllers. In v1, only the `cpu` controller has the quota.
     if (controllers !== "" && !controllers!.split(",").includes("cpu")) continue
     for (const folder of withParents(group!)) {
       const file = (name: string) =>
@@ -37,8 +43,8 @@ export const cores = (reported: number, read: (file: string) => string): number 
         controllers === ""
           ? file("cpu.max").split(" ")
           : [file("cpu.cfs_quota_us"), file("cpu.cfs_period_us")]
-      const share = Number(quota) / Number(period)
-      if (share > 0) lowest = Math.min(lowest, Math.ceil(share))
+      const quotaCores = Number(quota) / Number(period)
+      if (quotaCores > 0) lowest = Math.min(lowest, Math.ceil(quotaCores))
     }
   }
   return lowest

@@ -12,9 +12,10 @@ import { AsyncLocalStorage } from "node:async_hooks"
 const failRequest = new AsyncLocalStorage<(error: unknown) => void>()
 
 /** Before Node.js 24, `AsyncLocalStorage` slows down every promise, so there a rejection is only logged. */
-const isCheap = Number.parseInt(process.versions.node, 10) >= 24
+const isAsyncStorageCheap = Number.parseInt(process.versions.node, 10) >= 24
 
-export const layer: Layer.Layer<never> = isCheap
+/** Starts each handler in an async context that holds the `fail` callback of its request. */
+export const layer: Layer.Layer<never> = isAsyncStorageCheap
   ? Layer.succeed(HandlerOwner, (start, fail) => failRequest.run(fail, start))
   : Layer.empty
 

@@ -9,7 +9,7 @@ import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as net from "node:net"
 import { isLoopback } from "./loopbackOnly.ts"
-import { Environment, Lookup, Self } from "./machine.ts"
+import { Environment, Lookup, LocalMachine } from "./machine.ts"
 
 /**
  * An environment variable has a value that cannot be used. `issue` says why, and what to write.
@@ -35,20 +35,22 @@ export interface Settings {
   readonly name: string
   /** The address that other processes dial to reach this node. */
   readonly advertise: string
+  /** The address to bind. */
   readonly listen: string
   /** The other addresses in `DISTRI_NODES`. */
   readonly seeds: ReadonlyArray<string>
+  /** The folder for the node's data. If undefined, the data is kept in memory. */
   readonly data: string | undefined
 }
 
 const defaultNodes = "127.0.0.1:7400"
 
 /** The settings of a node. */
-export const ofNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
+export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
   const { DISTRI_DATA, DISTRI_NAME, DISTRI_SELF } = yield* Environment
   const data = DISTRI_DATA?.trim()
   if (data === "")
-    return yield* refused(
+    return yield* settingError(
       "DISTRI_DATA",
       "it is empty; name a folder, or unset it to keep data in memory"
     )
@@ -56,7 +58,7 @@ export const ofNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(functi
   const self = DISTRI_SELF === undefined ? yield* findSelf(nodes) : yield* parseSelf(DISTRI_SELF)
   const name = DISTRI_NAME?.trim() ?? self
   if (!Schema.is(NodeId)(name))
-    return yield* refused(
+    return yield* settingError(
       "DISTRI_NAME",
       `"${name}" is not a valid name; use up to 128 letters, digits and . _ : @ [ ] -, or unset it`
     )
@@ -69,33 +71,33 @@ export const ofNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(functi
   }
 })
 
-/** The settings of a client: all nodes are seeds. */
-export const ofClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.suspend(() =>
-  Effect.map(readNodes, (seeds) => ({ seeds }))
+/** The settings of a client: all nodes are seeds, the addresses that it dials first. */
+export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.suspend(
+  () => Effect.map(readNodes, (seeds) => ({ seeds }))
 )
 
-const refused = (variable: string, issue: string) => new SettingRefused({ variable, issue })
+const settingError = (variable: string, issue: string) => new SettingRefused({ variable, issue })
 
 const readNodes = Effect.gen(function* () {
   const { DISTRI_NODES = defaultNodes } = yield* Environment
-  const nodes = yield* addresses("DISTRI_NODES", Address.list(DISTRI_NODES))
-  return yield* Effect.forEach(nodes, (node) => dialable("DISTRI_NODES", node))
+  const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
+  return yield* Effect.forEach(nodes, (node) => checkDialable("DISTRI_NODES", node))
 })
 
 const parseSelf = (text: string) =>
-  Effect.flatMap(addresses("DISTRI_SELF", Address.parse(text)), (self) =>
-    dialable("DISTRI_SELF", self)
+  Effect.flatMap(orSettingError("DISTRI_SELF", Address.parse(text)), (self) =>
+    checkDialable("DISTRI_SELF", self)
   )
 
-const addresses = <A>(variable: string, result: Result.Result<A, Address.InvalidAddress>) =>
-  Effect.mapError(Effect.fromResult(result), ({ message }) => refused(variable, message))
+const orSettingError = <A>(variable: string, result: Result.Result<A, Address.InvalidAddress>) =>
+  Effect.mapError(Effect.fromResult(result), ({ message }) => settingError(variable, message))
 
 /** Rejects wildcard hosts and port 0, which other machines cannot dial. */
-const dialable = (variable: string, address: Address.Address) => {
+const checkDialable = (variable: string, address: Address.Address) => {
   const { host, port } = Address.parts(address)
   if (port !== 0 && host !== "0.0.0.0" && host !== "::") return Effect.succeed(address)
   return Effect.fail(
-    refused(
+    settingError(
       variable,
       `other machines cannot connect to ${address}; write the address or name of the machine, and the port`
     )
@@ -104,23 +106,23 @@ const dialable = (variable: string, address: Address.Address) => {
 
 /** Finds the entry of `nodes` that refers to this machine. */
 const findSelf = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Address>) {
-  const { hostname } = yield* Self
+  const { hostname } = yield* LocalMachine
   // Compares host names first, which works even while DNS is down.
   const byHostname = nodes.filter((node) => isSameHost(Address.parts(node).host, hostname))
-  const here =
+  const localEntries =
     byHostname.length > 0
       ? byHostname
-      : yield* Effect.filter(nodes, isHere, { concurrency: "unbounded" })
-  const [self, ...others] = here
+      : yield* Effect.filter(nodes, resolvesToThisMachine, { concurrency: "unbounded" })
+  const [self, ...others] = localEntries
   if (self === undefined)
-    return yield* refused(
+    return yield* settingError(
       "DISTRI_NODES",
       `none of ${nodes.join(", ")} is this machine, ${hostname}; add it, or say with DISTRI_SELF where others reach this node`
     )
   if (others.length > 0)
-    return yield* refused(
+    return yield* settingError(
       "DISTRI_NODES",
-      `${here.join(" and ")} are all this machine; say which of them this node is, as in DISTRI_SELF=${self}`
+      `${localEntries.join(" and ")} are all this machine; say which of them this node is, as in DISTRI_SELF=${self}`
     )
   return self
 })
@@ -134,9 +136,9 @@ const isSameHost = (host: string, hostname: string) => {
   )
 }
 
-const isHere = Effect.fnUntraced(function* (node: Address.Address) {
+const resolvesToThisMachine = Effect.fnUntraced(function* (node: Address.Address) {
   const lookup = yield* Lookup
-  const { addresses } = yield* Self
+  const { addresses } = yield* LocalMachine
   return yield* Effect.callback<boolean>((resume) =>
     lookup(Address.parts(node).host, { all: true }, (_, all = []) =>
       resume(
@@ -150,6 +152,6 @@ const isHere = Effect.fnUntraced(function* (node: Address.Address) {
 
 /** Returns the wildcard address for `port`. Prefers IPv6, because such a socket also accepts IPv4. */
 export const wildcardAddress = (port: number) =>
-  Effect.map(Self, ({ addresses }) =>
+  Effect.map(LocalMachine, ({ addresses }) =>
     addresses.some((address) => net.isIPv6(address)) ? `[::]:${port}` : `0.0.0.0:${port}`
   )

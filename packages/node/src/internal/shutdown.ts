@@ -16,21 +16,22 @@ const logHint = Effect.logInfo(
   "this program is shutting down gracefully, which takes a moment; press Ctrl-C once more to end it at once"
 )
 
-/** While `program` runs a second Ctrl-C ends the process at once, and a closed output does not. */
+/** While `program` runs, a second Ctrl-C ends the process at once, and a closed output does not. */
 export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(
     Effect.map(Effect.context<never>(), (context) => {
-      let firstMs: number | undefined
+      let firstSignalMs: number | undefined
       const onInterrupt = () => {
         const nowMs = performance.now()
-        if (firstMs !== undefined && nowMs - firstMs > duplicateWithinMs) process.exit(130)
-        if (firstMs !== undefined) return
-        firstMs = nowMs
+        if (firstSignalMs !== undefined && nowMs - firstSignalMs > duplicateWithinMs)
+          process.exit(130)
+        if (firstSignalMs !== undefined) return
+        firstSignalMs = nowMs
         setTimeout(() => Effect.runForkWith(context)(logHint), hintAfterMs).unref()
       }
       process.on("SIGINT", onInterrupt)
-      process.stdout.on("error", ignoreClosed)
-      process.stderr.on("error", ignoreClosed)
+      process.stdout.on("error", ignoreBrokenPipe)
+      process.stderr.on("error", ignoreBrokenPipe)
       return onInterrupt
     }),
     () => program,
@@ -38,6 +39,6 @@ export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A
   )
 
 /** EPIPE means that the reader has exited, as `head` does after ten lines. The program has not failed. */
-const ignoreClosed = (error: NodeJS.ErrnoException) => {
+const ignoreBrokenPipe = (error: NodeJS.ErrnoException) => {
   if (error.code !== "EPIPE") throw error
 }

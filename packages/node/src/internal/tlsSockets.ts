@@ -18,38 +18,46 @@ import * as NetTransport from "./netTransport.ts"
 const ALPNProtocols = ["distri/1"]
 
 /** The timeout of an incoming handshake. Equals the default dial timeout. */
-const handshakeMax = "5 seconds"
+const handshakeTimeout = "5 seconds"
 
 /** Handshakes started per event loop tick. Each takes 1 to 3 ms, so more would starve Raft. */
-const handshakesMax = 16
+const handshakesPerTickMax = 16
 
-/** This many connections over the limit still get a handshake and a clean close. Further ones are destroyed. */
+/**
+ * This many connections over `connectionsMax` still get a handshake and a clean close. Further ones are
+ * destroyed.
+ */
 const refusalsMax = 64
 
-/** The kind of process a dial expects. For a peer, the caller checks the identity in `Connection.proof`. */
-type Expected = "node" | "peer"
+/** The kind of process a dial expects. For a peer, the code that dials must check `Connection.proof`. */
+type RemoteKind = "node" | "peer"
 
 /**
  * `credentials` is called for each connection. `keyMismatchMessage` is the reason in the dial error if the
  * remote certificate belongs to another cloud.
  */
-export const transport = Effect.fnUntraced(function* (
+export const makeTransport = Effect.fnUntraced(function* (
   credentials: () => Credentials.Credentials,
-  expected: Expected,
+  expected: RemoteKind,
   keyMismatchMessage: string
 ) {
   const limits = yield* TransportLimits.current
   const lookup = yield* Lookup
   const open = Effect.fnUntraced(function* (address: Address.Address) {
-    const reads = new NetSocket.ReadBuffer()
-    const where = { ...Address.parts(address), lookup, noDelay: true, onread: reads.onread }
-    const socket = yield* connect(where, credentials(), expected)
-    yield* NetTransport.connected(socket, "secureConnect", address, (error) =>
-      dialReason(error, keyMismatchMessage)
+    const readBuffer = new NetSocket.ReadBuffer()
+    const connectOptions = {
+      ...Address.parts(address),
+      lookup,
+      noDelay: true,
+      onread: readBuffer.onread
+    }
+    const socket = yield* connect(connectOptions, credentials(), expected)
+    yield* NetTransport.awaitConnected(socket, "secureConnect", address, (error) =>
+      describeDialError(error, keyMismatchMessage)
     )
     return yield* NetSocket.fromNet(
       socket,
-      reads,
+      readBuffer,
       expected === "node" ? nodeProof : proofOf(socket, credentials())
     )
   })
@@ -60,14 +68,14 @@ export const transport = Effect.fnUntraced(function* (
   })
 })
 
-/** Runs the handshake of two peers over any stream. The caller is the client of TLS. */
-export const over = Effect.fnUntraced(function* (
+/** Runs the handshake of two peers over any stream. The side `"caller"` acts as the TLS client. */
+export const secureStream = Effect.fnUntraced(function* (
   stream: Duplex,
   credentials: Credentials.Credentials,
   side: "caller" | "callee"
 ) {
   const socket = yield* side === "callee"
-    ? handshake(stream, credentials)
+    ? serverHandshake(stream, credentials)
     : Effect.flatMap(connect({ socket: stream }, credentials, "peer"), (socket) =>
         awaitSecure(socket, "secureConnect")
       )
@@ -80,14 +88,14 @@ const proofOf = (socket: tls.TLSSocket, credentials: Credentials.Credentials) =>
   Credentials.proofOf(credentials, socket.getPeerX509Certificate())
 
 const connect = (
-  where: tls.ConnectionOptions,
+  connectOptions: tls.ConnectionOptions,
   { context }: Credentials.Credentials,
-  expected: Expected
+  expected: RemoteKind
 ) =>
   Effect.acquireRelease(
     Effect.sync(() =>
       tls.connect({
-        ...where,
+        ...connectOptions,
         ALPNProtocols,
         secureContext: context,
         // Set explicitly, because an environment variable can change the default.
@@ -102,7 +110,7 @@ const connect = (
     (socket) => Effect.sync(() => socket.destroy())
   )
 
-const dialReason = (error: Error, keyMismatchMessage: string): string => {
+const describeDialError = (error: Error, keyMismatchMessage: string): string => {
   switch (NetTransport.codeOf(error)) {
     case "ERR_SSL_WRONG_VERSION_NUMBER":
     case "ERR_SSL_PACKET_LENGTH_TOO_LONG":
@@ -121,7 +129,7 @@ const dialReason = (error: Error, keyMismatchMessage: string): string => {
     case "ECONNRESET":
       return "it ended the connection during the handshake: a node without a key (DISTRI_KEY), one with too many connections, or another program"
     default:
-      return NetTransport.dialReason(error)
+      return NetTransport.describeDialError(error)
   }
 }
 
@@ -135,22 +143,22 @@ const makeAccept = (
   { connectionsMax }: TransportLimits.TransportLimits,
   credentials: () => Credentials.Credentials
 ): NetTransport.Accept => {
-  const handshakePermits = Semaphore.makeUnsafe(handshakesMax)
-  let open = 0
-  const counted = Effect.acquireRelease(
-    Effect.sync(() => ++open),
-    () => Effect.sync(() => open--)
+  const handshakePermits = Semaphore.makeUnsafe(handshakesPerTickMax)
+  let openCount = 0
+  const countConnection = Effect.acquireRelease(
+    Effect.sync(() => ++openCount),
+    () => Effect.sync(() => openCount--)
   )
   return Effect.fnUntraced(function* (raw) {
-    const nth = yield* counted
+    const countWithThis = yield* countConnection
     const socket = yield* Effect.interruptible(
-      nth > connectionsMax + refusalsMax
+      countWithThis > connectionsMax + refusalsMax
         ? Effect.fail(new HandshakeBroken({ message: "there are too many connections" }))
         : awaitClientHello(raw).pipe(
             Effect.andThen(handshakePermits.withPermit(nextTick)),
-            Effect.andThen(handshake(raw, credentials())),
+            Effect.andThen(serverHandshake(raw, credentials())),
             Effect.timeoutOrElse({
-              duration: handshakeMax,
+              duration: handshakeTimeout,
               orElse: () => Effect.fail(new HandshakeBroken({ message: "no handshake within 5 s" }))
             })
           )
@@ -163,7 +171,9 @@ const nextTick = Effect.callback<void>((resume) => void setImmediate(() => resum
 
 /** The first byte of every TLS handshake record. */
 const handshakeType = 22
-/** A fatal `protocol_version` alert, sent to callers that do not use TLS. OpenSSL would send nothing. */
+/**
+ * A fatal `protocol_version` alert, sent to a remote end that does not use TLS. OpenSSL would send nothing.
+ */
 const alert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
 
 /** Waits until a handshake has begun. Until then a connection costs no more than its socket. */
@@ -186,11 +196,12 @@ const awaitClientHello = (raw: net.Socket) =>
     raw.once("close", onClose)
   })
 
-const handshake = (raw: Duplex, { context }: Credentials.Credentials) =>
+const serverHandshake = (raw: Duplex, { context }: Credentials.Credentials) =>
   Effect.suspend(() => {
     const socket = new tls.TLSSocket(raw, {
       ALPNProtocols,
       isServer: true,
+      // Anonymous clients may connect. `proofOf` verifies the certificate, if there is one.
       rejectUnauthorized: false,
       requestCert: true,
       secureContext: context

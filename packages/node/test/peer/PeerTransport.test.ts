@@ -8,7 +8,7 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as tls from "node:tls"
 import { forward } from "../../../core/src/peer/cloud/relay.ts"
-import { firstText } from "../../../core/src/peer/device/rendezvous.ts"
+import { readTextFrame } from "../../../core/src/peer/device/rendezvous.ts"
 import { pair, pattern, start, type Test } from "../../../core/test/transport/contract/harness.ts"
 import { ends } from "../../../core/test/transport/contract/ends.ts"
 import { frames } from "../../../core/test/transport/contract/frames.ts"
@@ -87,7 +87,7 @@ const Tunnels = Layer.effectContext(
     const raw = rawNetworkBy(
       (address) =>
         carriers.dial(address).pipe(
-          Effect.flatMap(PeerTransport.streamOf),
+          Effect.flatMap(PeerTransport.toDuplex),
           Effect.flatMap((socket) => rawTls({ socket })),
           Effect.orDie
         ),
@@ -129,7 +129,7 @@ describe("[PE12] a relay", () => {
       side: "caller" | "callee"
     ) {
       const { tunnel } = yield* PeerTransport.make(() => own)
-      return yield* tunnel((yield* firstText(carrier))[1], side)
+      return yield* tunnel((yield* readTextFrame(carrier))[1], side)
     })
     return yield* Effect.all([end(ana, left, "caller"), end(callee, right, "callee")], {
       concurrency: 2
