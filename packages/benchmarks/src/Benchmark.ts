@@ -3,6 +3,9 @@
  *
  * The first contender is Distri. Every ratio is "how many times better is Distri", whether more or
  * less of the metric is better.
+ *
+ * A run drives one contender under one load. A round is one run of each contender. A program is a child
+ * process that a contender starts, such as a node or a Redis server.
  */
 
 /** How hard a contender is driven, and for how long. */
@@ -38,7 +41,7 @@ export interface Usage {
 }
 
 /** A run, with the processor time that it took and the memory at its end. */
-export interface Measured extends Run {
+export interface MeasuredRun extends Run {
   readonly client: Usage
   /** All zero if the contender serves nothing. */
   readonly server: Usage
@@ -46,9 +49,9 @@ export interface Measured extends Run {
 
 export interface Metric {
   readonly name: string
-  /** Absent: the table shows no ratio. */
+  /** Which direction is better. If absent, the printed table shows no ratio. */
   readonly better?: "more" | "less"
-  readonly of: (run: Measured) => number
+  readonly of: (run: MeasuredRun) => number
 }
 
 export interface Benchmark {
@@ -56,7 +59,7 @@ export interface Benchmark {
   readonly title: string
   /** The table shows minimum and maximum of the first one only. */
   readonly metrics: ReadonlyArray<Metric>
-  /** Operations in flight at once; one case each. */
+  /** Operations in flight at once; each number is measured separately. */
   readonly inFlight: ReadonlyArray<number>
   /**
    * The label for the numbers in `inFlight`, if the benchmark uses them for another quantity, such as
@@ -75,9 +78,9 @@ export interface Benchmark {
   readonly contenders: ReadonlyArray<readonly [name: string, module: URL]>
 }
 
-/** The exports of a contender's module. Each function runs in a process of its own. */
+/** The exports of a contender's module. `serve` and `connect` each run in a process of their own. */
 export interface Contender {
-  /** Serves until the process ends; resolves with its port. Absent: there is nothing to serve. */
+  /** Serves until the process ends; resolves with its port. Absent if there is no server. */
   readonly serve?: () => Promise<number>
   /** Connects, and resolves with a function that performs one run. */
   readonly connect: (port: number) => Promise<(load: Load) => Promise<Run>>
@@ -91,7 +94,7 @@ export interface Contender {
  * Returns the URL of `file`, relative to the module `from`, with `options` as its query string. The
  * contender reads the options from `import.meta.url`.
  */
-export const moduleOf = (
+export const contenderUrl = (
   from: string,
   file: string,
   options: Readonly<Record<string, string>> = {}

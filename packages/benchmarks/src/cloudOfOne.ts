@@ -1,4 +1,4 @@
-/** Distri as users run it, with every default: a node in one process, a client in another. */
+/** Distri as users run it, with default options: a node in one process, a client in another. */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { Address } from "@distri/core/transport/Address"

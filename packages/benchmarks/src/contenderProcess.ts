@@ -1,9 +1,10 @@
 /**
- * One process of a contender: `node contenderProcess.ts MODULE serve` or `... connect PORT`.
+ * One process of a contender (see `Benchmark.ts`): `node contenderProcess.ts MODULE serve` or `... connect
+ * PORT`.
  *
- * Sends its port to the harness when it is ready. For a `Load` message it performs a run and sends the
- * result. For `usage` it sends the processor time and memory used so far. When the harness exits or a
- * signal arrives, it stops its child programs and exits.
+ * Sends its port to its parent, `harness.ts`, when it is ready. For a `Load` message it performs a run and
+ * sends the result. For `usage` it sends the processor time and memory used so far. When the harness exits
+ * or a signal arrives, it stops its child programs and exits.
  */
 import type { Contender, Load, Run, Usage } from "./Benchmark.ts"
 import * as Programs from "./programs.ts"
@@ -17,18 +18,18 @@ export type Reply =
   | { readonly run: Run }
   | { readonly error: string }
 
-let ending: Promise<void> | undefined
-const end = () => (ending ??= Programs.close().finally(() => process.exit()))
-for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, end)
+let shutdown: Promise<void> | undefined
+const shutDown = () => (shutdown ??= Programs.close().finally(() => process.exit()))
+for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, shutDown)
 
-/** Ignores a harness that has just ended: `disconnect` follows. */
+/** Drops the reply if the harness has just exited. The `disconnect` event then stops this process. */
 const send = (reply: Reply) => {
   if (process.connected) process.send!(reply, undefined, undefined, () => {})
 }
-const fail = (error: unknown) =>
+const sendError = (error: unknown) =>
   send({ error: error instanceof Error ? error.message : String(error) })
 
-const usage = (): Usage => {
+const readUsage = (): Usage => {
   const { system, user } = process.cpuUsage()
   return {
     cpuUs: system + user,
@@ -44,13 +45,13 @@ if (key !== null) process.env["DISTRI_KEY"] = key
 try {
   const { connect, serve }: Contender = await import(module!)
   const isServer = role === "serve"
-  const served = isServer ? await Promise.race([serve!(), Programs.ended]) : 0
+  const serverPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
   const run = isServer ? undefined : await connect(Number(port))
   process.on("message", (request: HarnessRequest) => {
-    if (request === "usage") send({ usage: usage() })
-    else run!(request).then((run) => send({ run }), fail)
+    if (request === "usage") send({ usage: readUsage() })
+    else run!(request).then((run) => send({ run }), sendError)
   })
-  send({ port: served })
+  send({ port: serverPort })
 } catch (error) {
-  fail(error)
+  sendError(error)
 }

@@ -1,4 +1,4 @@
-/** Effect's own RPC over TCP, with its binary serialization and every default. */
+/** Effect's own RPC over TCP, with its binary serialization and default options. */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import * as NodeSocketServer from "@effect/platform-node/NodeSocketServer"
 import * as Effect from "effect/Effect"

@@ -1,5 +1,5 @@
 /**
- * Runs the contenders of a benchmark in turns.
+ * Runs the contenders of a benchmark (the systems compared, see `Benchmark.ts`) in turns.
  *
  * Each contender keeps its processes for the whole benchmark, so they stay warm. Every round runs each
  * contender once. A busy machine then slows all contenders alike, so the ratios stay valid even when the
@@ -8,16 +8,16 @@
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { Benchmark, Contender, Load, Measured, Usage } from "./Benchmark.ts"
+import type { Benchmark, Contender, Load, MeasuredRun, Usage } from "./Benchmark.ts"
 import type { HarnessRequest, Reply } from "./contenderProcess.ts"
 
 export interface Options {
   readonly rounds: number
   /** Length of one run. */
   readonly ms: number
-  /** The longest warm-up of one contender. */
+  /** The time limit for the warm-up of one contender. */
   readonly warmUpMaxMs: number
-  /** Where both processes of Distri leave their processor profiles. Default: no profiles. */
+  /** The folder for the CPU profiles of Distri's client and server. Default: no profiles. */
   readonly profiles?: string | undefined
 }
 
@@ -27,7 +27,7 @@ export interface Result {
   readonly inFlight: number
   /** The contender's external program and its version, if it has one. */
   readonly version?: string | undefined
-  readonly rounds: ReadonlyArray<Measured>
+  readonly rounds: ReadonlyArray<MeasuredRun>
   readonly error?: string
 }
 
@@ -35,7 +35,7 @@ export interface Result {
 interface Runner {
   readonly name: string
   readonly version?: string | undefined
-  readonly run: (load: Load) => Promise<Measured>
+  readonly run: (load: Load) => Promise<MeasuredRun>
   readonly stop: () => Promise<void>
 }
 
@@ -49,7 +49,9 @@ export const measure = async (
   try {
     for (const [index, [name, module]] of benchmark.contenders.entries()) {
       const profiles = index === 0 ? options.profiles : undefined
-      runners.push(await start(name, module, profiles).catch((error) => absent(name, error)))
+      runners.push(
+        await startRunner(name, module, profiles).catch((error) => makeFailedRunner(name, error))
+      )
     }
     const heaviest = { inFlight: Math.max(...benchmark.inFlight), ms }
     for (const runner of runners) {
@@ -92,7 +94,7 @@ const runRounds = async (
       contender: name,
       version,
       inFlight: load.inFlight,
-      rounds: [] as Array<Measured>,
+      rounds: [] as Array<MeasuredRun>,
       error: ""
     }
   }))
@@ -123,13 +125,13 @@ const orderOf = <A>(all: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
   })
 
 /** A placeholder for a contender that failed to start. Its line in the table shows the error. */
-const absent = (name: string, error: unknown): Runner => ({
+const makeFailedRunner = (name: string, error: unknown): Runner => ({
   name,
   run: () => Promise.reject(error),
   stop: () => Promise.resolve()
 })
 
-const start = async (name: string, module: URL, profiles?: string): Promise<Runner> => {
+const startRunner = async (name: string, module: URL, profiles?: string): Promise<Runner> => {
   const contender: Contender = await import(module.href)
   const children: Array<ChildProcess> = []
   const launch = (...args: ReadonlyArray<string>) => {
@@ -138,20 +140,20 @@ const start = async (name: string, module: URL, profiles?: string): Promise<Runn
     return child
   }
   const stop = async () => {
-    for (const child of children) await end(child)
+    for (const child of children) await stopProcess(child)
   }
   try {
     const server = contender.serve === undefined ? undefined : launch("serve")
-    const port = server === undefined ? 0 : (await reply(server, "port")).port
+    const port = server === undefined ? 0 : (await awaitReply(server, "port")).port
     const client = launch("connect", String(port))
-    await reply(client, "port")
+    await awaitReply(client, "port")
     const run = async (load: Load) => {
       const before = { client: await usageOf(client), server: await usageOf(server) }
       const { run } = await ask(client, load, "run")
       return {
         ...run,
-        client: since(before.client, await usageOf(client)),
-        server: since(before.server, await usageOf(server))
+        client: usageBetween(before.client, await usageOf(client)),
+        server: usageBetween(before.server, await usageOf(server))
       }
     }
     return { name, version: contender.version?.(), run, stop }
@@ -166,7 +168,7 @@ const usageOf = async (child: ChildProcess | undefined): Promise<Usage> =>
     ? { cpuUs: 0, programsCpuUs: 0, cpuUsByProgram: {}, memoryBytes: 0 }
     : (await ask(child, "usage", "usage")).usage
 
-const since = (before: Usage, after: Usage): Usage => ({
+const usageBetween = (before: Usage, after: Usage): Usage => ({
   cpuUs: after.cpuUs - before.cpuUs,
   programsCpuUs: after.programsCpuUs - before.programsCpuUs,
   cpuUsByProgram: Object.fromEntries(
@@ -178,14 +180,14 @@ const since = (before: Usage, after: Usage): Usage => ({
   memoryBytes: after.memoryBytes
 })
 
-/** Longer than a process needs to stop its programs, and to write a profile. */
-const endMaxMs = 30_000
+/** The wait before SIGKILL. It lets a process stop its children and write a CPU profile. */
+const stopTimeoutMs = 30_000
 
-const end = async (child: ChildProcess) => {
+const stopProcess = async (child: ChildProcess) => {
   if (child.exitCode !== null || child.signalCode !== null) return
   const exited = once(child, "exit")
   if (child.connected) child.disconnect()
-  const timer = setTimeout(() => child.kill("SIGKILL"), endMaxMs)
+  const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
   await exited
   clearTimeout(timer)
 }
@@ -196,15 +198,15 @@ const startProcess = (args: ReadonlyArray<string>, profiles: string | undefined)
     stdio: ["ignore", "inherit", "inherit", "ipc"]
   })
 
-type Kind = "port" | "usage" | "run"
+type ReplyKind = "port" | "usage" | "run"
 
-const ask = <K extends Kind>(child: ChildProcess, request: HarnessRequest, kind: K) => {
-  const answer = reply(child, kind)
+const ask = <K extends ReplyKind>(child: ChildProcess, request: HarnessRequest, kind: K) => {
+  const reply = awaitReply(child, kind)
   child.send(request)
-  return answer
+  return reply
 }
 
-const reply = <K extends Kind>(child: ChildProcess, kind: K) =>
+const awaitReply = <K extends ReplyKind>(child: ChildProcess, kind: K) =>
   new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
     const onExit = (code: number | null) => reject(new Error(`its process ended with ${code}`))
     child.once("exit", onExit)

@@ -7,7 +7,7 @@ import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
 import { log } from "./log/log.ts"
 import { raft } from "./raft/raft.ts"
-import { checked, request } from "./request/request.ts"
+import { checkedRequest, request } from "./request/request.ts"
 import { stream } from "./stream/stream.ts"
 import * as Summary from "./summary.ts"
 import { peer } from "./peer/peer.ts"
@@ -49,7 +49,7 @@ const exitWithError = (problem: string): never => {
   process.exit(1)
 }
 
-const parsed = () => {
+const parseOptions = () => {
   try {
     return parseArgs({
       options: {
@@ -69,28 +69,31 @@ const parsed = () => {
   }
 }
 
-const values = parsed()
+const values = parseOptions()
 
-const numberOf = (name: "rounds" | "ms" | "warm-up" | "clients" | "window", least = 1): number => {
+const integerOption = (
+  name: "rounds" | "ms" | "warm-up" | "clients" | "window",
+  minimum = 1
+): number => {
   const number = Number(values[name])
-  return Number.isInteger(number) && number >= least
+  return Number.isInteger(number) && number >= minimum
     ? number
-    : exitWithError(`--${name} takes a whole number from ${least}, not ${values[name]}`)
+    : exitWithError(`--${name} takes a whole number from ${minimum}, not ${values[name]}`)
 }
 
 const options: Harness.Options = {
-  rounds: numberOf("rounds"),
-  ms: numberOf("ms"),
-  warmUpMaxMs: numberOf("warm-up", 0) * 1000,
+  rounds: integerOption("rounds"),
+  ms: integerOption("ms"),
+  warmUpMaxMs: integerOption("warm-up", 0) * 1000,
   profiles: values.profile
 }
-const windowMs = numberOf("window") * 1000
+const windowMs = integerOption("window") * 1000
 const benchmarks = [
   encrypt,
   request,
-  checked,
+  checkedRequest,
   stream,
-  idle({ clients: numberOf("clients"), windowMs }),
+  idle({ clients: integerOption("clients"), windowMs }),
   idleCloud({ windowMs }),
   bulk,
   largestBulk,
@@ -117,7 +120,7 @@ if (chosen.length === 0) {
 const rows: Array<Summary.Row> = []
 for (const benchmark of chosen) {
   const results = await Harness.measure(benchmark, options)
-  rows.push(...Summary.rows(benchmark, results))
-  if (!values.json) process.stdout.write(`${Summary.table(benchmark, results)}\n\n`)
+  rows.push(...Summary.toRows(benchmark, results))
+  if (!values.json) process.stdout.write(`${Summary.formatTable(benchmark, results)}\n\n`)
 }
 if (values.json) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`)

@@ -1,15 +1,15 @@
-/** The metrics that several benchmarks report. */
-import type { Measured, Metric } from "./Benchmark.ts"
+/** The metrics that several benchmarks report. `Benchmark.ts` defines the terms. */
+import type { MeasuredRun, Metric } from "./Benchmark.ts"
 
-const rate = ({ operations, seconds }: Measured): number => operations / seconds
+const rate = ({ operations, seconds }: MeasuredRun): number => operations / seconds
 
-/** Operations a second, under the name that the benchmark has for them. */
+/** Operations per second. `name` is the column heading. */
 export const perSecond = (name = "per second"): Metric => ({ name, better: "more", of: rate })
 
 export const p50: Metric = { name: "p50 us", better: "less", of: ({ p50Us }) => p50Us }
 export const p99: Metric = { name: "p99 us", better: "less", of: ({ p99Us }) => p99Us }
 
-/** Processor time of one operation: both processes, and all programs that they started. */
+/** Processor time of one operation: the client, the server, and all child processes that they started. */
 export const cpu: Metric = {
   name: "CPU us",
   better: "less",
@@ -34,12 +34,12 @@ export const cpuByNode: ReadonlyArray<Metric> = [
   client,
   ...["leader", "2nd node", "3rd node"].map((name, at) => ({
     name,
-    of: (run: Measured) => (nodesCpuUs(run)[at] ?? 0) / run.operations
+    of: (run: MeasuredRun) => (nodesCpuUs(run)[at] ?? 0) / run.operations
   }))
 ]
 
 /** The processor time of each node: the leader first, then the others from busiest to least busy. */
-export const nodesCpuUs = ({ leader, server }: Measured): ReadonlyArray<number> =>
+export const nodesCpuUs = ({ leader, server }: MeasuredRun): ReadonlyArray<number> =>
   Object.entries(server.cpuUsByProgram)
     .toSorted(([a, aUs], [b, bUs]) => Number(b === leader) - Number(a === leader) || bUs - aUs)
     .map(([, us]) => us)

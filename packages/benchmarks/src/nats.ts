@@ -4,22 +4,25 @@ import { join } from "node:path"
 import * as Programs from "./programs.ts"
 
 /** Suggests `go install` first, because Debian's package may be years old. */
-const install =
+const installHint =
   "go install github.com/nats-io/nats-server/v2@latest, or apt-get install nats-server"
 
 /** Resolves when the process runs. It may not accept connections yet. */
 export const startNats = (port: number, name = "nats", options: ReadonlyArray<string> = []) => {
-  const place = ["--name", name, "--addr", "127.0.0.1", "--port", String(port)]
-  return Programs.start(newest().command, [...place, ...options], { name, install })
+  const listenArgs = ["--name", name, "--addr", "127.0.0.1", "--port", String(port)]
+  return Programs.start(findNewestServer().command, [...listenArgs, ...options], {
+    name,
+    install: installHint
+  })
 }
 
-export const version = () => newest().version
+export const version = () => findNewestServer().version
 
 /** Debian and Go install the server in folders that are not on the PATH of most users. */
-const places = ["nats-server", "/usr/sbin/nats-server", join(homedir(), "go/bin/nats-server")]
+const candidates = ["nats-server", "/usr/sbin/nats-server", join(homedir(), "go/bin/nats-server")]
 
-const newest = () =>
-  places
+const findNewestServer = () =>
+  candidates
     .map((command) => ({ command, version: Programs.versionOf(command) ?? "" }))
     .reduce((best, next) => (isNewer(next.version, best.version) ? next : best))
 

@@ -1,6 +1,6 @@
 /**
- * Starts the programs that a contender consists of, counts their processor time, and leaves nothing
- * behind: no process, no folder.
+ * Starts the programs (child processes) of a contender (a system under test), counts their processor time,
+ * and leaves nothing behind: no process, no folder.
  *
  * **Gotchas**
  *
@@ -25,25 +25,28 @@ export interface Options extends SpawnOptions {
   readonly stopSignal?: NodeJS.Signals
 }
 
-interface Started {
+interface RunningProgram {
   readonly name: string
   readonly child: ChildProcess
   readonly stopSignal: NodeJS.Signals
 }
 
-const started = new Set<Started>()
+const running = new Set<RunningProgram>()
 const folders: Array<string> = []
 /** Processor time of the programs that have ended. */
 let endedUs = 0
 let isClosed = false
 
 let onEnd: (reason: Error) => void
-/** Rejects when a program with an `install` hint exits, so that startup does not wait for it forever. */
-export const ended = new Promise<never>((_, reject) => (onEnd = reject))
+/**
+ * Rejects when an external server (a program with the option `install`) exits, so that startup does not
+ * wait for it forever.
+ */
+export const externalServerExit = new Promise<never>((_, reject) => (onEnd = reject))
 // Programs normally exit long after startup, when this rejection would be unhandled.
-ended.catch(() => {})
+externalServerExit.catch(() => {})
 
-/** Longer than a program needs to stop by itself. */
+/** How long a program may take to stop before it gets SIGKILL. */
 const stopMaxMs = 15_000
 
 /** Resolves once the program runs. `kill` or `stopAll` stops it. */
@@ -60,9 +63,9 @@ export const start = async (
     throw new Error(`skipped, ${hint}`)
   })
   const entry = { name, child, stopSignal }
-  started.add(entry)
+  running.add(entry)
   child.once("exit", (status) => {
-    started.delete(entry)
+    running.delete(entry)
     if (install === undefined) return
     const hint = `to get another version: ${install}`
     onEnd(new Error(`skipped, ${command} ended with ${status} at its start; ${hint}`))
@@ -81,7 +84,7 @@ export const versionOf = (command: string): string | undefined => {
 export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
   if (child.exitCode !== null || child.signalCode !== null) return
   const exited = once(child, "exit")
-  endedUs += cpuOf(child.pid!)
+  endedUs += cpuUsOf(child.pid!)
   child.kill(signal)
   const timer = setTimeout(() => child.kill("SIGKILL"), stopMaxMs)
   await exited
@@ -89,7 +92,7 @@ export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise
 }
 
 export const stopAll = async (): Promise<void> => {
-  await Promise.all([...started].map(({ child, stopSignal }) => kill(child, stopSignal)))
+  await Promise.all([...running].map(({ child, stopSignal }) => kill(child, stopSignal)))
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
 }
 
@@ -100,18 +103,21 @@ export const close = (): Promise<void> => {
 }
 
 /**
- * A new folder, removed at the end.
+ * Creates a temporary folder, which `stopAll` removes.
  *
  * On Linux, /var/tmp is on disk (/tmp may not be) and /dev/shm is in memory.
  */
-export const folder = (name: string, storage: Storage, owner?: User): string => {
-  const usual = storage === "disk" ? "/var/tmp" : "/dev/shm"
-  const path = mkdtempSync(join(existsSync(usual) ? usual : tmpdir(), `distri-${name}-`))
+export const makeTempFolder = (name: string, storage: Storage, owner?: User): string => {
+  const preferredRoot = storage === "disk" ? "/var/tmp" : "/dev/shm"
+  const path = mkdtempSync(
+    join(existsSync(preferredRoot) ? preferredRoot : tmpdir(), `distri-${name}-`)
+  )
   if (owner !== undefined) chownSync(path, owner.uid, owner.gid)
   folders.push(path)
   return path
 }
 
+/** A POSIX user id and group id. */
 export interface User {
   readonly uid: number
   readonly gid: number
@@ -119,26 +125,26 @@ export interface User {
 
 /** The processor time of all programs, in microseconds. 0 on systems without /proc. */
 export const cpuUs = (): number =>
-  [...started].reduce((sum, { child }) => sum + cpuOf(child.pid!), endedUs)
+  [...running].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), endedUs)
 
 /** The processor time of each running program, by name. */
 export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
-  Object.fromEntries([...started].map(({ child, name }) => [name, cpuOf(child.pid!)]))
+  Object.fromEntries([...running].map(({ child, name }) => [name, cpuUsOf(child.pid!)]))
 
 /** The processor time of a process and its children. PostgreSQL has a child for each connection. */
-const cpuOf = (pid: number): number => {
-  const stat = read(`/proc/${pid}/stat`)
+const cpuUsOf = (pid: number): number => {
+  const stat = readOrEmpty(`/proc/${pid}/stat`)
   // The name may contain spaces, so split after it. Indexes 11 to 14 are utime, stime, cutime and cstime.
   const times = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
   const ownTicks = times.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)
-  const children = read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
-  return children.reduce((sum, child) => sum + cpuOf(Number(child)), ownTicks * tickUs)
+  const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
+  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), ownTicks * tickUs)
 }
 
 /** /proc reports times in hundredths of a second on every machine that Node.js runs on. */
 const tickUs = 10_000
 
-const read = (path: string): string => {
+const readOrEmpty = (path: string): string => {
   try {
     return readFileSync(path, "utf8")
   } catch {

@@ -1,32 +1,32 @@
-/** Runs Redis on loopback, without snapshots. Debian's `redis-server`. */
+/** Runs Redis on loopback, without snapshots. Needs Debian's `redis-server`. */
 import { createClient } from "redis"
 import { freePort } from "./freePorts.ts"
 import * as Programs from "./programs.ts"
 
-/** Resolves with its port once it answers. */
+/** Starts the server, and resolves with its port once it accepts connections. */
 export const serveRedis = async (
   folder: string,
   options: ReadonlyArray<string> = []
 ): Promise<number> => {
   const port = await freePort()
-  const place = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder]
+  const serverArgs = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder]
   const quiet = ["--save", "", "--loglevel", "warning"]
-  await Programs.start("redis-server", [...place, ...quiet, ...options], {
+  await Programs.start("redis-server", [...serverArgs, ...quiet, ...options], {
     install: "apt-get install redis-server"
   })
-  await answering(port)
+  await awaitReady(port)
   return port
 }
 
 export const version = () => Programs.versionOf("redis-server")
 
-export const connected = async (port: number) => {
+export const connectRedis = async (port: number) => {
   const client = createClient({ socket: { host: "127.0.0.1", port } })
   await client.connect()
   return client
 }
 
-const answering = async (port: number): Promise<void> => {
+const awaitReady = async (port: number): Promise<void> => {
   for (;;) {
     const client = createClient({ socket: { host: "127.0.0.1", port, reconnectStrategy: false } })
     client.on("error", () => {})

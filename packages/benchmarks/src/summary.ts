@@ -1,10 +1,11 @@
 /**
- * Turns rounds into medians, spreads and ratios, and those into a table.
+ * Summarizes measurements as medians, ranges and ratios, and formats them as a table. `Benchmark.ts`
+ * defines contender, load and round.
  *
  * A ratio is the median of the ratios of each round, not the ratio of two medians: the contenders of
  * one round ran under the same background load.
  */
-import type { Benchmark, Measured, Metric } from "./Benchmark.ts"
+import type { Benchmark, MeasuredRun, Metric } from "./Benchmark.ts"
 import type { Result } from "./harness.ts"
 
 /** One metric of one contender under one load. */
@@ -22,8 +23,9 @@ export interface Row {
   readonly ratio?: number
 }
 
-export const rows = (benchmark: Benchmark, results: ReadonlyArray<Result>): ReadonlyArray<Row> =>
+export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): ReadonlyArray<Row> =>
   results.flatMap(({ contender, inFlight, rounds, version }) => {
+    // Distri is the first contender of each load.
     const ours = results.find((result) => result.inFlight === inFlight)!.rounds
     return rounds.length === 0
       ? []
@@ -40,14 +42,14 @@ export const rows = (benchmark: Benchmark, results: ReadonlyArray<Result>): Read
 
 const ratio = (
   { better, of }: Metric,
-  ours: ReadonlyArray<Measured>,
-  theirs: ReadonlyArray<Measured>
+  ours: ReadonlyArray<MeasuredRun>,
+  theirs: ReadonlyArray<MeasuredRun>
 ): Pick<Row, "ratio"> => {
   const rounds = Math.min(ours.length, theirs.length)
   if (better === undefined || rounds === 0) return {}
   const ratios = Array.from({ length: rounds }, (_, round) => {
     const [our, their] = [of(ours[round]!), of(theirs[round]!)]
-    // Both may be 0.
+    // Avoids dividing 0 by 0.
     if (our === their) return 1
     return better === "more" ? our / their : their / our
   })
@@ -67,16 +69,21 @@ const median = (values: ReadonlyArray<number>): number => {
 }
 
 /** Formats the program versions and one table per load, with a line for each contender. */
-export const table = (benchmark: Benchmark, results: ReadonlyArray<Result>): string => {
-  const all = rows(benchmark, results)
+export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>): string => {
+  const all = toRows(benchmark, results)
   const line = ({ contender, error, inFlight }: Result) => {
     const own = all.filter((row) => row.inFlight === inFlight && row.contender === contender)
     const cells = own.flatMap(({ max, median, min, ratio = NaN }, at) =>
-      columns(at, number(median), `${number(min)}-${number(max)}`, `${ratio.toFixed(2)}x`)
+      columns(
+        at,
+        formatNumber(median),
+        `${formatNumber(min)}-${formatNumber(max)}`,
+        `${ratio.toFixed(2)}x`
+      )
     )
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
-  /** The spread of the first metric only, and ratios where there are any. */
+  /** The cells of metric `at`. Only the first metric shows its range, and only one with `better` a ratio. */
   const columns = (at: number, figure: string, spread: string, ratio: string) => [
     figure,
     ...(at === 0 ? [spread] : []),
@@ -89,19 +96,20 @@ export const table = (benchmark: Benchmark, results: ReadonlyArray<Result>): str
   const tables = benchmark.inFlight.map((inFlight) => {
     const lines = results.filter((result) => result.inFlight === inFlight).map(line)
     const load = `${inFlight} ${benchmark.load ?? "in flight"}`
-    return `${benchmark.title}, ${load}\n\n${aligned([head, ...lines])}`
+    return `${benchmark.title}, ${load}\n\n${alignColumns([head, ...lines])}`
   })
   return [...versions, ...tables].join("\n\n")
 }
 
-const number = (value: number): string => {
+const formatNumber = (value: number): string => {
   if (value >= 10_000) return `${(value / 1000).toFixed(1)}k`
   if (value === 0) return "0"
   return value >= 100 ? value.toFixed(0) : value.toPrecision(3)
 }
 
-const aligned = (lines: ReadonlyArray<ReadonlyArray<string>>): string => {
+const alignColumns = (lines: ReadonlyArray<ReadonlyArray<string>>): string => {
   const widths = lines[0]!.map((_, column) =>
+    // A line of two cells holds an error message, which must not widen the column.
     Math.max(...lines.map((line) => (line.length > 2 ? (line[column]?.length ?? 0) : 0)))
   )
   const pad = (cell: string, column: number) =>

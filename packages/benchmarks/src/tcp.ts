@@ -1,4 +1,4 @@
-/** Sockets on loopback for the contenders that speak plain TCP; with a cloud key, mutual TLS. */
+/** Sockets on loopback for the raw baselines: plain TCP, or mutual TLS if `DISTRI_KEY` is set. */
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
 import { once } from "node:events"
@@ -12,10 +12,10 @@ import {
 import * as tls from "node:tls"
 
 /** Creates a key and a certificate, and returns them with the certificate authority. */
-const credentials = async (key: string) => {
+const makeCredentials = async (key: string) => {
   const cloud = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
-  const own = await Effect.runPromise(KeyFile.makeClient("peer", cloud))
-  return { key: own, cert: own, ca: KeyFile.authority(cloud.signers[0]) }
+  const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloud))
+  return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloud.signers[0]) }
 }
 
 /** Resolves with the port. */
@@ -29,7 +29,7 @@ export const listen = async (accept: (socket: Socket) => void): Promise<number> 
     DISTRI_KEY === undefined
       ? createServer({ noDelay: true }, onSocket)
       : tls.createServer(
-          { ...(await credentials(DISTRI_KEY)), noDelay: true, requestCert: true },
+          { ...(await makeCredentials(DISTRI_KEY)), noDelay: true, requestCert: true },
           onSocket
         )
   server.listen(0, "127.0.0.1")
@@ -48,7 +48,7 @@ export const dial = async (
     await once(socket, "connect")
     return socket
   }
-  const { ca, cert, key } = await credentials(DISTRI_KEY)
+  const { ca, cert, key } = await makeCredentials(DISTRI_KEY)
   const socket = tls.connect({ ...to, ca, cert, key, checkServerIdentity: () => undefined })
   await once(socket, "secureConnect")
   return socket

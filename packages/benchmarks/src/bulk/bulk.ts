@@ -1,8 +1,8 @@
 /** Benchmarks the echo of large byte arrays. */
-import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p99 } from "../metrics.ts"
 
-const echo = (name: string, megabytes: number): Benchmark => {
+const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
   const options = { megabytes: String(megabytes) }
   return {
     name,
@@ -21,15 +21,15 @@ const echo = (name: string, megabytes: number): Benchmark => {
       { name: "server MB", of: ({ server }) => server.memoryBytes / 1e6 }
     ],
     contenders: [
-      ["distri", moduleOf(import.meta.url, "distri", options)],
-      ["whole bodies over TCP", moduleOf(import.meta.url, "wholeBodies", options)],
-      ["raw TCP", moduleOf(import.meta.url, "rawTcp", options)]
+      ["distri", contenderUrl(import.meta.url, "distri", options)],
+      ["whole bodies over TCP", contenderUrl(import.meta.url, "wholeBodies", options)],
+      ["raw TCP", contenderUrl(import.meta.url, "rawTcp", options)]
     ]
   }
 }
 
-export const bulk = echo("bulk", 1)
-export const largestBulk = echo("bulk-16", 16)
+export const bulk = makeEchoBenchmark("bulk", 1)
+export const largestBulk = makeEchoBenchmark("bulk-16", 16)
 
 /** Reads the body size from the URL of a contender's module. Default: 1 MB. */
 export const bodyBytesOf = (module: string) =>

@@ -3,7 +3,7 @@ import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { loopEffect } from "../closedLoop.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
 import { bodyBytesOf } from "./bulk.ts"
 
@@ -19,5 +19,5 @@ export const serve = () => CloudOfOne.serve(Echo, Echo.toLayer(Effect.succeed))
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await CloudOfOne.connect(port)
-  return withFibers(client.sendData(new Uint8Array(bodyBytes).fill(7), "Echo"))
+  return loopEffect(client.sendData(new Uint8Array(bodyBytes).fill(7), "Echo"))
 }

@@ -1,6 +1,6 @@
 /** A baseline for the bulk benchmark: a plain socket echoes the bytes, and the client only counts them. */
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"
 import { bodyBytesOf } from "./bulk.ts"
 
@@ -17,7 +17,7 @@ export const connect: Contender["connect"] = async (port) => {
     for (; received >= bodyBytes; received -= bodyBytes) waiting.shift()!()
   })
   const body = new Uint8Array(bodyBytes).fill(7)
-  return withPromises(
+  return loopPromise(
     () =>
       new Promise<void>((resolve) => {
         waiting.push(resolve)

@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"
 import { bodyBytesOf } from "./bulk.ts"
 
@@ -12,14 +12,14 @@ const bodyBytes = bodyBytesOf(import.meta.url)
 
 export const serve = () =>
   listen((socket) => {
-    const read = reader((body) => send(socket, body))
+    const read = makeBodyReader((body) => send(socket, body))
     socket.on("data", read)
   })
 
 export const connect: Contender["connect"] = async (port) => {
   const waiting: Array<() => void> = []
-  const read = reader(() => waiting.shift()!())
-  // One buffer for all reads: each chunk is copied at once.
+  const read = makeBodyReader(() => waiting.shift()!())
+  // One buffer for all reads: each chunk is copied before the next read.
   const buffer = Buffer.alloc(256 * 1024)
   const socket = await dial(port, {
     onread: {
@@ -31,7 +31,7 @@ export const connect: Contender["connect"] = async (port) => {
     }
   })
   const body = new Uint8Array(bodyBytes).fill(7)
-  return withPromises(
+  return loopPromise(
     () =>
       new Promise<void>((resolve) => {
         waiting.push(resolve)
@@ -50,7 +50,7 @@ const send = (socket: Socket, body: Uint8Array) => {
 }
 
 /** Takes chunks as they arrive, and calls `receive` with each body that is complete. */
-const reader = (receive: (body: Uint8Array) => void) => {
+const makeBodyReader = (receive: (body: Uint8Array) => void) => {
   const length = new Uint8Array(4)
   /** The buffer being filled: the length prefix or the body. */
   let target = length

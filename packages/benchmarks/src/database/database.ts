@@ -1,8 +1,8 @@
 /** Benchmarks the document database against embedded JavaScript databases and Redis. */
-import { type Benchmark, type Metric, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
 
-const usEach: Metric = {
+const usPerOperation: Metric = {
   name: "us each",
   better: "less",
   of: ({ operations, seconds }) => (seconds / operations) * 1e6
@@ -10,38 +10,41 @@ const usEach: Metric = {
 
 /** The contender's module reads `task` from its URL. */
 const contender = (name: string, file: string, task: string) =>
-  [name, moduleOf(import.meta.url, file, { task })] as const
+  [name, contenderUrl(import.meta.url, file, { task })] as const
 
-const against = (
+const makeComparison = (
   task: string,
   title: string,
-  peers: ReadonlyArray<string>,
-  rest: Partial<Benchmark> = {}
+  rivals: ReadonlyArray<string>,
+  overrides: Partial<Benchmark> = {}
 ): Benchmark => ({
   name: `store-${task}`,
   title,
-  metrics: [usEach, cpu],
+  metrics: [usPerOperation, cpu],
   inFlight: [1],
-  contenders: ["distri", ...peers].map((peer) => contender(peer, peer, task)),
-  ...rest
+  contenders: ["distri", ...rivals].map((system) => contender(system, system, task)),
+  ...overrides
 })
 
 const sizes = [10, 100, 1000, 10_000, 100_000, 1_000_000]
 
 export const database: ReadonlyArray<Benchmark> = [
-  against("scan", "Filter scan of 100,000 documents", ["mingo", "lokijs"]),
-  against("find", "Indexed find of 10 among 100,000 documents", ["lokijs"]),
-  against("get", "Read by id, typed (Redis: GET over loopback)", ["redis", "lokijs"], {
+  makeComparison("scan", "Filter scan of 100,000 documents", ["mingo", "lokijs"]),
+  makeComparison("find", "Indexed find of 10 among 100,000 documents", ["lokijs"]),
+  makeComparison("get", "Read by id, typed (Redis: GET over loopback)", ["redis", "lokijs"], {
     metrics: [perSecond(), cpu],
     inFlight: [1, 64]
   }),
-  against("insert", "Insert with two indexes", ["lokijs", "redis"]),
-  against("snapshot", "Write and read back a snapshot of 100,000 documents", ["lokijs", "redis"]),
+  makeComparison("insert", "Insert with two indexes", ["lokijs", "redis"]),
+  makeComparison("snapshot", "Write and read back a snapshot of 100,000 documents", [
+    "lokijs",
+    "redis"
+  ]),
   {
     name: "store-growth",
     title: "Cost by the number of documents (each ratio: against reading by id)",
     load: "documents",
-    metrics: [usEach],
+    metrics: [usPerOperation],
     inFlight: sizes,
     contenders: ["get", "find", "page", "insert", "update"].map((task) =>
       contender(task, "growth", task)

@@ -18,38 +18,46 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
-import { withCalls, withFibers } from "../closedLoop.ts"
-import { idOf, people, person, pick, scanFilter, size } from "./documents.ts"
+import { loopSync, loopEffect } from "../closedLoop.ts"
+import {
+  idOf,
+  makePeople,
+  makePerson,
+  randomBelow,
+  scanFilter,
+  documentCount
+} from "./documents.ts"
 import { People } from "./People.ts"
-import { taskOf, type Tasks } from "./task.ts"
+import { selectTask, type Tasks } from "./task.ts"
 
-export const run = (state: State.State, operation: Operation): State.State => {
+export const applyOperation = (state: State.State, operation: Operation): State.State => {
   const command = { language, sender: { _tag: "System" } as const, operation }
   const applied = apply(state, { index: next(state.index), time: LogTime.make(0), command })
   if (applied.result?._tag !== "Written") throw new Error(JSON.stringify(applied.result))
   return applied.state
 }
 
-/** A collection `people` of `count` documents. */
-export const filled = (count: number, indexes = ["age", "city"]): State.State => {
-  let state = run(State.empty, {
+/** Returns a state whose collection `people` has `count` documents. */
+export const makeFilledState = (count: number, indexes = ["age", "city"]): State.State => {
+  let state = applyOperation(State.empty, {
     _tag: "CreateCollection",
     collection: "people",
     indexes: indexes.map((name) => ({ name, keys: [name] }))
   })
-  for (const document of people(count))
-    state = run(state, { _tag: "AddDocument", collection: "people", document })
+  for (const document of makePeople(count))
+    state = applyOperation(state, { _tag: "AddDocument", collection: "people", document })
   return state
 }
 
-export const find = (state: State.State, filter: object): number => {
+/** Returns the number of documents on the first page of the query. */
+export const readFirstPage = (state: State.State, filter: object): number => {
   const reader = Reader.open(state, { collection: "people", filter: filter as never })
   if (reader._tag !== "Reader") throw new Error(reader._tag)
   const page = reader.next(Infinity)
   return page._tag === "Page" ? page.page.found.length : 0
 }
 
-const NoPeers = Layer.succeed(RaftTransport, {
+const SingleNodeTransport = Layer.succeed(RaftTransport, {
   known: Effect.succeed([]),
   call: () => () => Effect.die("this node has no peers"),
   post: () => Effect.void,
@@ -58,42 +66,46 @@ const NoPeers = Layer.succeed(RaftTransport, {
 
 const NodeDatabase = Database.layer().pipe(
   Layer.provide(RaftLog.layer({ cluster: ClusterId.make("benchmark"), node: "only" })),
-  Layer.provide([MemoryStorage.layer(), NoPeers]),
+  Layer.provide([MemoryStorage.layer(), SingleNodeTransport]),
   Layer.provide([Halt.layer, SecureRandom.layerWebCrypto])
 )
 
 const tasks: Tasks = {
   scan: () => {
-    const state = filled(size, [])
-    return withCalls(() => {
+    const state = makeFilledState(documentCount, [])
+    return loopSync(() => {
       const reader = Count.count(state, { collection: "people", filter: scanFilter })
       if (reader._tag !== "Reader") throw new Error(reader._tag)
       reader.next(Infinity)
     })
   },
   find: () => {
-    const state = filled(size)
-    return withCalls(() => find(state, { city: `city ${pick(size / 10)}` }))
+    const state = makeFilledState(documentCount)
+    return loopSync(() => readFirstPage(state, { city: `city ${randomBelow(documentCount / 10)}` }))
   },
   get: async () => {
     const { documents } = await ManagedRuntime.make(NodeDatabase).runPromise(Database)
     const collection = Collection.over(documents, People)
-    await Effect.runPromise(Effect.andThen(collection.create, collection.addAll(people(size))))
+    await Effect.runPromise(
+      Effect.andThen(collection.create, collection.addAll(makePeople(documentCount)))
+    )
     const options = { consistency: "local" } as const
-    return withFibers(Effect.suspend(() => collection.get(idOf(pick(size)), options)))
+    return loopEffect(
+      Effect.suspend(() => collection.get(idOf(randomBelow(documentCount)), options))
+    )
   },
   insert: () => {
-    let state = filled(size)
-    let at = size
-    return withCalls(() => {
-      const document = person(at++) as never
-      state = run(state, { _tag: "AddDocument", collection: "people", document })
+    let state = makeFilledState(documentCount)
+    let at = documentCount
+    return loopSync(() => {
+      const document = makePerson(at++) as never
+      state = applyOperation(state, { _tag: "AddDocument", collection: "people", document })
     })
   },
   snapshot: () => {
-    const state = filled(size)
+    const state = makeFilledState(documentCount)
     const header = { cluster: "benchmark", term: 0, members: [] }
-    return withCalls(() => {
+    return loopSync(() => {
       const decoder = Snapshot.makeDecoder()
       for (const chunk of Snapshot.encode(state, header)) decoder.push(chunk)
       const decoded = decoder.finish()
@@ -103,4 +115,4 @@ const tasks: Tasks = {
   }
 }
 
-export const connect = taskOf(import.meta.url, tasks)
+export const connect = selectTask(import.meta.url, tasks)

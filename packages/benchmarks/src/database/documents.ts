@@ -1,4 +1,4 @@
-/** The documents that all contenders hold: about 290 bytes each. */
+/** The documents that all compared databases hold: about 290 bytes each. */
 
 export type Person = {
   readonly _id: string
@@ -13,8 +13,8 @@ export type Person = {
 
 export const idOf = (at: number): string => `person-${String(at).padStart(8, "0")}`
 
-/** 10 in 100,000 share a city. */
-export const person = (at: number): Person => ({
+/** Every 10 consecutive people share a city. */
+export const makePerson = (at: number): Person => ({
   _id: idOf(at),
   name: `name ${at % 1000}`,
   age: at % 97,
@@ -25,13 +25,13 @@ export const person = (at: number): Person => ({
   note: "a few words about this person, as programs keep them, to make it as long as usual"
 })
 
-export const size = 100_000
+export const documentCount = 100_000
 
 /** The number of documents in the replicated read benchmarks: too many for a processor cache. */
-export const replicatedSize = 10_000
+export const replicatedCount = 10_000
 
-export const people = (count: number): ReadonlyArray<Person> =>
-  Array.from({ length: count }, (_, at) => person(at))
+export const makePeople = (count: number): ReadonlyArray<Person> =>
+  Array.from({ length: count }, (_, at) => makePerson(at))
 
 /** A range, a nested equality and a list of values on an array. */
 export const scanFilter = {
@@ -41,7 +41,7 @@ export const scanFilter = {
 }
 
 /** Returns a pseudo-random integer below the argument. The sequence is the same in every run. */
-export const pick = (() => {
-  let at = 1
-  return (below: number) => (at = (at * 48_271) % 2_147_483_647) % below
+export const randomBelow = (() => {
+  let seed = 1
+  return (below: number) => (seed = (seed * 48_271) % 2_147_483_647) % below
 })()

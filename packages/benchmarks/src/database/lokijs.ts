@@ -1,48 +1,56 @@
 /** LokiJS in the database benchmarks. */
 import Loki from "lokijs"
-import { withCalls } from "../closedLoop.ts"
-import { idOf, people, person, pick, scanFilter, size, type Person } from "./documents.ts"
-import { taskOf, type Tasks } from "./task.ts"
+import { loopSync } from "../closedLoop.ts"
+import {
+  idOf,
+  makePeople,
+  makePerson,
+  randomBelow,
+  scanFilter,
+  documentCount,
+  type Person
+} from "./documents.ts"
+import { selectTask, type Tasks } from "./task.ts"
 
-const filled = () => {
+const makeFilledDatabase = () => {
   const database = new Loki("people.db")
   const collection = database.addCollection<Person>("people", {
     unique: ["_id"],
     indices: ["age", "city"]
   })
-  collection.insert(people(size) as Array<Person>)
+  collection.insert(makePeople(documentCount) as Array<Person>)
   return { database, collection }
 }
 
 const tasks: Tasks = {
   scan: () => {
     const collection = new Loki("people.db").addCollection<Person>("people")
-    collection.insert(people(size) as Array<Person>)
+    collection.insert(makePeople(documentCount) as Array<Person>)
     // `scanFilter` in LokiJS's syntax, where `$containsAny` is `$in` on an array.
     const filter = {
       age: { $gte: 18, $lt: 65 },
       "address.zip": 7,
       tags: { $containsAny: scanFilter.tags.$in }
     }
-    return withCalls(() => collection.find(filter as never))
+    return loopSync(() => collection.find(filter as never))
   },
   find: () => {
-    const { collection } = filled()
-    return withCalls(() => collection.find({ city: `city ${pick(size / 10)}` }))
+    const { collection } = makeFilledDatabase()
+    return loopSync(() => collection.find({ city: `city ${randomBelow(documentCount / 10)}` }))
   },
   get: () => {
-    const { collection } = filled()
-    return withCalls(() => collection.by("_id", idOf(pick(size))))
+    const { collection } = makeFilledDatabase()
+    return loopSync(() => collection.by("_id", idOf(randomBelow(documentCount))))
   },
   insert: () => {
-    const { collection } = filled()
-    let at = size
-    return withCalls(() => collection.insertOne(person(at++)))
+    const { collection } = makeFilledDatabase()
+    let at = documentCount
+    return loopSync(() => collection.insertOne(makePerson(at++)))
   },
   snapshot: () => {
-    const { database } = filled()
-    return withCalls(() => new Loki("copy.db").loadJSON(database.serialize()))
+    const { database } = makeFilledDatabase()
+    return loopSync(() => new Loki("copy.db").loadJSON(database.serialize()))
   }
 }
 
-export const connect = taskOf(import.meta.url, tasks)
+export const connect = selectTask(import.meta.url, tasks)

@@ -1,13 +1,13 @@
 /** mingo in the scan benchmark: it tests a MongoDB filter against an array of documents. */
 import { Query } from "mingo"
-import { withCalls } from "../closedLoop.ts"
-import { people, scanFilter, size } from "./documents.ts"
-import { taskOf, type Tasks } from "./task.ts"
+import { loopSync } from "../closedLoop.ts"
+import { makePeople, scanFilter, documentCount } from "./documents.ts"
+import { selectTask, type Tasks } from "./task.ts"
 
 const tasks: Tasks = {
   scan: () => {
-    const documents = people(size)
-    return withCalls(() => {
+    const documents = makePeople(documentCount)
+    return loopSync(() => {
       const query = new Query(scanFilter)
       let matched = 0
       for (const document of documents) if (query.test(document)) matched += 1
@@ -16,4 +16,4 @@ const tasks: Tasks = {
   }
 }
 
-export const connect = taskOf(import.meta.url, tasks)
+export const connect = selectTask(import.meta.url, tasks)

@@ -1,18 +1,18 @@
 /** Redis in the database benchmarks, over loopback and without persistence. Needs `redis-server`. */
 import * as Programs from "../programs.ts"
-import { connected, serveRedis } from "../redis.ts"
-import { withPromises } from "../closedLoop.ts"
-import { idOf, people, person, pick, size } from "./documents.ts"
-import { taskOf, type Tasks } from "./task.ts"
+import { connectRedis, serveRedis } from "../redis.ts"
+import { loopPromise } from "../closedLoop.ts"
+import { idOf, makePeople, makePerson, randomBelow, documentCount } from "./documents.ts"
+import { selectTask, type Tasks } from "./task.ts"
 
 export { version } from "../redis.ts"
 
-const filled = async (port: number) => {
-  const client = await connected(port)
-  for (let at = 0; at < size; at += 1000)
+const connectAndFill = async (port: number) => {
+  const client = await connectRedis(port)
+  for (let at = 0; at < documentCount; at += 1000)
     await Promise.all(
-      people(1000).map((_, offset) =>
-        client.set(idOf(at + offset), JSON.stringify(person(at + offset)))
+      makePeople(1000).map((_, offset) =>
+        client.set(idOf(at + offset), JSON.stringify(makePerson(at + offset)))
       )
     )
   return client
@@ -20,14 +20,16 @@ const filled = async (port: number) => {
 
 const tasks: Tasks = {
   get: async (port) => {
-    const client = await filled(port)
-    return withPromises(async () => JSON.parse((await client.get(idOf(pick(size))))!))
+    const client = await connectAndFill(port)
+    return loopPromise(async () =>
+      JSON.parse((await client.get(idOf(randomBelow(documentCount))))!)
+    )
   },
   insert: async (port) => {
-    const client = await filled(port)
-    let at = size
-    return withPromises(() => {
-      const document = person(at++)
+    const client = await connectAndFill(port)
+    let at = documentCount
+    return loopPromise(() => {
+      const document = makePerson(at++)
       return client
         .multi()
         .set(document._id, JSON.stringify(document))
@@ -37,16 +39,16 @@ const tasks: Tasks = {
     })
   },
   snapshot: async (port) => {
-    const client = await filled(port)
+    const client = await connectAndFill(port)
     // Save to disk, then load back into memory.
-    return withPromises(async () => {
+    return loopPromise(async () => {
       await client.sendCommand(["SAVE"])
       await client.sendCommand(["DEBUG", "RELOAD", "NOSAVE"])
     })
   }
 }
 
-export const connect = taskOf(import.meta.url, tasks)
+export const connect = selectTask(import.meta.url, tasks)
 
 export const serve = (): Promise<number> =>
-  serveRedis(Programs.folder("redis", "disk"), ["--enable-debug-command", "yes"])
+  serveRedis(Programs.makeTempFolder("redis", "disk"), ["--enable-debug-command", "yes"])

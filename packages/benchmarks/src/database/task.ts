@@ -1,12 +1,12 @@
-/** Lets one contender module implement several database benchmarks. */
+/** Lets the module of one contender (see `Benchmark.ts`) implement several database benchmarks. */
 import type { Contender, Load, Run } from "../Benchmark.ts"
 
 /** A contender's tasks by name. Each does its unmeasured setup and returns the function to measure. */
-export type Tasks = Readonly<Record<string, (port: number) => RunOf | Promise<RunOf>>>
-type RunOf = (load: Load) => Promise<Run>
+export type Tasks = Readonly<Record<string, (port: number) => RunLoad | Promise<RunLoad>>>
+type RunLoad = (load: Load) => Promise<Run>
 
 /** Selects the task named in the module's URL. */
-export const taskOf =
+export const selectTask =
   (module: string, tasks: Tasks): Contender["connect"] =>
   async (port) => {
     const name = new URL(module).searchParams.get("task") ?? ""

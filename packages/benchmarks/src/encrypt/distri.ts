@@ -1,4 +1,6 @@
-/** The handler of `Encrypt`, as a node runs it: seal, hide, write the PNG. */
+/**
+ * Measures the handler of `Encrypt`: it encrypts the input, hides it in a cover picture, and encodes a PNG.
+ */
 import { ImageServices } from "@distri/image/ImageServices"
 import { samplePicture } from "@distri/image/samplePicture"
 import * as Effect from "effect/Effect"
@@ -7,7 +9,7 @@ import * as RpcTest from "effect/rpc/RpcTest"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { loopEffect } from "../closedLoop.ts"
 
 export const connect: Contender["connect"] = async () => {
   const scope = Layer.effect(Scope.Scope, Effect.scope)
@@ -19,6 +21,6 @@ export const connect: Contender["connect"] = async () => {
     })
   )
   const { file } = await Effect.runPromise(encrypt)
-  const drive = withFibers(encrypt)
+  const drive = loopEffect(encrypt)
   return async (load) => ({ ...(await drive(load)), resultBytes: file.length })
 }

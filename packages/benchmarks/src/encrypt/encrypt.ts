@@ -1,5 +1,5 @@
 /** Benchmarks the Encrypt service, one picture at a time, against a straightforward use of sharp. */
-import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu } from "../metrics.ts"
 
 export const encrypt: Benchmark = {
@@ -12,7 +12,7 @@ export const encrypt: Benchmark = {
     { name: "kB", better: "less", of: ({ resultBytes = 0 }) => resultBytes / 1000 }
   ],
   contenders: [
-    ["distri", moduleOf(import.meta.url, "distri")],
-    ["stock sharp, level 6", moduleOf(import.meta.url, "stockSharp")]
+    ["distri", contenderUrl(import.meta.url, "distri")],
+    ["stock sharp, level 6", contenderUrl(import.meta.url, "stockSharp")]
   ]
 }

@@ -1,6 +1,7 @@
 /**
- * The baseline of the encrypt benchmark: decode the cover, seal, put two bits into each sample, and let
- * sharp write the whole cover as a PNG.
+ * The baseline of the encrypt benchmark: decode the cover (the picture that hides the data), encrypt the
+ * input, put two bits of it into each sample (one colour channel of a pixel), and let sharp write the whole
+ * cover as a PNG.
  */
 import { landscape } from "@distri/image/pure/Landscape"
 import { samplePicture } from "@distri/image/samplePicture"
@@ -8,26 +9,26 @@ import * as Effect from "effect/Effect"
 import { createCipheriv, randomBytes } from "node:crypto"
 import sharp from "sharp"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 
 const coverSize = { width: 960, height: 640 }
 
 export const connect: Contender["connect"] = async () => {
-  const picture = await Effect.runPromise(samplePicture)
+  const input = await Effect.runPromise(samplePicture)
   const cover = await paintCover()
   const encrypt = async () => {
     const { data: samples, info } = await sharp(cover)
       .removeAlpha()
       .raw()
       .toBuffer({ resolveWithObject: true })
-    embed(samples, seal(picture))
+    embed(samples, seal(input))
     const { channels, height, width } = info
     return sharp(samples, { raw: { width, height, channels } })
       .png({ compressionLevel: 6 })
       .toBuffer()
   }
   const resultBytes = (await encrypt()).length
-  const drive = withPromises(encrypt)
+  const drive = loopPromise(encrypt)
   return async (load) => ({ ...(await drive(load)), resultBytes })
 }
 

@@ -1,4 +1,7 @@
-/** Measures three nodes that receive no requests. */
+/**
+ * Measures three nodes that receive no requests. A run only waits, while `harness.ts` records their CPU
+ * time.
+ */
 import { Client } from "@distri/core/client/Client"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
@@ -6,10 +9,10 @@ import * as Layer from "effect/Layer"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
 import * as Cloud from "../log/Cloud.ts"
-import { serveIn } from "../log/distri.ts"
+import { serveWithStorage } from "../log/distri.ts"
 import { storageOf } from "../log/storage.ts"
 
-export const serve = () => serveIn(storageOf(import.meta.url))
+export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {
   const leader = await leaderOf(port)
@@ -24,8 +27,7 @@ export const connect: Contender["connect"] = async (port) => {
 /** Disconnects right after asking, because nodes send a connected client an update every 2 seconds. */
 const leaderOf = (port: number): Promise<string> => {
   const client = Client.layer({ seeds: [Cloud.addressOf(port)] })
-  return Effect.flatMap(Client, (asked) => Effect.promise(() => Cloud.leaderOf(asked))).pipe(
-    Effect.provide(Layer.provide(client, DistriNode.layer)),
-    Effect.runPromise
-  )
+  return Effect.flatMap(Client, (connectedClient) =>
+    Effect.promise(() => Cloud.leaderOf(connectedClient))
+  ).pipe(Effect.provide(Layer.provide(client, DistriNode.layer)), Effect.runPromise)
 }

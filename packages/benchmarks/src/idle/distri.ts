@@ -13,7 +13,7 @@ export { serve } from "../request/distri.ts"
 export const connect: Contender["connect"] = async (port) => {
   const connectOne = Effect.tap(
     Effect.promise(() => CloudOfOne.connect(port)),
-    connected
+    awaitConnected
   )
   let clients: ReadonlyArray<Client["Service"]> = []
   return async ({ inFlight, ms }) => {
@@ -28,8 +28,8 @@ export const connect: Contender["connect"] = async (port) => {
   }
 }
 
-/** Succeeds when the node has reported to the client, which it does on a new connection. */
-const connected = ({ nodes }: Client["Service"]) =>
+/** Succeeds when the node has sent its UpdateInfo to the client, which it does on a new connection. */
+const awaitConnected = ({ nodes }: Client["Service"]) =>
   nodes.pipe(
     Stream.filter((nodes) => nodes.size > 0),
     Stream.runHead,

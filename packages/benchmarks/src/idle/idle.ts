@@ -1,5 +1,5 @@
 /** Defines the benchmarks for the CPU and memory usage of idle clients and nodes, with default settings. */
-import { type Benchmark, type Measured, type Metric, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, type MeasuredRun, type Metric, contenderUrl } from "../Benchmark.ts"
 import { nodesCpuUs } from "../metrics.ts"
 
 export interface Options {
@@ -10,17 +10,17 @@ export interface Options {
 
 type Side = "client" | "server"
 
-const percent = (name: string, side: Side): Metric => ({
+const cpuPercent = (name: string, side: Side): Metric => ({
   name: `${name}, % of a core`,
-  of: (run: Measured) => run[side].cpuUs / run.seconds / 10_000
+  of: (run: MeasuredRun) => run[side].cpuUs / run.seconds / 10_000
 })
-const usPerSecond = (name: string, side: Side): Metric => ({
+const cpuUsPerClientSecond = (name: string, side: Side): Metric => ({
   name: `${name}, us/s each`,
-  of: (run: Measured) => run[side].cpuUs / run.seconds / run.operations
+  of: (run: MeasuredRun) => run[side].cpuUs / run.seconds / run.operations
 })
-const megabytes = (name: string, side: Side): Metric => ({
+const memoryMegabytes = (name: string, side: Side): Metric => ({
   name: `${name}, MB`,
-  of: (run: Measured) => run[side].memoryBytes / 1e6
+  of: (run: MeasuredRun) => run[side].memoryBytes / 1e6
 })
 
 export const idle = ({ clients, windowMs }: Options): Benchmark => ({
@@ -29,11 +29,11 @@ export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   load: "clients in one process, one node in another",
   inFlight: [clients],
   ms: windowMs,
-  metrics: [percent, usPerSecond, megabytes].flatMap((metric) => [
+  metrics: [cpuPercent, cpuUsPerClientSecond, memoryMegabytes].flatMap((metric) => [
     metric("clients", "client"),
     metric("node", "server")
   ]),
-  contenders: [["distri", moduleOf(import.meta.url, "distri")]]
+  contenders: [["distri", contenderUrl(import.meta.url, "distri")]]
 })
 
 /** In the first minute V8 still compiles, and collects the garbage from startup. */
@@ -48,10 +48,10 @@ export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark =>
   warmUps: Math.ceil(warmUpMs / windowMs),
   metrics: ["leader", "2nd node", "3rd node"].map((name, at) => ({
     name: `${name}, % of a core`,
-    of: (run: Measured) => nodesCpuUs(run)[at]! / run.seconds / 10_000
+    of: (run: MeasuredRun) => nodesCpuUs(run)[at]! / run.seconds / 10_000
   })),
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,
-    moduleOf(import.meta.url, "cloud", { storage })
+    contenderUrl(import.meta.url, "cloud", { storage })
   ])
 })

@@ -41,36 +41,39 @@ const print = (cells: ReadonlyArray<string | number>) =>
 
 const counts = { connections: 0, frames: 0, bytes: 0 }
 
-const count = (bytes: number) => {
+const countFrame = (bytes: number) => {
   counts.frames++
   counts.bytes += bytes
   return true
 }
 
-const counting = (connection: Connection): Connection => ({
+const instrumentConnection = (connection: Connection): Connection => ({
   ...connection,
   send: (head, body) =>
-    Effect.map(connection.send(head, body), () => void count(head.length + (body?.length ?? 0))),
+    Effect.map(
+      connection.send(head, body),
+      () => void countFrame(head.length + (body?.length ?? 0))
+    ),
   offer: (head, headBytes, body, leave) =>
-    connection.offer?.(head, headBytes, body, leave) === true && count(headBytes + body.length)
+    connection.offer?.(head, headBytes, body, leave) === true && countFrame(headBytes + body.length)
 })
 
-const whileOpen = Effect.acquireRelease(
+const countWhileOpen = Effect.acquireRelease(
   Effect.sync(() => counts.connections++),
   () => Effect.sync(() => counts.connections--)
 )
 
-const counted = ({ dial, listen }: Transport["Service"]) =>
+const instrumentTransport = ({ dial, listen }: Transport["Service"]) =>
   Transport.of({
-    dial: (address) => Effect.tap(Effect.map(dial(address), counting), whileOpen),
+    dial: (address) => Effect.tap(Effect.map(dial(address), instrumentConnection), countWhileOpen),
     listen: (at) =>
       Effect.map(listen(at), ({ address, run }) => ({
         address,
-        run: (handler) => run((connection) => handler(counting(connection)))
+        run: (handler) => run((connection) => handler(instrumentConnection(connection)))
       }))
   })
 
-const foundFrom = (seed: string) =>
+const countReachableNodes = (seed: string) =>
   Client.use(({ collectStats }) => Effect.delay(collectStats, "1 second")).pipe(
     Effect.map((all) => Array.from(all.values()).filter(Result.isSuccess).length),
     Effect.provide(Client.layer({ seeds: [seed] }))
@@ -97,7 +100,7 @@ const measure = Effect.fnUntraced(function* (nodes: number) {
     readySeconds.toFixed(1),
     counts.connections,
     ...rates.map((rate) => rate.toFixed(1)),
-    yield* foundFrom(seeds.at(-1)!)
+    yield* countReachableNodes(seeds.at(-1)!)
   ])
   // Draining the nodes one after the other would take longer than the measurement.
   return process.exit()
@@ -107,7 +110,7 @@ const args = process.argv.slice(2)
 if (args[0] === "--child") {
   await measure(Number(args[1])).pipe(
     Effect.scoped,
-    Effect.updateService(Transport, counted),
+    Effect.updateService(Transport, instrumentTransport),
     Effect.provideService(References.MinimumLogLevel, "Error"),
     Effect.provide(DistriNode.layer),
     Effect.runPromise

@@ -26,18 +26,20 @@ const { positionals, values } = parseArgs({
 })
 
 const list = <A>(length: number, make: () => A) => Array.from({ length }, make)
-const word = () => String.fromCharCode(...list(8, () => 97 + Math.random() * 26))
+const randomWord = () => String.fromCharCode(...list(8, () => 97 + Math.random() * 26))
 
+/** Document generators by SHAPE. Each shape gets its own cloud, and a collection of its name. */
 const shapes: Record<string, () => Fields> = {
-  people: () => ({ name: word(), age: 30, text: "x".repeat(175) }),
+  people: () => ({ name: randomWord(), age: 30, text: "x".repeat(175) }),
   texts: () => ({ text: "x".repeat(100_000) }),
   bytes: () => ({ bytes: new Uint8Array(100_000) }),
   objects: () => ({ list: list(5000, () => ({})) }),
-  // The database estimates a quarter of the real size here, so the measured heap must trigger the limit.
-  names: () => Object.fromEntries(list(10, () => [word(), 1]))
+  // With random field names, the database's size estimate is a quarter of the real size. So `DatabaseFull`
+  // must come from the measured heap usage.
+  names: () => Object.fromEntries(list(10, () => [randomWord(), 1]))
 }
 
-const start = (listen: string, seeds: ReadonlyArray<string>) => {
+const startNode = (listen: string, seeds: ReadonlyArray<string>) => {
   const data = values.data === undefined ? [] : [`--data=${values.data}/${listen.split(":")[1]}`]
   const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...data]
   const execArgv = [...process.execArgv, `--max-old-space-size=${values.heap}`]
@@ -50,14 +52,14 @@ const start = (listen: string, seeds: ReadonlyArray<string>) => {
   )
 }
 
-/** Fails for a process that has ended. Linux only. */
+/** The peak resident memory. Throws for a process that has ended. Linux only. */
 const peakMiB = ({ pid }: ChildProcess) =>
   Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024)
 
 const runShape = Effect.fnUntraced(function* (collection: string) {
   const ports = yield* Effect.promise(() => freePorts(Number(values.nodes)))
   const seeds = ports.map((port) => `127.0.0.1:${port}`)
-  const nodes = yield* Effect.forEach(seeds, (seed) => start(seed, seeds), {
+  const nodes = yield* Effect.forEach(seeds, (seed) => startNode(seed, seeds), {
     concurrency: "unbounded"
   })
   const { documents } = yield* Effect.provideContext(
@@ -81,26 +83,26 @@ const runShape = Effect.fnUntraced(function* (collection: string) {
     Effect.andThen(documents.count(collection))
   )
   yield* documents.execute({ _tag: "CreateCollection", collection })
-  const full = yield* fill
+  const countWhenFull = yield* fill
   const peaks = nodes.map(peakMiB)
   if (nodes.length >= 3 || values.data !== undefined) {
     nodes[0]!.kill()
     yield* Effect.promise(() => once(nodes[0]!, "exit"))
-    nodes[0] = yield* start(seeds[0]!, seeds)
+    nodes[0] = yield* startNode(seeds[0]!, seeds)
   }
-  const limit = Math.min(10_000, Math.ceil(full / 10))
-  const left = yield* documents
+  const limit = Math.min(10_000, Math.ceil(countWhenFull / 10))
+  const countAfterDelete = yield* documents
     .execute({ _tag: "DeleteDocuments", collection, filter: {}, limit })
     .pipe(
       Effect.andThen(documents.count(collection)),
-      Effect.repeat({ until: (count) => count <= full / 2 })
+      Effect.repeat({ until: (count) => count <= countWhenFull / 2 })
     )
-  const again = yield* fill
+  const countAfterRefill = yield* fill
   const peak = Math.max(...peaks, ...nodes.map(peakMiB))
   yield* Console.log(
-    `${collection}: DatabaseFull at ${full}, deleted to ${left}, DatabaseFull at ${again}; at most ${peak} MiB resident`
+    `${collection}: DatabaseFull at ${countWhenFull}, deleted to ${countAfterDelete}, DatabaseFull at ${countAfterRefill}; at most ${peak} MiB resident`
   )
-  if (again === left) return yield* Effect.die("deleting made no room")
+  if (countAfterRefill === countAfterDelete) return yield* Effect.die("deleting made no room")
 }, Effect.scoped)
 
 Effect.forEach(positionals.length > 0 ? positionals : Object.keys(shapes), (shape) =>

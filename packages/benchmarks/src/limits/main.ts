@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url"
 import { freePort } from "../freePorts.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
-import type { Longest } from "./node.ts"
+import type { LongestStep } from "./node.ts"
 import { scenarios, type Scenario } from "./scenarios.ts"
 
 const stepMaxMs = 200
@@ -18,10 +18,11 @@ const waitMaxMs = 300_000
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
-const row = (what: string, ...cells: ReadonlyArray<string>) =>
-  print(what.padEnd(66) + cells.map((cell) => cell.padStart(10)).join(""))
+const printRow = (label: string, ...cells: ReadonlyArray<string>) =>
+  print(label.padEnd(66) + cells.map((cell) => cell.padStart(10)).join(""))
 
-const longestOf = async ({ process: child }: Cloud.Node): Promise<Longest> => {
+/** Asks the node for its longest step since the previous call. */
+const takeLongestStep = async ({ process: child }: Cloud.Node): Promise<LongestStep> => {
   // Garbage collection entries reach the node's observer with a delay.
   await sleep(100)
   child.send("longest")
@@ -31,26 +32,26 @@ const longestOf = async ({ process: child }: Cloud.Node): Promise<Longest> => {
 /** Returns the longest step in ms. Each scenario ends by restarting the node from its data folder. */
 const run = async (scenario: Scenario): Promise<number> => {
   const address = Cloud.addressOf(await freePort())
-  const place = { address, seeds: [], data: Programs.folder("limits", "disk") }
-  let node = await Cloud.startNode(place, program)
+  const nodeOptions = { address, seeds: [], data: Programs.makeTempFolder("limits", "disk") }
+  let node = await Cloud.startNode(nodeOptions, program)
   const restart = Effect.promise(async () => {
     await Programs.kill(node.process, "SIGKILL")
-    node = await Cloud.startNode(place, program)
+    node = await Cloud.startNode(nodeOptions, program)
   })
   const [client, ...watchers] = await Promise.all(
     Array.from({ length: 4 }, () => Cloud.connect([address]))
   )
   const operations = { ...scenario(client!, watchers), "start again": restart }
   let worstMs = 0
-  await longestOf(node)
+  await takeLongestStep(node)
   for (const [what, operation] of Object.entries(operations)) {
     const startMs = performance.now()
-    const tooLate = sleep(waitMaxMs, "late", { ref: false })
-    const end = await Promise.race([Effect.runPromise(operation), tooLate])
-    if (end === "late") throw new Error(`"${what}" took over ${waitMaxMs / 1000} s`)
+    const timeout = sleep(waitMaxMs, "late", { ref: false })
+    const outcome = await Promise.race([Effect.runPromise(operation), timeout])
+    if (outcome === "late") throw new Error(`"${what}" took over ${waitMaxMs / 1000} s`)
     const tookMs = performance.now() - startMs
-    const { ms, withCollectorMs } = await longestOf(node)
-    row(`  ${what}`, ...[ms, withCollectorMs, tookMs].map((each) => each.toFixed(0)))
+    const { ms, withCollectorMs } = await takeLongestStep(node)
+    printRow(`  ${what}`, ...[ms, withCollectorMs, tookMs].map((each) => each.toFixed(0)))
     worstMs = Math.max(worstMs, ms)
   }
   return worstMs
@@ -65,7 +66,7 @@ if (!names.every((name) => known.includes(name))) {
 }
 let worstMs = 0
 for (const name of names) {
-  row(name, "step, ms", "with GC", "in all")
+  printRow(name, "step, ms", "with GC", "in all")
   worstMs = Math.max(worstMs, await run(scenarios[name]!).finally(Programs.stopAll))
 }
 print(`longest step: ${worstMs.toFixed(0)} ms of ${stepMaxMs} allowed`)

@@ -5,8 +5,8 @@ import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 // oxlint-disable-next-line import/no-unassigned-import -- it runs the node
 import "../log/node.ts"
 
-/** Processor time of the main thread between two passes of the event loop, in ms. */
-export interface Longest {
+/** A step is the main thread's CPU time between two timer ticks. `ms` excludes garbage collection. */
+export interface LongestStep {
   readonly ms: number
   readonly withCollectorMs: number
 }
@@ -18,33 +18,33 @@ interface Step {
 }
 
 const steps: Array<Step> = []
-const collections: Array<PerformanceEntry> = []
-new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: "gc" })
+const gcEntries: Array<PerformanceEntry> = []
+new PerformanceObserver((list) => gcEntries.push(...list.getEntries())).observe({ type: "gc" })
 
-const now = () => {
+const readClocks = () => {
   const { system, user } = process.threadCpuUsage()
   return { at: performance.now(), cpuMs: (system + user) / 1000 }
 }
 
-let last = now()
+let last = readClocks()
 setInterval(() => {
-  const next = now()
+  const next = readClocks()
   steps.push({ from: last.at, to: next.at, cpuMs: next.cpuMs - last.cpuMs })
   last = next
 }, 2).unref()
 
 /** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
-const ownMs = ({ cpuMs, from, to }: Step) => {
-  const inside = collections.filter(({ startTime }) => startTime >= from && startTime < to)
+const cpuMsWithoutGc = ({ cpuMs, from, to }: Step) => {
+  const inside = gcEntries.filter(({ startTime }) => startTime >= from && startTime < to)
   return cpuMs * (1 - inside.reduce((sum, { duration }) => sum + duration, 0) / (to - from))
 }
 
 process.on("message", () => {
-  const long = steps.splice(0).filter(({ cpuMs }) => cpuMs > 3)
-  const longest: Longest = {
-    ms: Math.max(0, ...long.map(ownMs)),
-    withCollectorMs: Math.max(0, ...long.map(({ cpuMs }) => cpuMs))
+  const longSteps = steps.splice(0).filter(({ cpuMs }) => cpuMs > 3)
+  const longest: LongestStep = {
+    ms: Math.max(0, ...longSteps.map(cpuMsWithoutGc)),
+    withCollectorMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
   }
-  collections.length = 0
+  gcEntries.length = 0
   process.send?.(longest)
 })

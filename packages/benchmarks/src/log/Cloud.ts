@@ -33,19 +33,22 @@ export const start = async (
     addresses.map((address) =>
       startNode({
         address,
-        data: storage === "disk" ? Programs.folder("node", storage) : undefined,
+        data: storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined,
         seeds: addresses.filter((other) => other !== address)
       })
     )
   )
 }
 
-/** Resolves when the node is ready. The same options again restart the same node. */
-export const startNode = async (options: Omit<Node, "process">, program = file): Promise<Node> => {
+/** Resolves when the node is ready. To restart a stopped node, pass its options again. */
+export const startNode = async (
+  options: Omit<Node, "process">,
+  program = defaultProgram
+): Promise<Node> => {
   const { address, data, seeds } = options
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
-  // Options for this process, a profile for example, are for the nodes too.
+  // The nodes inherit the Node.js flags of this process, such as `--cpu-prof`.
   const node = await Programs.start(process.execPath, [...process.execArgv, program, ...args], {
     name: address,
     stdio: ["ignore", "pipe", "inherit", "ipc"]
@@ -60,7 +63,7 @@ export const startNode = async (options: Omit<Node, "process">, program = file):
   return { ...options, process: node }
 }
 
-const file = fileURLToPath(new URL("node.ts", import.meta.url))
+const defaultProgram = fileURLToPath(new URL("node.ts", import.meta.url))
 
 export const addressOf = (port: number): Address => Address.make(`127.0.0.1:${port}`)
 
@@ -80,27 +83,30 @@ export const leaderOf = (client: Client["Service"]): Promise<string> =>
     return [...stats].find(([, own]) => Result.isSuccess(own) && own.success.role === "leader")?.[0]
   })
 
-/** Waits until `node` has applied what was `written`. */
-export const caughtUp = (
+/** Waits until `node` has applied the log up to `written.version`. */
+export const awaitCaughtUp = (
   client: Client["Service"],
   { address }: Node,
   written: { readonly version: number }
 ): Promise<true> => {
-  const ask = client.call(StatsService, undefined, { node: address, timeout: "2 seconds" })
+  const fetchStats = client.call(StatsService, undefined, { node: address, timeout: "2 seconds" })
   return pollUntil(`${address} had caught up`, async () => {
-    const stats = await Effect.runPromise(Effect.result(ask))
+    const stats = await Effect.runPromise(Effect.result(fetchStats))
     return Result.isSuccess(stats) && stats.success.version >= written.version ? true : undefined
   })
 }
 
 const waitMaxMs = 120_000
 
-const pollUntil = async <A>(until: string, poll: () => Promise<A | undefined>): Promise<A> => {
+const pollUntil = async <A>(
+  description: string,
+  poll: () => Promise<A | undefined>
+): Promise<A> => {
   const startMs = performance.now()
   while (performance.now() - startMs < waitMaxMs) {
-    const seen = await poll()
-    if (seen !== undefined) return seen
+    const result = await poll()
+    if (result !== undefined) return result
     await sleep(20)
   }
-  throw new Error(`it took over ${waitMaxMs / 1000} s until ${until}`)
+  throw new Error(`it took over ${waitMaxMs / 1000} s until ${description}`)
 }

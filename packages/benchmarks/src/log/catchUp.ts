@@ -16,7 +16,7 @@ import { freePort } from "../freePorts.ts"
 import * as Programs from "../programs.ts"
 import * as Cloud from "./Cloud.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeys, value } from "./writes.ts"
+import { makeKeyGenerator, value } from "./writes.ts"
 
 const storage = storageOf(import.meta.url)
 const writers = Number(new URL(import.meta.url).searchParams.get("writers"))
@@ -32,11 +32,11 @@ export const connect: Contender["connect"] = async () => {
   const client = await Cloud.connect(seeds)
   const entries = Cloud.entriesOf(client)
   await Effect.runPromise(entries.create)
-  const key = makeKeys()
-  const add = Effect.suspend(() => entries.add({ _id: key(), value }))
+  const nextKey = makeKeyGenerator()
+  const add = Effect.suspend(() => entries.add({ _id: nextKey(), value }))
   let acknowledged = 0
   const write = Effect.forever(Effect.tap(add, () => Effect.sync(() => (acknowledged += 1))))
-  const perSecondOver = async (wait: Promise<unknown>) => {
+  const writeRateDuring = async (wait: Promise<unknown>) => {
     const startMs = performance.now()
     const before = acknowledged
     await wait
@@ -46,29 +46,29 @@ export const connect: Contender["connect"] = async () => {
     const target = await Effect.runPromise(add)
     const startMs = performance.now()
     const address = Cloud.addressOf(await freePort())
-    const data = storage === "disk" ? Programs.folder("node", storage) : undefined
+    const data = storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined
     const node = await Cloud.startNode({ address, data, seeds })
-    await Cloud.caughtUp(client, node, target)
+    await Cloud.awaitCaughtUp(client, node, target)
     return { node, seconds: (performance.now() - startMs) / 1000 }
   }
 
-  let filled = 0
+  let filledMegabytes = 0
   return async ({ inFlight: megabytes, ms }): Promise<Run> => {
-    await Effect.runPromise(fill(client.collection(Bulk), filled, megabytes))
-    filled = megabytes
-    const writing = Effect.runFork(Effect.replicateEffect(write, writers, atOnce))
-    const before = await perSecondOver(sleep(ms))
+    await Effect.runPromise(fill(client.collection(Bulk), filledMegabytes, megabytes))
+    filledMegabytes = megabytes
+    const writing = Effect.runFork(Effect.replicateEffect(write, writers, concurrently))
+    const rateBefore = await writeRateDuring(sleep(ms))
     const joining = join()
-    const meanwhile = await perSecondOver(joining)
+    const rateDuringJoin = await writeRateDuring(joining)
     await Effect.runPromise(Fiber.interrupt(writing))
     const { node, seconds } = await joining
     await Programs.kill(node.process, "SIGTERM")
-    const seen = { keptPercent: (meanwhile / before) * 100 }
+    const seen = { keptPercent: (rateDuringJoin / rateBefore) * 100 }
     return { operations: megabytes, seconds, p50Us: seconds * 1e6, p99Us: seconds * 1e6, seen }
   }
 }
 
-const atOnce = { concurrency: "unbounded", discard: true } as const
+const concurrently = { concurrency: "unbounded", discard: true } as const
 
 /**
  * Grows the collection to `toMegabytes`. Retries, because the cloud rejects writes when its disks fall
@@ -81,7 +81,7 @@ const fill = (
 ) => {
   const text = "t".repeat(documentBytes)
   const perMegabyte = 1_000_000 / documentBytes
-  const megabyte = (at: number) => {
+  const addMegabyte = (at: number) => {
     const documents = Array.from({ length: perMegabyte }, (_, offset) => ({
       _id: String(at * perMegabyte + offset).padStart(9, "0"),
       text
@@ -90,5 +90,5 @@ const fill = (
     return Effect.retry(adding, { times: 100, schedule: Schedule.spaced("500 millis") })
   }
   const missing = Array.from({ length: toMegabytes - fromMegabytes }, (_, at) => fromMegabytes + at)
-  return Effect.andThen(bulk.create, Effect.forEach(missing, megabyte, { concurrency: 4 }))
+  return Effect.andThen(bulk.create, Effect.forEach(missing, addMegabyte, { concurrency: 4 }))
 }

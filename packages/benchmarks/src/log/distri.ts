@@ -1,31 +1,31 @@
-/** Three nodes of Distri, each a process of its own, and documents added through the typed client. */
+/** Distri in the write benchmarks: three node processes, and documents added through the typed client. */
 import type { Client } from "@distri/core/client/Client"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
 import type { Storage } from "../programs.ts"
 import * as Cloud from "./Cloud.ts"
 import { storageOf } from "./storage.ts"
-import { fibers, makeKeys, value } from "./writes.ts"
+import { loopEffectWrites, makeKeyGenerator, value } from "./writes.ts"
 
-export const serve = () => serveIn(storageOf(import.meta.url))
+export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 /** Resolves with the port of one node. */
-export const serveIn = async (storage: Storage): Promise<number> => {
+export const serveWithStorage = async (storage: Storage): Promise<number> => {
   const [first] = await Cloud.start(3, storage)
   return Number(first!.address.split(":")[1])
 }
 
 export const connect: Contender["connect"] = async (port) => {
-  return writesOf(await Cloud.connect([Cloud.addressOf(port)]))
+  return makeWriteLoop(await Cloud.connect([Cloud.addressOf(port)]))
 }
 
 /** Adds documents, each under a key of its own. */
-export const writesOf = async (client: Client["Service"]) => {
+export const makeWriteLoop = async (client: Client["Service"]) => {
   const entries = Cloud.entriesOf(client)
   await Effect.runPromise(entries.create)
-  const key = makeKeys()
-  return fibers(
-    Effect.suspend(() => entries.add({ _id: key(), value })),
+  const nextKey = makeKeyGenerator()
+  return loopEffectWrites(
+    Effect.suspend(() => entries.add({ _id: nextKey(), value })),
     { count: () => Effect.runPromise(entries.count()), leader: () => Cloud.leaderOf(client) }
   )
 }

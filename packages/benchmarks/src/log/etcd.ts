@@ -10,23 +10,24 @@ import type { Contender } from "../Benchmark.ts"
 import { freePorts } from "../freePorts.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeys, promises, value } from "./writes.ts"
+import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
-export const serve = () => serveIn(storageOf(import.meta.url))
+export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 /** Resolves with the port of the leader. */
-export const serveIn = async (storage: Programs.Storage): Promise<number> => {
+export const serveWithStorage = async (storage: Programs.Storage): Promise<number> => {
   const ports = await freePorts(6)
   const nodes = [0, 1, 2].map((at) => ({
     name: `node-${at}`,
     client: ports[at]!,
+    // etcd calls the other members of its cluster peers.
     peer: `http://127.0.0.1:${ports[at + 3]}`
   }))
   const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",")
   for (const { client, name, peer } of nodes) {
     const options = {
       name,
-      "data-dir": Programs.folder("etcd", storage),
+      "data-dir": Programs.makeTempFolder("etcd", storage),
       "listen-client-urls": `http://127.0.0.1:${client}`,
       "advertise-client-urls": `http://127.0.0.1:${client}`,
       "listen-peer-urls": peer,
@@ -39,34 +40,37 @@ export const serveIn = async (storage: Programs.Storage): Promise<number> => {
     const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
     await Programs.start("etcd", args, { name, install: "apt-get install etcd-server" })
   }
-  return leaderOf(nodes.map(({ client }) => client))
+  return awaitLeaderPort(nodes.map(({ client }) => client))
 }
 
 export const version = () => Programs.versionOf("etcd")
 
 export const connect: Contender["connect"] = async (port) => {
-  const session = await connected(port)
-  const key = makeKeys()
+  const session = await openSession(port)
+  const nextKey = makeKeyGenerator()
   const count = async () => {
     const everything = Buffer.from("\0").toString("base64")
     const body = { key: everything, range_end: everything, count_only: true }
-    const { count = 0 } = (await gateway(port, "kv/range", body)) as { readonly count?: string }
+    const { count = 0 } = (await callGateway(port, "kv/range", body)) as { readonly count?: string }
     return Number(count)
   }
-  return promises(() => put(session, key(), value), { count, leader: () => leaderSeenBy(port) })
+  return loopPromiseWrites(() => put(session, nextKey(), value), {
+    count,
+    leader: () => leaderSeenBy(port)
+  })
 }
 
-export const connected = async (port: number): Promise<ClientHttp2Session> => {
+export const openSession = async (port: number): Promise<ClientHttp2Session> => {
   const session = connectHttp2(`http://127.0.0.1:${port}`)
   await once(session, "connect")
   return session
 }
 
 /** Waits for the election. */
-const leaderOf = async (ports: ReadonlyArray<number>): Promise<number> => {
+const awaitLeaderPort = async (ports: ReadonlyArray<number>): Promise<number> => {
   for (;;) {
     for (const port of ports) {
-      const status = await gateway(port, "maintenance/status").catch(() => ({}))
+      const status = await callGateway(port, "maintenance/status").catch(() => ({}))
       const { header, leader } = status as Status
       if (header !== undefined && leader === header.member_id) return port
     }
@@ -76,8 +80,8 @@ const leaderOf = async (ports: ReadonlyArray<number>): Promise<number> => {
 
 /** The leader's name, according to the node at `port`. */
 const leaderSeenBy = async (port: number): Promise<string | undefined> => {
-  const { leader } = (await gateway(port, "maintenance/status")) as Status
-  const { members } = (await gateway(port, "cluster/member/list")) as Members
+  const { leader } = (await callGateway(port, "maintenance/status")) as Status
+  const { members } = (await callGateway(port, "cluster/member/list")) as Members
   return members.find(({ ID }) => ID === leader)?.name
 }
 
@@ -90,19 +94,20 @@ interface Status {
   readonly leader?: string
 }
 
-const gateway = async (port: number, path: string, body: object = {}): Promise<unknown> => {
+const callGateway = async (port: number, path: string, body: object = {}): Promise<unknown> => {
   const url = `http://127.0.0.1:${port}/v3/${path}`
   const response = await fetch(url, { method: "POST", body: JSON.stringify(body) })
   return response.json()
 }
 
 export const put = (session: ClientHttp2Session, key: string, value: string): Promise<Buffer> =>
-  call(session, "Put", Buffer.concat([field(1, key), field(2, value)]))
+  call(session, "Put", Buffer.concat([encodeField(1, key), encodeField(2, value)]))
 
 /** A linearizable read, as is etcd's default. Fails if there is no such key. */
 export const get = async (session: ClientHttp2Session, key: string): Promise<string> => {
-  const pair = fieldOf(await call(session, "Range", field(1, key)), 2)
-  return fieldOf(pair, 5).toString()
+  // Field 2 of a RangeResponse is `kvs`, and field 5 of a KeyValue is `value`.
+  const pair = decodeField(await call(session, "Range", encodeField(1, key)), 2)
+  return decodeField(pair, 5).toString()
 }
 
 /** One unary call of gRPC. Messages have a header of 5 bytes. */
@@ -116,7 +121,7 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
     })
     let status: unknown
     const reply: Array<Buffer> = []
-    // A refusal without a body has its status among the headers.
+    // An error response without a body has its status among the headers.
     stream.on("response", (headers) => (status = headers["grpc-status"]))
     stream.on("trailers", (trailers) => (status = trailers["grpc-status"]))
     stream.on("data", (chunk: Buffer) => reply.push(chunk))
@@ -131,7 +136,7 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
   })
 
 /** Encodes a protobuf string field. */
-const field = (number: number, text: string): Buffer => {
+const encodeField = (number: number, text: string): Buffer => {
   const bytes = Buffer.from(text)
   const { length } = bytes
   const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7]
@@ -139,9 +144,9 @@ const field = (number: number, text: string): Buffer => {
 }
 
 /** The first field `number` of a message whose fields are all integers, text or messages. */
-const fieldOf = (message: Buffer, number: number): Buffer => {
+const decodeField = (message: Buffer, number: number): Buffer => {
   let at = 0
-  const integer = () => {
+  const readVarint = () => {
     let value = 0
     for (let scale = 1; ; scale *= 128) {
       const byte = message.readUInt8(at++)
@@ -150,8 +155,8 @@ const fieldOf = (message: Buffer, number: number): Buffer => {
     }
   }
   while (at < message.length) {
-    const tag = integer()
-    const valueOrLength = integer()
+    const tag = readVarint()
+    const valueOrLength = readVarint()
     if ((tag & 7) === 0) continue
     if (tag >> 3 === number) return message.subarray(at, at + valueOrLength)
     at += valueOrLength

@@ -3,23 +3,25 @@
  * nodes.
  */
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
-import { idOf, people, pick, replicatedSize } from "../database/documents.ts"
-import { connected, get, put, serveIn } from "./etcd.ts"
+import { loopPromise } from "../closedLoop.ts"
+import { idOf, makePeople, randomBelow, replicatedCount } from "../database/documents.ts"
+import { openSession, get, put, serveWithStorage } from "./etcd.ts"
 
 export { version } from "./etcd.ts"
 
-export const serve = () => serveIn("memory")
+export const serve = () => serveWithStorage("memory")
 
 /** The number of concurrent writes while loading the data, low enough not to overload etcd. */
-const atOnce = 100
+const fillConcurrency = 100
 
 export const connect: Contender["connect"] = async (port) => {
-  const session = await connected(port)
-  const all = people(replicatedSize)
-  for (let at = 0; at < replicatedSize; at += atOnce)
+  const session = await openSession(port)
+  const all = makePeople(replicatedCount)
+  for (let at = 0; at < replicatedCount; at += fillConcurrency)
     await Promise.all(
-      all.slice(at, at + atOnce).map((person) => put(session, person._id, JSON.stringify(person)))
+      all
+        .slice(at, at + fillConcurrency)
+        .map((person) => put(session, person._id, JSON.stringify(person)))
     )
-  return withPromises(async () => JSON.parse(await get(session, idOf(pick(replicatedSize)))))
+  return loopPromise(async () => JSON.parse(await get(session, idOf(randomBelow(replicatedCount)))))
 }

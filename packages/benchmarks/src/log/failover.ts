@@ -12,11 +12,11 @@ import type { Contender, Run } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"
 import * as Cloud from "./Cloud.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeys, value } from "./writes.ts"
+import { makeKeyGenerator, value } from "./writes.ts"
 
 const signal = new URL(import.meta.url).searchParams.get("signal") as NodeJS.Signals
 /** The interval between the starts of two writes. */
-const everyMs = 5
+const writeIntervalMs = 5
 /** How long the client writes before the signal, and again after the outage. */
 const steadyMs = 500
 
@@ -25,44 +25,45 @@ export const connect: Contender["connect"] = async () => {
   const client = await Cloud.connect(nodes.map(({ address }) => address))
   const entries = Cloud.entriesOf(client)
   await Effect.runPromise(entries.create)
-  const key = makeKeys()
+  const nextKey = makeKeyGenerator()
   let acknowledged = 0
+  /** Writes that failed, but may have been applied. */
   let inDoubt = 0
 
   return async (): Promise<Run> => {
     const leader = await Cloud.leaderOf(client)
-    const at = nodes.findIndex(({ address }) => address === leader)
-    const writing = startWriting(() => entries.add({ _id: key(), value }))
+    const leaderIndex = nodes.findIndex(({ address }) => address === leader)
+    const writing = startWriting(() => entries.add({ _id: nextKey(), value }))
     await sleep(steadyMs)
     const signalMs = performance.now()
-    const gone = Programs.kill(nodes[at]!.process, signal)
-    const answeredMs = await Promise.race([writing.answeredAfter(signalMs), failAfterTimeout()])
+    const exited = Programs.kill(nodes[leaderIndex]!.process, signal)
+    const recoveredMs = await Promise.race([writing.answeredAfter(signalMs), failAfterTimeout()])
     await sleep(steadyMs)
-    const seen = await writing.stop()
-    await gone
-    nodes[at] = await Cloud.startNode(nodes[at]!)
-    await Cloud.caughtUp(
+    const writeStats = await writing.stop()
+    await exited
+    nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
+    await Cloud.awaitCaughtUp(
       client,
-      nodes[at],
-      await Effect.runPromise(entries.add({ _id: key(), value }))
+      nodes[leaderIndex],
+      await Effect.runPromise(entries.add({ _id: nextKey(), value }))
     )
 
-    acknowledged += seen.written + 1
-    inDoubt += seen.failed
+    acknowledged += writeStats.written + 1
+    inDoubt += writeStats.failed
     const found = await Effect.runPromise(entries.count())
     if (found < acknowledged || found > acknowledged + inDoubt) {
       throw new Error(`${found} values, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
-    const seconds = (answeredMs - signalMs) / 1000
-    return { operations: 1, seconds, p50Us: seconds * 1e6, p99Us: seconds * 1e6, seen }
+    const seconds = (recoveredMs - signalMs) / 1000
+    return { operations: 1, seconds, p50Us: seconds * 1e6, p99Us: seconds * 1e6, seen: writeStats }
   }
 }
 
-const answerMaxMs = 60_000
+const outageMaxMs = 60_000
 
 const failAfterTimeout = async (): Promise<never> => {
-  await sleep(answerMaxMs, undefined, { ref: false })
-  throw new Error(`no write was answered for ${answerMaxMs / 1000} s`)
+  await sleep(outageMaxMs, undefined, { ref: false })
+  throw new Error(`no write was answered for ${outageMaxMs / 1000} s`)
 }
 
 interface Write {
@@ -82,7 +83,7 @@ const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
     if (ended.written) onWritten?.(ended)
     return ended
   }
-  const timer = setInterval(() => running.push(begin()), everyMs)
+  const timer = setInterval(() => running.push(begin()), writeIntervalMs)
   return {
     /** Resolves with the time of the first success of a write that started after `afterMs`. */
     answeredAfter: (afterMs: number) =>

@@ -2,26 +2,27 @@
  * Benchmarks replicated writes, reads, catch-up and failover. Writes are compared with etcd, JetStream,
  * Redis and PostgreSQL.
  */
-import { type Benchmark, type Metric, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByNode, p50, p99, perSecond } from "../metrics.ts"
 import type { Storage } from "../programs.ts"
 
 const perOperation = [perSecond(), p50, p99, cpu]
 
 const seconds: Metric = { name: "seconds", better: "less", of: ({ seconds }) => seconds }
-const ms: Metric = {
+const outageMs: Metric = {
   name: "ms until answered",
   better: "less",
   of: ({ seconds }) => seconds * 1000
 }
-const seen = (key: string, name: string, better: "more" | "less"): Metric => ({
+/** A metric that a run reports under `key` in `Run.seen`. */
+const extraMetric = (key: string, name: string, better: "more" | "less"): Metric => ({
   name,
   better,
   of: ({ seen }) => seen![key]!
 })
 
 const module = (file: string, options: Readonly<Record<string, string>>) =>
-  moduleOf(import.meta.url, file, options)
+  contenderUrl(import.meta.url, file, options)
 
 /** By default JetStream acknowledges writes before it syncs them, so both settings are measured. */
 const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
@@ -32,7 +33,7 @@ const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
   memory: [["JetStream, 3 replicas", module("nats", { storage: "memory" })]]
 }
 
-const writes = (storage: Storage, title: string): Benchmark => ({
+const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
   name: `log-${storage}`,
   title,
   warmUpOperations: 20_000,
@@ -48,7 +49,7 @@ const writes = (storage: Storage, title: string): Benchmark => ({
 })
 
 /** One benchmark per storage, so that two clouds never compete for the machine. */
-const growth = (storage: Storage): Benchmark => ({
+const growthBenchmark = (storage: Storage): Benchmark => ({
   name: `log-growth-${storage}`,
   title: `Writes at 64 in flight, by the number of nodes, ${storage}`,
   load: "nodes",
@@ -57,11 +58,15 @@ const growth = (storage: Storage): Benchmark => ({
   contenders: [["distri", module("growth", { storage })]]
 })
 
-const failover = (name: string, signal: NodeJS.Signals, title: string): Benchmark => ({
+const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string): Benchmark => ({
   name: `failover-${name}`,
   title,
   load: "nodes",
-  metrics: [ms, seen("longestMs", "longest write, ms", "less"), seen("failed", "failed", "less")],
+  metrics: [
+    outageMs,
+    extraMetric("longestMs", "longest write, ms", "less"),
+    extraMetric("failed", "failed", "less")
+  ],
   inFlight: [3],
   rounds: 20,
   contenders: (["disk", "memory"] as const).map((storage) => [
@@ -71,8 +76,8 @@ const failover = (name: string, signal: NodeJS.Signals, title: string): Benchmar
 })
 
 export const log: ReadonlyArray<Benchmark> = [
-  writes("disk", "Writes of 200 bytes, on the disks of a majority"),
-  writes("memory", "Writes of 200 bytes, in the memories of a majority"),
+  writeBenchmark("disk", "Writes of 200 bytes, on the disks of a majority"),
+  writeBenchmark("memory", "Writes of 200 bytes, in the memories of a majority"),
   {
     name: "log-read",
     title: "Reads by id through the client (each ratio: of local reads)",
@@ -97,19 +102,23 @@ export const log: ReadonlyArray<Benchmark> = [
       ["etcd, 3 nodes", module("etcdRead", {})]
     ]
   },
-  growth("disk"),
-  growth("memory"),
+  growthBenchmark("disk"),
+  growthBenchmark("memory"),
   {
     name: "log-catch-up",
     title: "A fourth node joins while others write",
     load: "MB in the cloud",
-    metrics: [seconds, perSecond("MB per second"), seen("keptPercent", "writes kept, %", "more")],
+    metrics: [
+      seconds,
+      perSecond("MB per second"),
+      extraMetric("keptPercent", "writes kept, %", "more")
+    ],
     inFlight: [100],
     contenders: ["1", "64"].map((writers) => [
       `${writers} in flight`,
       module("catchUp", { storage: "disk", writers })
     ])
   },
-  failover("kill", "SIGKILL", "The leader is killed"),
-  failover("term", "SIGTERM", "The leader is asked to stop")
+  failoverBenchmark("kill", "SIGKILL", "The leader is killed"),
+  failoverBenchmark("term", "SIGTERM", "The leader is asked to stop")
 ]

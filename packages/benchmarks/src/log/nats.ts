@@ -1,8 +1,8 @@
 /**
- * A stream of NATS JetStream with three replicas.
+ * NATS JetStream in the write benchmarks: one stream with three replicas.
  *
- * Each value is published to the leader of the stream under a subject of its own, and acknowledged
- * by it.
+ * Each value is published to the leader of the stream under a subject of its own, and the leader
+ * acknowledges it.
  *
  * **Gotchas**
  *
@@ -18,7 +18,7 @@ import { freePorts } from "../freePorts.ts"
 import { startNats } from "../nats.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeys, promises, value } from "./writes.ts"
+import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
 export { version } from "../nats.ts"
 
@@ -32,8 +32,13 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
   for (const at of [0, 1, 2]) {
     const routing = ["--cluster", routes[at]!, "--routes", routes.join(",")]
     const cluster = ["--cluster_name", "benchmark", ...routing]
-    const folder = Programs.folder("nats", storage)
-    const data = ["--jetstream", "--store_dir", folder, ...(syncsAlways ? syncing(folder) : [])]
+    const folder = Programs.makeTempFolder("nats", storage)
+    const data = [
+      "--jetstream",
+      "--store_dir",
+      folder,
+      ...(syncsAlways ? writeSyncConfig(folder) : [])
+    ]
     await startNats(ports[at]!, `node-${at}`, [...cluster, ...data])
   }
   const leader = await createStream(ports[0]!)
@@ -41,7 +46,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
 }
 
 /** `sync_interval` can be set only in a configuration file. Servers before 2.10 reject it. */
-const syncing = (folder: string): ReadonlyArray<string> => {
+const writeSyncConfig = (folder: string): ReadonlyArray<string> => {
   const file = join(folder, "nats.conf")
   writeFileSync(file, "jetstream { sync_interval: always }\n")
   return ["--config", file]
@@ -51,9 +56,9 @@ export const connect: Contender["connect"] = async (port) => {
   const connection = await connectNats({ port })
   const { streams } = await jetstreamManager(connection)
   const client = jetstream(connection)
-  const key = makeKeys()
+  const nextKey = makeKeyGenerator()
   const bytes = new TextEncoder().encode(value)
-  return promises(() => client.publish(`${stream}.${key()}`, bytes), {
+  return loopPromiseWrites(() => client.publish(`${stream}.${nextKey()}`, bytes), {
     count: async () => (await streams.info(stream)).state.messages,
     leader: async () => (await streams.info(stream)).cluster?.leader
   })
@@ -66,7 +71,11 @@ const createStream = async (port: number): Promise<string> => {
       const connection = await connectNats({ port, reconnect: false })
       try {
         const { streams } = await jetstreamManager(connection)
-        const config = { subjects: [`${stream}.>`], storage: kinds[storage], num_replicas: 3 }
+        const config = {
+          subjects: [`${stream}.>`],
+          storage: storageTypes[storage],
+          num_replicas: 3
+        }
         await streams.add({ name: stream, ...config })
         const { cluster } = await streams.info(stream)
         if (cluster?.leader !== undefined) return cluster.leader
@@ -80,4 +89,4 @@ const createStream = async (port: number): Promise<string> => {
   }
 }
 
-const kinds = { disk: StorageType.File, memory: StorageType.Memory }
+const storageTypes = { disk: StorageType.File, memory: StorageType.Memory }

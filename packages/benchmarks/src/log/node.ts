@@ -23,13 +23,13 @@ const parentExited = Effect.callback<void>((resume) => {
   process.once("disconnect", () => resume(Effect.void))
 })
 
-const serving = Effect.gen(function* () {
+const serveUntilStopped = Effect.gen(function* () {
   const { halted } = yield* CloudNode
   process.send?.("ready")
   yield* Effect.raceFirst(halted, parentExited)
 })
 
-serving.pipe(
+serveUntilStopped.pipe(
   Effect.provide(CloudNode.layer(RpcGroup.make(), values).pipe(Layer.provide(DistriNode.layer))),
   DistriNode.runMain
 )

@@ -4,31 +4,31 @@ import type { CollectionClient } from "@distri/core/database/CollectionClient"
 import type { Consistency } from "@distri/core/database/Documents"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
-import { idOf, people, pick, replicatedSize } from "../database/documents.ts"
+import { loopEffect } from "../closedLoop.ts"
+import { idOf, makePeople, randomBelow, replicatedCount } from "../database/documents.ts"
 import { People } from "../database/People.ts"
 import * as Cloud from "./Cloud.ts"
-import { serveIn } from "./distri.ts"
+import { serveWithStorage } from "./distri.ts"
 
 const consistency = new URL(import.meta.url).searchParams.get("consistency") as Consistency
 
-export const serve = () => serveIn("memory")
+export const serve = () => serveWithStorage("memory")
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await Cloud.connect([Cloud.addressOf(port)])
   const collection = client.collection(People)
   await Effect.runPromise(
-    Effect.andThen(collection.create, collection.addAll(people(replicatedSize)))
+    Effect.andThen(collection.create, collection.addAll(makePeople(replicatedCount)))
   )
   await Effect.runPromise(warmUp(collection))
-  return withFibers(
-    Effect.suspend(() => collection.get(idOf(pick(replicatedSize)), { consistency }))
+  return loopEffect(
+    Effect.suspend(() => collection.get(idOf(randomBelow(replicatedCount)), { consistency }))
   )
 }
 
-/** The number of warm-up requests, the same as for the other contenders. */
-const requests = 20_000
-const atOnce = 64
+/** The number of warm-up requests, equal to `warmUpOperations` in `log.ts`. */
+const warmUpRequests = 20_000
+const warmUpConcurrency = 64
 
 /**
  * The client batches reads with equal options, which would send too few requests to warm up the nodes.
@@ -36,8 +36,11 @@ const atOnce = 64
  */
 const warmUp = (collection: CollectionClient<typeof People.document, CallError>) =>
   Effect.forEach(
-    Array.from({ length: requests }).keys(),
+    Array.from({ length: warmUpRequests }).keys(),
     (at) =>
-      collection.get(idOf(at % replicatedSize), { consistency, timeout: 10_000 + (at % atOnce) }),
-    { concurrency: atOnce, discard: true }
+      collection.get(idOf(at % replicatedCount), {
+        consistency,
+        timeout: 10_000 + (at % warmUpConcurrency)
+      }),
+    { concurrency: warmUpConcurrency, discard: true }
   )

@@ -5,9 +5,9 @@
  */
 import type { Contender } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"
-import { connected, serveRedis } from "../redis.ts"
+import { connectRedis, serveRedis } from "../redis.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeys, promises, value } from "./writes.ts"
+import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
 export { version } from "../redis.ts"
 
@@ -15,12 +15,12 @@ const storage = storageOf(import.meta.url)
 
 export const serve: NonNullable<Contender["serve"]> = () =>
   serveRedis(
-    Programs.folder("redis", storage),
+    Programs.makeTempFolder("redis", storage),
     storage === "disk" ? ["--appendonly", "yes", "--appendfsync", "always"] : []
   )
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await connected(port)
-  const key = makeKeys()
-  return promises(() => client.set(key(), value), { count: () => client.dbSize() })
+  const client = await connectRedis(port)
+  const nextKey = makeKeyGenerator()
+  return loopPromiseWrites(() => client.set(nextKey(), value), { count: () => client.dbSize() })
 }

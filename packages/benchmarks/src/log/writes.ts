@@ -1,39 +1,42 @@
 /**
- * The values that all contenders write: 200 bytes, each under a key of its own.
+ * The values that all contenders (the systems compared) write: 200 bytes, each under a key of its own.
  *
  * After each run, the number of stored values must equal the number of acknowledged writes. A contender
  * that loses writes gets an error instead of a result.
  */
 import type * as Effect from "effect/Effect"
 import type { Load, Run } from "../Benchmark.ts"
-import { withFibers, withPromises } from "../closedLoop.ts"
+import { loopEffect, loopPromise } from "../closedLoop.ts"
 
 export const value = "v".repeat(200)
 
 /** Returns a generator of unique keys. A random prefix keeps the keys of different processes apart. */
-export const makeKeys = (): (() => string) => {
-  const process = Math.random().toString(36).slice(2, 8)
+export const makeKeyGenerator = (): (() => string) => {
+  const prefix = Math.random().toString(36).slice(2, 8)
   let at = 0
-  return () => `${process}-${String(at++).padStart(9, "0")}`
+  return () => `${prefix}-${String(at++).padStart(9, "0")}`
 }
 
 /** Queries that are run against a contender after each run. */
 export interface Queries {
   /** Returns the number of stored values. */
   readonly count: () => Promise<number>
-  /** Returns the name of the leader's program. Absent for a single server. */
+  /** Returns the name that the leader was given in `Programs.start`. Absent for a single server. */
   readonly leader?: () => Promise<string | undefined>
 }
 
-/** `write` succeeds once the value is committed. */
-export const promises = (write: () => Promise<unknown>, queries: Queries) =>
-  checked(withPromises(write), queries)
+/**
+ * Returns a function that repeats `write` for one run. `write` must resolve only once the value is
+ * committed.
+ */
+export const loopPromiseWrites = (write: () => Promise<unknown>, queries: Queries) =>
+  withCountCheck(loopPromise(write), queries)
 
-/** Like `promises`, for a write that is an Effect. */
-export const fibers = <E>(write: Effect.Effect<unknown, E>, queries: Queries) =>
-  checked(withFibers(write), queries)
+/** Like `loopPromiseWrites`, for a write that is an Effect. */
+export const loopEffectWrites = <E>(write: Effect.Effect<unknown, E>, queries: Queries) =>
+  withCountCheck(loopEffect(write), queries)
 
-const checked = async (
+const withCountCheck = async (
   loop: (load: Load) => Promise<Run>,
   { count, leader }: Queries
 ): Promise<(load: Load) => Promise<Run>> => {

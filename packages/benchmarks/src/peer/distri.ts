@@ -19,7 +19,7 @@ import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { randomBytes } from "node:crypto"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { loopEffect } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { key } from "../tls/tls.ts"
 import { resourceBytes } from "./peer.ts"
@@ -27,11 +27,12 @@ import { resourceBytes } from "./peer.ts"
 const options = new URL(import.meta.url).searchParams
 const direct = options.get("path") === "direct"
 
+/** Asks the owner for one view. Using a grant's last view evicts the cached file, so every view downloads. */
 class GrantOne extends Service.make("GrantOne", { payload: PeerId, repeat: "pure" }) {}
 
-const enrol = Effect.fnUntraced(
+const enrolPeer = Effect.fnUntraced(
   function* (name: string, port: number) {
-    const folder = Programs.folder(name, "disk")
+    const folder = Programs.makeTempFolder(name, "disk")
     const cloudKey = (yield* KeyFile.read(key, "the benchmark")) as KeyFile.CloudKey
     yield* NodePeer.enrol(yield* Invite.make(name, cloudKey, { nodes: [`127.0.0.1:${port}`] }), {
       folder
@@ -52,7 +53,7 @@ export const serve = async () => {
   )
   const { port } = Address.parts((await ManagedRuntime.make(Node).runPromise(CloudNode)).address)
   const Owner = NodePeer.layer({
-    ...(await enrol("owner", port)),
+    ...(await enrolPeer("owner", port)),
     services: RpcGroup.make(GrantOne)
   }).pipe(
     Layer.provide(
@@ -67,11 +68,11 @@ export const serve = async () => {
 }
 
 export const connect: Contender["connect"] = async (port) => {
-  const viewer = await ManagedRuntime.make(NodePeer.layer(await enrol("viewer", port))).runPromise(
-    Peer
-  )
+  const viewer = await ManagedRuntime.make(
+    NodePeer.layer(await enrolPeer("viewer", port))
+  ).runPromise(Peer)
   const { id } = await Effect.runPromise(viewer.findPeer("owner"))
-  return withFibers(
+  return loopEffect(
     viewer.call(id, GrantOne, viewer.id).pipe(
       Effect.andThen(viewer.accessResource(id, "large")),
       Effect.filterOrFail(

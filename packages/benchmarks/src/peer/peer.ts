@@ -1,5 +1,5 @@
 /** Benchmarks the download of a 16 MiB resource from one peer to another. */
-import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu } from "../metrics.ts"
 import { key } from "../tls/tls.ts"
 
@@ -18,13 +18,13 @@ export const peer: Benchmark = {
     cpu
   ],
   contenders: [
-    ["distri, direct", moduleOf(import.meta.url, "distri", { key, path: "direct" })],
-    ["distri, relayed", moduleOf(import.meta.url, "distri", { key, path: "relayed" })],
+    ["distri, direct", contenderUrl(import.meta.url, "distri", { key, path: "direct" })],
+    ["distri, relayed", contenderUrl(import.meta.url, "distri", { key, path: "relayed" })],
     [
       "relayed, no speed limit",
-      moduleOf(import.meta.url, "distri", { key, path: "relayed", unlimited: "" })
+      contenderUrl(import.meta.url, "distri", { key, path: "relayed", unlimited: "" })
     ],
-    ["raw TLS, same work", moduleOf(import.meta.url, "rawTls", { key, work: "" })],
-    ["raw TLS", moduleOf(import.meta.url, "rawTls", { key })]
+    ["raw TLS, same work", contenderUrl(import.meta.url, "rawTls", { key, work: "" })],
+    ["raw TLS", contenderUrl(import.meta.url, "rawTls", { key })]
   ]
 }

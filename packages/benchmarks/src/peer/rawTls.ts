@@ -1,11 +1,11 @@
 /**
  * The baseline of the peer benchmark: the server sends the bytes over TLS, and the client counts them. With
- * the option `work`, the client also stores, hashes and decrypts them.
+ * the option `work`, the client also stores, hashes and decrypts them, as a Distri peer does.
  */
 import * as crypto from "node:crypto"
 import { rm, writeFile } from "node:fs/promises"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { dial, listen } from "../tcp.ts"
 import { resourceBytes } from "./peer.ts"
@@ -19,16 +19,16 @@ export const serve = () => {
 
 export const connect: Contender["connect"] = async (port) => {
   const socket = await dial(port)
-  const file = `${Programs.folder("peer", "disk")}/resource`
+  const file = `${Programs.makeTempFolder("peer", "disk")}/resource`
   const chunks: Array<Buffer> = []
-  let missing = 0
+  let remainingBytes = 0
   let done: () => void
   socket.on("data", (chunk: Buffer) => {
     if (hasWork) chunks.push(chunk)
-    if ((missing -= chunk.length) === 0) done()
+    if ((remainingBytes -= chunk.length) === 0) done()
   })
-  return withPromises(async () => {
-    missing = resourceBytes
+  return loopPromise(async () => {
+    remainingBytes = resourceBytes
     socket.write("?")
     await new Promise<void>((resolve) => (done = resolve))
     if (!hasWork) return

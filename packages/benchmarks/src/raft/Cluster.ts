@@ -19,12 +19,13 @@ export class Cluster {
   readonly #retained: number
   readonly #leader: Raft.Raft
   readonly #env = { random: () => 0.5 }
+  /** Numbers the proposals, and also serves as their timestamp. */
   #token = 0
 
   constructor({ nodes, retained = 1000, silent = 0 }: ClusterOptions) {
     const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}/1`)
-    const restored = Raft.founding(withVoters(ids))
-    for (const id of ids) this.#nodes.set(id, Raft.make({ ...Raft.defaults, id }, restored))
+    const initialState = Raft.founding(withVoters(ids))
+    for (const id of ids) this.#nodes.set(id, Raft.make({ ...Raft.defaults, id }, initialState))
     this.#silent = new Set(ids.slice(nodes - silent))
     this.#retained = retained
     this.#leader = this.#nodes.get(ids[0]!)!
@@ -43,6 +44,7 @@ export class Cluster {
     return Raft.view(this.#leader).log.commit
   }
 
+  /** Carries out the outputs of all nodes until none is left. */
   #pump(): void {
     for (let isBusy = true; isBusy;) {
       isBusy = false

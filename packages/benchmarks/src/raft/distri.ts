@@ -1,10 +1,10 @@
 /** Measures proposals through `@distri/raft`, by the number of nodes and of entries per proposal. */
 import type { Load, Run } from "../Benchmark.ts"
 import { Cluster } from "./Cluster.ts"
-import { entriesPerSecond } from "./load.ts"
+import { measureProposals } from "./load.ts"
 
 export const connect = async () => {
   const nodes = Number(new URL(import.meta.url).searchParams.get("nodes"))
   const cluster = new Cluster({ nodes })
-  return (load: Load): Promise<Run> => entriesPerSecond(load, (batch) => cluster.propose(batch))
+  return (load: Load): Promise<Run> => measureProposals(load, (batch) => cluster.propose(batch))
 }

@@ -6,7 +6,7 @@
 import { Session } from "node:inspector/promises"
 import { parseArgs } from "node:util"
 import { Cluster } from "./Cluster.ts"
-import { payload } from "./load.ts"
+import { makePayload } from "./load.ts"
 
 const { values } = parseArgs({
   options: {
@@ -22,12 +22,13 @@ const [nodes, batchSize, entries] = [values.nodes, values.batch, values.entries]
 ]
 
 const cluster = new Cluster({ nodes })
-const data = payload()
+const data = makePayload()
 const proposeAll = (count: number) => {
   for (let done = 0; done < count; done += batchSize) {
     cluster.propose(Array.from({ length: batchSize }, () => data))
   }
 }
+// Warms up, so that the profile shows optimized code.
 proposeAll(entries / 5)
 
 const session = new Session()
@@ -40,28 +41,29 @@ await session.post("HeapProfiler.startSampling", {
 proposeAll(entries)
 const { profile } = await session.post("HeapProfiler.stopSampling")
 
-const bytes = new Map<string, number>()
-interface Node {
+const bytesByCallSite = new Map<string, number>()
+interface ProfileNode {
   readonly callFrame: {
     readonly functionName: string
     readonly url: string
     readonly lineNumber: number
   }
   readonly selfSize: number
-  readonly children: ReadonlyArray<Node>
+  readonly children: ReadonlyArray<ProfileNode>
 }
-const walk = ({ callFrame, selfSize, children }: Node) => {
+const walk = ({ callFrame, selfSize, children }: ProfileNode) => {
   const file = callFrame.url.split("/").slice(-2).join("/")
-  const place = `${callFrame.functionName || "(anonymous)"} ${file}:${callFrame.lineNumber + 1}`
-  if (selfSize > 0) bytes.set(place, (bytes.get(place) ?? 0) + selfSize)
+  const callSite = `${callFrame.functionName || "(anonymous)"} ${file}:${callFrame.lineNumber + 1}`
+  if (selfSize > 0) bytesByCallSite.set(callSite, (bytesByCallSite.get(callSite) ?? 0) + selfSize)
   for (const child of children) walk(child)
 }
-walk(profile.head as Node)
+walk(profile.head as ProfileNode)
 
-const total = [...bytes.values()].reduce((sum, size) => sum + size, 0)
-const line = (size: number, text: string) => `${(size / entries).toFixed(1).padStart(9)}  ${text}\n`
+const total = [...bytesByCallSite.values()].reduce((sum, size) => sum + size, 0)
+const formatLine = (size: number, text: string) =>
+  `${(size / entries).toFixed(1).padStart(9)}  ${text}\n`
 process.stdout.write(`bytes an entry, ${nodes} nodes, ${batchSize} entries a proposal\n`)
-process.stdout.write(line(total, "all"))
-for (const [place, size] of [...bytes].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
-  process.stdout.write(line(size, place))
+process.stdout.write(formatLine(total, "all"))
+for (const [place, size] of [...bytesByCallSite].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
+  process.stdout.write(formatLine(size, place))
 }

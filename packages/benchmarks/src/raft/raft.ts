@@ -2,12 +2,12 @@
  * Benchmarks `@distri/raft` alone. No Raft library on npm runs without I/O, so the baseline is plain
  * arrays.
  */
-import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
 
 const entriesPerSecond = perSecond("entries per second")
 
-const proposals = (nodes: number): Benchmark => ({
+const proposalBenchmark = (nodes: number): Benchmark => ({
   name: `raft-${nodes}`,
   title: `Proposals of 100 bytes through ${nodes} cores in one process`,
   load: "entries in a proposal",
@@ -15,11 +15,12 @@ const proposals = (nodes: number): Benchmark => ({
   inFlight: [1, 16, 256],
   contenders: ["distri", "arrays"].map((name) => [
     name,
-    moduleOf(import.meta.url, name, { nodes: String(nodes) })
+    contenderUrl(import.meta.url, name, { nodes: String(nodes) })
   ])
 })
 
-const growth = (
+/** `by` selects the quantity that `growth.ts` varies, `load` labels it, and `inFlight` lists its values. */
+const growthBenchmark = (
   by: string,
   load: string,
   title: string,
@@ -30,19 +31,19 @@ const growth = (
   load,
   metrics: [entriesPerSecond],
   inFlight,
-  contenders: [["distri", moduleOf(import.meta.url, "growth", { by })]]
+  contenders: [["distri", contenderUrl(import.meta.url, "growth", { by })]]
 })
 
 export const raft: ReadonlyArray<Benchmark> = [
-  proposals(3),
-  proposals(5),
-  growth(
+  proposalBenchmark(3),
+  proposalBenchmark(5),
+  growthBenchmark(
     "retained",
     "entries retained",
     "Cost by the length of the log, 3 nodes, 16 entries a proposal",
     [100, 1000, 10_000, 100_000, 1_000_000]
   ),
-  growth(
+  growthBenchmark(
     "silent",
     "silent followers",
     "Cost by followers that get nothing, 5 nodes, 16 entries a proposal",

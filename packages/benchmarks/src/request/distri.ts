@@ -2,7 +2,7 @@
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { loopEffect } from "../closedLoop.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
 import { messageOf } from "./Message.ts"
 
@@ -14,5 +14,5 @@ export const serve = () => CloudOfOne.serve(Echo, Echo.toLayer(Effect.succeed))
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await CloudOfOne.connect(port)
-  return withFibers(client.call(Echo, value))
+  return loopEffect(client.call(Echo, value))
 }

@@ -6,7 +6,7 @@ import * as RpcClient from "effect/rpc/RpcClient"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as RpcServer from "effect/rpc/RpcServer"
 import type { Contender } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { loopEffect } from "../closedLoop.ts"
 import * as EffectRpc from "../effectRpc.ts"
 import { messageOf } from "./Message.ts"
 
@@ -19,5 +19,5 @@ export const serve = () =>
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await EffectRpc.runtimeOf(port).runPromise(RpcClient.make(Echoes))
-  return withFibers(client.Echo(value))
+  return loopEffect(client.Echo(value))
 }

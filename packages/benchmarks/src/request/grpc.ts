@@ -1,10 +1,10 @@
-/** Unary calls of gRPC for Node.js, with messages of `people.proto` and every default. */
+/** Unary calls of gRPC for Node.js, with messages of `people.proto` and default options. */
 import * as Grpc from "@grpc/grpc-js"
 import { loadSync } from "@grpc/proto-loader"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { person } from "./Message.ts"
 
 const definitions = loadSync(fileURLToPath(new URL("people.proto", import.meta.url)))
@@ -24,7 +24,7 @@ export const serve = (): Promise<number> => {
 export const connect: Contender["connect"] = async (port) => {
   const Client = Grpc.makeClientConstructor(People, "People")
   const client = new Client(`127.0.0.1:${port}`, Grpc.credentials.createInsecure())
-  return withPromises(
+  return loopPromise(
     promisify((done: Grpc.requestCallback<unknown>) => client["Echo"]!(person, done))
   )
 }

@@ -1,7 +1,7 @@
-/** Moleculer with its TCP transporter. Its action validates nothing. */
+/** Moleculer in the request benchmarks, over TCP. Its echo handler does not validate the payload. */
 import { ServiceBroker } from "moleculer"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { freePort } from "../freePorts.ts"
 import { messageOf } from "./Message.ts"
 
@@ -21,7 +21,7 @@ export const connect: Contender["connect"] = async (port) => {
   await broker.start()
   await broker.waitForServices("people")
   const { value } = messageOf(import.meta.url)
-  return withPromises(() => broker.call("people.echo", value))
+  return loopPromise(() => broker.call("people.echo", value))
 }
 
 const makeBroker = (nodeID: string, port: number, urls: string) =>

@@ -1,7 +1,7 @@
-/** Request and reply through one server of NATS, with JSON and every default. */
+/** Request and reply through one server of NATS, with JSON and default options. */
 import { connect as connectNats } from "@nats-io/transport-node"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { freePort } from "../freePorts.ts"
 import { startNats } from "../nats.ts"
 import { messageOf } from "./Message.ts"
@@ -24,5 +24,5 @@ export const serve = async (): Promise<number> => {
 export const connect: Contender["connect"] = async (port) => {
   const connection = await connectNats({ port })
   const { value } = messageOf(import.meta.url)
-  return withPromises(async () => (await connection.request(subject, JSON.stringify(value))).json())
+  return loopPromise(async () => (await connection.request(subject, JSON.stringify(value))).json())
 }

@@ -1,7 +1,7 @@
 /** The baseline of the request benchmarks: length-prefixed JSON, with one write per event loop tick. */
 import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"
-import { withPromises } from "../closedLoop.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"
 import { messageOf } from "./Message.ts"
 
@@ -12,18 +12,18 @@ interface Message {
 
 export const serve = () =>
   listen((socket) => {
-    const send = frame(socket, (message) => send(message))
+    const send = attachFraming(socket, (message) => send(message))
   })
 
 export const connect: Contender["connect"] = async (port) => {
   const { value: sent } = messageOf(import.meta.url)
   const waiting = new Map<number, (value: unknown) => void>()
-  const send = frame(await dial(port), ({ id, value }) => {
+  const send = attachFraming(await dial(port), ({ id, value }) => {
     waiting.get(id)!(value)
     waiting.delete(id)
   })
   let lastId = 0
-  return withPromises(
+  return loopPromise(
     () =>
       new Promise((resolve) => {
         waiting.set(++lastId, resolve)
@@ -33,18 +33,18 @@ export const connect: Contender["connect"] = async (port) => {
 }
 
 /** Reads messages from `socket`, and returns a function that sends one. */
-const frame = (socket: Socket, receive: (message: Message) => void) => {
-  let rest: Buffer = Buffer.alloc(0)
+const attachFraming = (socket: Socket, receive: (message: Message) => void) => {
+  let unparsed: Buffer = Buffer.alloc(0)
   let frames: Array<Buffer> = []
   socket.on("data", (chunk) => {
-    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk])
+    unparsed = unparsed.length === 0 ? chunk : Buffer.concat([unparsed, chunk])
     let at = 0
-    while (rest.length >= at + 4 && rest.length >= at + 4 + rest.readUInt32BE(at)) {
-      const end = at + 4 + rest.readUInt32BE(at)
-      receive(JSON.parse(rest.toString("utf8", at + 4, end)))
+    while (unparsed.length >= at + 4 && unparsed.length >= at + 4 + unparsed.readUInt32BE(at)) {
+      const end = at + 4 + unparsed.readUInt32BE(at)
+      receive(JSON.parse(unparsed.toString("utf8", at + 4, end)))
       at = end
     }
-    rest = rest.subarray(at)
+    unparsed = unparsed.subarray(at)
   })
   return (message: Message) => {
     const text = JSON.stringify(message)

@@ -1,5 +1,5 @@
 /** Benchmarks small typed requests: the echo of an object of about 100 bytes of JSON. */
-import { type Benchmark, moduleOf } from "../Benchmark.ts"
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p50, p99, perSecond } from "../metrics.ts"
 
 const metrics = [perSecond("requests/s"), p50, p99, cpu, ...cpuByProcess]
@@ -12,27 +12,27 @@ export const request: Benchmark = {
   warmUpOperations,
   metrics,
   contenders: [
-    ["distri", moduleOf(import.meta.url, "distri")],
-    ["raw JSON over TCP", moduleOf(import.meta.url, "rawJson")],
-    ["Moleculer, TCP", moduleOf(import.meta.url, "moleculer")],
-    ["gRPC", moduleOf(import.meta.url, "grpc")],
-    ["NATS", moduleOf(import.meta.url, "nats")],
-    ["Effect RPC, TCP", moduleOf(import.meta.url, "effectRpc")]
+    ["distri", contenderUrl(import.meta.url, "distri")],
+    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson")],
+    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer")],
+    ["gRPC", contenderUrl(import.meta.url, "grpc")],
+    ["NATS", contenderUrl(import.meta.url, "nats")],
+    ["Effect RPC, TCP", contenderUrl(import.meta.url, "effectRpc")]
   ]
 }
 
 const people = { message: "people" }
 
 /** The cost of schema checks: Distri checks every field at both ends, the others check nothing. */
-export const checked: Benchmark = {
+export const checkedRequest: Benchmark = {
   name: "checked",
   title: "Request and response, 100 objects whose fields Distri checks",
   inFlight: [1, 64],
   warmUpOperations,
   metrics,
   contenders: [
-    ["distri", moduleOf(import.meta.url, "distri", people)],
-    ["Moleculer, TCP", moduleOf(import.meta.url, "moleculer", people)],
-    ["raw JSON over TCP", moduleOf(import.meta.url, "rawJson", people)]
+    ["distri", contenderUrl(import.meta.url, "distri", people)],
+    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer", people)],
+    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson", people)]
   ]
 }

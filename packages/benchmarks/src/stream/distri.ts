@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
 import { Person } from "../request/Message.ts"
-import { counting, source } from "./stream.ts"
+import { loopStream, streamPeople } from "./stream.ts"
 
 class People extends Service.make("People", {
   payload: Schema.Number,
@@ -12,9 +12,9 @@ class People extends Service.make("People", {
   stream: true
 }) {}
 
-export const serve = () => CloudOfOne.serve(People, People.toLayer(source))
+export const serve = () => CloudOfOne.serve(People, People.toLayer(streamPeople))
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await CloudOfOne.connect(port)
-  return counting((chunk) => client.stream(People, chunk))
+  return loopStream((chunkSize) => client.stream(People, chunkSize))
 }

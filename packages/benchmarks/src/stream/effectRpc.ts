@@ -9,16 +9,16 @@ import * as Stream from "effect/Stream"
 import type { Contender } from "../Benchmark.ts"
 import * as EffectRpc from "../effectRpc.ts"
 import { Person } from "../request/Message.ts"
-import { counting, source } from "./stream.ts"
+import { loopStream, streamPeople } from "./stream.ts"
 
 class Group extends RpcGroup.make(
   Rpc.make("People", { payload: Schema.Number, success: Person, stream: true })
 ) {}
 
 export const serve = () =>
-  EffectRpc.serve(Layer.provide(RpcServer.layer(Group), Group.toLayer({ People: source })))
+  EffectRpc.serve(Layer.provide(RpcServer.layer(Group), Group.toLayer({ People: streamPeople })))
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await EffectRpc.runtimeOf(port).runPromise(RpcClient.make(Group))
-  return counting((chunk) => Stream.suspend(() => client.People(chunk)))
+  return loopStream((chunkSize) => Stream.suspend(() => client.People(chunkSize)))
 }

@@ -1,8 +1,8 @@
 /** Benchmarks a service that streams small, distinct, typed items. The caller counts them. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { type Benchmark, type Load, moduleOf, type Run } from "../Benchmark.ts"
-import { withFibers } from "../closedLoop.ts"
+import { type Benchmark, type Load, contenderUrl, type Run } from "../Benchmark.ts"
+import { loopEffect } from "../closedLoop.ts"
 import { cpu, cpuByProcess, perSecond } from "../metrics.ts"
 import { person } from "../request/Message.ts"
 
@@ -14,8 +14,8 @@ export const stream: Benchmark = {
   warmUpOperations: 200_000,
   metrics: [perSecond("items/s"), cpu, ...cpuByProcess.slice(0, 2)],
   contenders: [
-    ["distri", moduleOf(import.meta.url, "distri")],
-    ["Effect RPC, TCP", moduleOf(import.meta.url, "effectRpc")]
+    ["distri", contenderUrl(import.meta.url, "distri")],
+    ["Effect RPC, TCP", contenderUrl(import.meta.url, "effectRpc")]
   ]
 }
 
@@ -26,14 +26,14 @@ const people = Array.from({ length: 20_000 }, (_, id) => ({
   email: `${id}.${person.email}`
 }))
 
-export const source = (chunk: number) =>
-  Stream.map(Stream.range(0, people.length - 1, chunk), (at) => people[at]!)
+export const streamPeople = (chunkSize: number) =>
+  Stream.map(Stream.range(0, people.length - 1, chunkSize), (at) => people[at]!)
 
-/** Runs one stream after the other. An operation is an item. */
-export const counting =
-  (open: (chunk: number) => Stream.Stream<unknown, unknown>) =>
+/** Runs one stream after the other. Each item counts as an operation. `inFlight` holds the chunk size. */
+export const loopStream =
+  (open: (chunkSize: number) => Stream.Stream<unknown, unknown>) =>
   async ({ inFlight: chunk, ms }: Load): Promise<Run> => {
     let operations = 0
-    const one = Effect.map(Stream.runCount(open(chunk)), (count) => (operations += count))
-    return { ...(await withFibers(one)({ inFlight: 1, ms })), operations }
+    const consumeStream = Effect.map(Stream.runCount(open(chunk)), (count) => (operations += count))
+    return { ...(await loopEffect(consumeStream)({ inFlight: 1, ms })), operations }
   }
