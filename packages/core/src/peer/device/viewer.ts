@@ -3,8 +3,7 @@
  * resource.
  *
  * ```
- *   verify the grant -> download and check the file -> store a nonce -> TakeView -> decrypt -> delete the
- *   nonce
+ *   verify grant -> download and check file -> store nonce -> TakeView -> decrypt -> delete nonce
  * ```
  *
  * `TakeView` makes the cloud count the view, once per nonce, and return the secret share that decryption
