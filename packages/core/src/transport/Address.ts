@@ -29,7 +29,7 @@ export class InvalidAddress extends Schema.TaggedError<InvalidAddress>()("Invali
   }
 }
 
-const inNormalForm = (text: string): string | undefined => {
+const normalFormIssue = (text: string): string | undefined => {
   const endpoint = Host.hostPortFromString(text)
   if (Result.isFailure(endpoint))
     return new InvalidAddress({ text, issue: endpoint.failure.message }).message
@@ -41,7 +41,7 @@ const inNormalForm = (text: string): string | undefined => {
  * @category schemas
  * @since 0.1.0
  */
-export const Address = Schema.String.check(Schema.makeFilter(inNormalForm)).pipe(
+export const Address = Schema.String.check(Schema.makeFilter(normalFormIssue)).pipe(
   Schema.brand("@distri/core/transport/Address")
 )
 
@@ -67,7 +67,7 @@ export const is: (text: string) => text is Address = Schema.is(Address)
  * @since 0.1.0
  */
 export const parse = (text: string): Result.Result<Address, InvalidAddress> => {
-  const issue = issueOf(text)
+  const issue = describeCommonMistake(text)
   return issue === undefined
     ? Result.mapBoth(Host.hostPortFromString(text.trim()), {
         onSuccess: (endpoint) => Host.formatHostPort(endpoint) as Address,
@@ -76,8 +76,8 @@ export const parse = (text: string): Result.Result<Address, InvalidAddress> => {
     : Result.fail(new InvalidAddress({ text: String(text), issue }))
 }
 
-/** Describes common mistakes in an address. JavaScript callers may pass a value that is not a string. */
-const issueOf = (text: unknown): string | undefined => {
+/** `text` is `unknown` because JavaScript callers may pass a value that is not a string. */
+const describeCommonMistake = (text: unknown): string | undefined => {
   if (text === undefined) return "it is missing"
   if (/^\s*:?\d+\s*$/.test(String(text))) return "the port alone is not enough"
   if (typeof text !== "string") return "it must be a string"
@@ -121,8 +121,8 @@ export const list = (text: string): Result.Result<ReadonlyArray<Address>, Invali
   })
 
 /**
- * Parses a `seeds` option, and removes duplicates. Each string may hold several addresses, as an
- * environment variable does.
+ * Parses a `seeds` option (the addresses through which a process first contacts the cloud), and removes
+ * duplicates. Each string may hold several addresses, as an environment variable does.
  *
  * An empty list is valid. Input with only blank strings is rejected as a likely mistake, because a node
  * without seeds would start a new cloud.

@@ -19,7 +19,7 @@ import type { Proof } from "./Proof.ts"
  * @since 0.1.0
  */
 export interface ByteSocket {
-  /** The authenticated identity of the other end. Defaults to `Local`. */
+  /** The authenticated identity of the other end. Defaults to `Local`: unauthenticated, and on this machine. */
   readonly proof?: Proof
   /** Registers the callbacks. Call it once, before any other method. Reading starts with `resume`. */
   readonly start: (events: Events) => void
@@ -44,8 +44,8 @@ export interface ByteSocket {
  */
 export interface Events {
   /**
-   * Delivers received bytes. The socket may reuse the chunk's memory only if this returns `true`, as it
-   * does for parts of a large body that have been copied to their destination.
+   * Delivers received bytes. The socket may reuse the chunk's memory only if this returns `true`, which means
+   * that the receiver keeps no view on the chunk.
    */
   readonly onBytes: (chunk: Uint8Array) => unknown
   readonly onDrain: () => void
@@ -77,12 +77,12 @@ export const fromSocket = Effect.fnUntraced(function* (
   let events: Events
   let isPaused = true
   let wake: (() => void) | undefined
-  const resumed = Effect.callback<void>((resume) => {
+  const awaitResume = Effect.callback<void>((resume) => {
     wake = () => resume(Effect.void)
   })
   yield* Effect.gen(function* () {
     while (true) {
-      if (isPaused) yield* resumed
+      if (isPaused) yield* awaitResume
       for (const chunk of yield* pull) events.onBytes(chunk)
     }
   }).pipe(
@@ -99,18 +99,18 @@ export const fromSocket = Effect.fnUntraced(function* (
     },
     resume: () => {
       isPaused = false
-      const woken = wake
+      const wakeReader = wake
       wake = undefined
-      woken?.()
+      wakeReader?.()
     },
     pause: () => {
       isPaused = true
     },
     write: (pieces) => {
-      const written = run(writer.writeAll(pieces))
-      const exit = written.pollUnsafe()
+      const writeFiber = run(writer.writeAll(pieces))
+      const exit = writeFiber.pollUnsafe()
       if (exit === undefined) {
-        written.addObserver((exit) => {
+        writeFiber.addObserver((exit) => {
           onWriteDone(exit)
           events.onDrain()
         })
@@ -125,6 +125,7 @@ export const fromSocket = Effect.fnUntraced(function* (
   }
 })
 
+/** Effect's `Socket` also reports a normal close as an error, with the WebSocket close code 1000. */
 const reportError = (events: Events, { reason }: Socket.SocketError): void => {
   if (reason._tag !== "SocketCloseError") {
     // Prefer the message of the cause: the wrapper's message is generic.

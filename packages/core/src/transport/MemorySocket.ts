@@ -1,7 +1,7 @@
 /**
  * Two sockets joined in memory: what one writes the other reads.
  *
- * The pair behaves like TCP where it matters: writes are split into chunks, a slow reader applies
+ * The pair behaves like TCP where it matters: writes are split into smaller pieces, a slow reader applies
  * backpressure, each direction closes separately, and both sides notice a reset. Every write is copied,
  * so the two sides never share memory.
  */
@@ -11,7 +11,7 @@ import * as Latch from "effect/Latch"
 import * as Socket from "effect/socket/Socket"
 
 const pieceMaxBytes = 16 * 1024
-const waitingMaxBytes = 64 * 1024
+const unreadMaxBytes = 64 * 1024
 
 /**
  * @category models
@@ -53,14 +53,14 @@ const makeDirection = (): Direction => {
   const readable = Latch.makeUnsafe(false)
   const writable = Latch.makeUnsafe(true)
   let pieces: Array<Uint8Array> = []
-  let waitingBytes = 0
+  let unreadBytes = 0
   let endReason: Socket.SocketError | undefined
 
   const read: Direction["read"] = Effect.suspend(() => {
     if (Arr.isArrayNonEmpty(pieces)) {
       const taken = pieces
       pieces = []
-      waitingBytes = 0
+      unreadBytes = 0
       writable.openUnsafe()
       return Effect.succeed(taken)
     }
@@ -69,7 +69,9 @@ const makeDirection = (): Direction => {
     return readable.whenOpen(read)
   })
 
-  const written = Effect.suspend(() => (endReason === broken ? Effect.fail(refused) : Effect.void))
+  const failIfReset = Effect.suspend(() =>
+    endReason === abnormalClose ? Effect.fail(writeError) : Effect.void
+  )
 
   const finish = (error: Socket.SocketError) => {
     endReason = error
@@ -81,21 +83,21 @@ const makeDirection = (): Direction => {
     read,
     write: (chunks) =>
       Effect.suspend(() => {
-        if (endReason !== undefined) return Effect.fail(refused)
+        if (endReason !== undefined) return Effect.fail(writeError)
         for (const piece of chunks.flatMap(toPieces)) {
           pieces.push(piece)
-          waitingBytes += piece.length
+          unreadBytes += piece.length
         }
-        if (waitingBytes > waitingMaxBytes) writable.closeUnsafe()
+        if (unreadBytes > unreadMaxBytes) writable.closeUnsafe()
         readable.openUnsafe()
-        return writable.whenOpen(written)
+        return writable.whenOpen(failIfReset)
       }),
     end: () => {
-      if (endReason === undefined) finish(ended)
+      if (endReason === undefined) finish(normalClose)
     },
     cut: () => {
       pieces = []
-      finish(broken)
+      finish(abnormalClose)
     }
   }
 }
@@ -128,9 +130,10 @@ const makeSocket = (
 const closeError = (code: number) =>
   new Socket.SocketError({ reason: new Socket.SocketCloseError({ code }) })
 
-const ended = closeError(1000)
-const broken = closeError(1006)
-const refused = new Socket.SocketError({
+// Effect's `Socket` uses the close codes of WebSocket.
+const normalClose = closeError(1000)
+const abnormalClose = closeError(1006)
+const writeError = new Socket.SocketError({
   reason: new Socket.SocketWriteError({ cause: new Error("the other side is gone") })
 })
 

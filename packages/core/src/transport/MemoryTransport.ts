@@ -18,18 +18,19 @@ import { local, type Proof } from "./Proof.ts"
 import { DialFailed, ListenFailed, type Listener, Transport } from "./Transport.ts"
 import * as TransportLimits from "./TransportLimits.ts"
 
-interface Accepted {
+interface IncomingSocket {
   readonly proof: Proof
   readonly socket: Socket.Socket
   readonly remote: string
 }
 
-interface Endpoint {
-  readonly arrivals: Queue.Queue<Accepted>
-  readonly cuts: Set<Effect.Effect<void>>
+interface ListenerState {
+  readonly arrivals: Queue.Queue<IncomingSocket>
+  /** For each open connection, the effect that resets it. */
+  readonly resets: Set<Effect.Effect<void>>
 }
 
-type Endpoints = Map<Address.Address, Endpoint>
+type Listeners = Map<Address.Address, ListenerState>
 
 /**
  * Test controls for the in-memory network.
@@ -58,9 +59,9 @@ export class MemoryNetwork extends Context.Service<
 
 const make = Effect.gen(function* () {
   const limits = yield* TransportLimits.current
-  const endpoints: Endpoints = new Map()
-  const listen = makeListen(endpoints, limits)
-  const connectAs = makeConnect(endpoints)
+  const listeners: Listeners = new Map()
+  const listen = makeListen(listeners, limits)
+  const connectAs = makeConnect(listeners)
   const as = (proof: Proof): Transport["Service"] =>
     Transport.make({
       dial: Effect.fnUntraced(function* (address) {
@@ -76,24 +77,24 @@ const make = Effect.gen(function* () {
     as,
     connect: (address) => connectAs(address, local),
     cut: (address) =>
-      Effect.suspend(() => Effect.all(endpoints.get(address)?.cuts ?? [], { discard: true }))
+      Effect.suspend(() => Effect.all(listeners.get(address)?.resets ?? [], { discard: true }))
   })
   return Context.make(Transport, as(local)).pipe(Context.add(MemoryNetwork, network))
 })
 
-const makeConnect = (endpoints: Endpoints) => {
-  let clients = 0
+const makeConnect = (listeners: Listeners) => {
+  let connectionCount = 0
   return Effect.fnUntraced(function* (address: Address.Address, proof: Proof) {
-    const endpoint = endpoints.get(address)
-    if (endpoint === undefined) {
+    const listener = listeners.get(address)
+    if (listener === undefined) {
       return yield* new DialFailed({ address, reason: "nothing listens there", isRefused: true })
     }
     const pair = yield* MemorySocket.makePair
-    endpoint.cuts.add(pair.cut)
-    yield* Queue.offer(endpoint.arrivals, {
+    listener.resets.add(pair.cut)
+    yield* Queue.offer(listener.arrivals, {
       proof,
-      socket: onClosed(pair.right, () => endpoint.cuts.delete(pair.cut)),
-      remote: `memory:${++clients}`
+      socket: withCloseCallback(pair.right, () => listener.resets.delete(pair.cut)),
+      remote: `memory:${++connectionCount}`
     })
     return { socket: pair.left, cut: pair.cut }
   })
@@ -102,17 +103,17 @@ const makeConnect = (endpoints: Endpoints) => {
 const firstFreePort = 49152
 
 const makeListen = (
-  endpoints: Endpoints,
+  listeners: Listeners,
   limits: TransportLimits.TransportLimits
 ): Transport["Service"]["listen"] => {
   let nextPort = firstFreePort
   const withFreePort = (wanted: Address.Address): Address.Address => {
     const address = Address.withPort(wanted, nextPort++)
-    return endpoints.has(address) ? withFreePort(wanted) : address
+    return listeners.has(address) ? withFreePort(wanted) : address
   }
 
   return Effect.fnUntraced(function* (wanted) {
-    if (endpoints.has(wanted)) {
+    if (listeners.has(wanted)) {
       return yield* new ListenFailed({
         address: wanted,
         reason: "AddressInUse",
@@ -120,12 +121,12 @@ const makeListen = (
       })
     }
     const address = Address.parts(wanted).port === 0 ? withFreePort(wanted) : wanted
-    const arrivals = yield* Queue.unbounded<Accepted>()
+    const arrivals = yield* Queue.unbounded<IncomingSocket>()
     const acceptor = yield* Acceptor.make(limits)
     yield* Effect.acquireRelease(
-      Effect.sync(() => endpoints.set(address, { arrivals, cuts: new Set() })),
+      Effect.sync(() => listeners.set(address, { arrivals, resets: new Set() })),
       () => {
-        endpoints.delete(address)
+        listeners.delete(address)
         return Effect.flatMap(
           Queue.clear(arrivals),
           Effect.forEach(({ socket }) => Acceptor.refuse(ByteSocket.fromSocket(socket)))
@@ -145,9 +146,9 @@ const makeListen = (
   })
 }
 
-const onClosed = (socket: Socket.Socket, then: () => void): Socket.Socket =>
+const withCloseCallback = (socket: Socket.Socket, onClose: () => void): Socket.Socket =>
   Socket.make({
-    reader: Effect.tap(socket.reader, () => Effect.addFinalizer(() => Effect.sync(then))),
+    reader: Effect.tap(socket.reader, () => Effect.addFinalizer(() => Effect.sync(onClose))),
     writer: socket.writer
   })
 
@@ -159,7 +160,7 @@ export const layer: Layer.Layer<Transport | MemoryNetwork> = Layer.effectContext
 
 /**
  * A transport in the `MemoryNetwork` whose outgoing connections are authenticated as `proof`. With
- * `layer` alone no connection is authenticated, as in a cloud without a key.
+ * `layer` alone no connection is authenticated, as in a cloud that runs without TLS.
  *
  * @category layers
  * @since 0.1.0

@@ -1,5 +1,6 @@
 /**
- * Identifies the holder of a key: the SHA-256 of its public key (SPKI), as base64url without padding.
+ * Identifies the holder of a key: the SHA-256 of its public key (in the SubjectPublicKeyInfo format of
+ * X.509), as base64url without padding.
  */
 import * as Schema from "effect/Schema"
 

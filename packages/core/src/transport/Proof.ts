@@ -9,8 +9,9 @@ import type { PeerId } from "./PeerId.ts"
  * - `Local`: there is no authentication, and only this machine can connect. The identity that the other
  *   end claims is trusted.
  * - `Nothing`: the other end has no certificate of this cloud, so it is anonymous and cannot be a node.
- * - `Node`: the other end has the cloud key. Its handshake states which node it is.
- * - `Client`: the other end has the client key with this name.
+ * - `Node`: the other end has the cloud key, the secret that all nodes share. Its handshake states which node
+ *   it is.
+ * - `Client`: the other end has a client key, issued for `name`. `id` is the hash of its public key.
  *
  * @category models
  * @since 0.1.0

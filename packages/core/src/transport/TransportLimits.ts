@@ -2,8 +2,8 @@
  * The limits of a transport. A layer reads them once, when it is built.
  *
  * Together they bound the memory of a node: there are at most `ConnectionsMax` connections. Each buffers
- * at most `OutgoingMaxBytes` for sending, and at most eight times the received part of one incomplete
- * frame.
+ * at most `OutgoingMaxBytes` for sending, and at most eight times the received part of one incomplete frame
+ * (`growthFactor` in `pure/Framing.ts`).
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -25,7 +25,7 @@ export const FrameMaxBytes = Context.Reference<number>(
 /**
  * How many bytes one connection may queue for writing before `send` suspends. Default 1 MiB. A longer
  * frame waits until the queue is empty. A higher limit means fewer stalls on a slow network, and more
- * memory held for a peer that does not read.
+ * memory held if the other side does not read.
  *
  * @category configuration
  * @since 0.1.0
@@ -49,7 +49,7 @@ export const ConnectionsMax = Context.Reference<number>(
 )
 
 /**
- * How long a dial may take. Default 5 s.
+ * How long opening a connection may take. Default 5 s.
  *
  * @category configuration
  * @since 0.1.0
