@@ -1,18 +1,22 @@
 /**
  * Defines caller identities, and the rules that authorize a caller to use a service.
  *
- * A caller's identity comes from what the transport authenticated (`Proof`) and from the caller's hello
- * frame. Handlers read it as `PeerIdentity`. The server checks a service's rule before it runs the handler.
+ * A caller's identity comes from what the transport authenticated (`Proof`) and from the caller's hello, its
+ * handshake frame. Handlers read it as `PeerIdentity`. The server checks a service's rule before it runs the
+ * handler.
+ *
+ * The cloud key is the secret that all nodes share. A client key identifies one client.
  */
 import * as Context from "effect/Context"
 import type { PeerId } from "../transport/PeerId.ts"
 import type { Proof } from "../transport/Proof.ts"
 
 /**
- * The category of a service. To restrict access, use `callers` instead.
+ * The category of a service. To restrict access, use the option `callers` of `Service.make` instead.
  *
  * - `public`: the default.
- * - `internal`: sets the defaults `callers: "nodes"` and `always: true`.
+ * - `internal`: sets the defaults `callers: "nodes"` and `always: true` (served in every node state and under
+ *   any load).
  * - `database`: for the built-in database services. Authorized like `public`, but still admitted when the
  *   heap is nearly full, because the database limits its own memory.
  *
@@ -86,7 +90,8 @@ export const isCallers = (callers: unknown): boolean =>
   typeof callers === "function"
 
 /**
- * The caller of the handler that runs in this fiber.
+ * The caller of the handler that runs in this fiber. Despite the name, this is any client or node, not only a
+ * `Peer`.
  *
  * @category references
  * @since 0.1.0
@@ -108,8 +113,8 @@ export interface Principal {
  *
  * @category constructors
  */
-export const identify = (proved: Proof, node: string | undefined): Identity | string => {
-  switch (proved._tag) {
+export const identify = (proof: Proof, node: string | undefined): Identity | string => {
+  switch (proof._tag) {
     case "Local":
       return node === undefined ? { _tag: "Anonymous" } : { _tag: "Node", node }
     case "Node":
@@ -119,7 +124,7 @@ export const identify = (proved: Proof, node: string | undefined): Identity | st
         ? { _tag: "Anonymous" }
         : `the caller claims to be the node ${node}, but has no key; give it the key of the cloud`
     case "Client": {
-      const { id, name } = proved
+      const { id, name } = proof
       return node === undefined
         ? { _tag: "Client", id, name }
         : `the caller claims to be the node ${node}, but has the key of the client ${name}; give it the key of the cloud`

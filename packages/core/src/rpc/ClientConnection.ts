@@ -68,7 +68,7 @@ export interface Request {
    * retried on another node. If undefined, the request waits as long as the connection is open.
    */
   readonly canRetryElsewhere: (() => boolean) | undefined
-  /** Builds the head at the moment the request is sent. */
+  /** Builds the head (the request's metadata) at the moment the request is sent. */
   readonly head: () => Wire.RequestHead
   readonly answered: (reply: Reply) => void
   readonly failed: (lost: RequestLost) => void
@@ -93,11 +93,11 @@ export interface OpenStream {
  * @since 0.1.0
  */
 export interface ClientConnection {
-  /** The id that the node sent in its hello. */
+  /** The id that the node sent in the handshake. */
   readonly node: NodeId
   /** The negotiated protocol version. */
   readonly protocol: number
-  /** True if the node's reports list only the services that this process may call. */
+  /** True if the node's reports (UpdateInfo) list only the services that this process may call. */
   readonly tellsPart: boolean
   /**
    * Sends a request and returns its id. If the connection is closed, returns `undefined` and calls no
@@ -148,8 +148,8 @@ export const open = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
-  const names = yield* CurrentRefusedNames
-  const ownSeen = ours.node === undefined ? undefined : names.seenBy(ours.node)
+  const denyList = yield* CurrentRefusedNames
+  const ownSeen = ours.node === undefined ? undefined : denyList.seenBy(ours.node)
   const negotiated = yield* Handshake.exchange(connection, {
     ...ours,
     ...(ownSeen !== undefined && { seen: ownSeen })
@@ -161,14 +161,14 @@ export const open = Effect.fnUntraced(function* (
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeName(node)
-  if (names.has(name, seen))
+  if (denyList.has(name, seen))
     return yield* new Handshake.HelloRefused({ remote, reason: refusalOfName(name) })
-  // Only nodes have a deny list to watch.
+  // Only nodes have a deny list (`RefusedNames.ts`). Disconnect if the remote node is added to it.
   if (ours.node !== undefined)
     yield* Effect.forkScoped(
-      Effect.andThen(names.until(name, seen), connection.cut ?? connection.close)
+      Effect.andThen(denyList.until(name, seen), connection.cut ?? connection.close)
     )
-  return yield* serve(connection, node, negotiated, { onNode, onAlive })
+  return yield* startConnection(connection, node, negotiated, { onNode, onAlive })
 })
 
 /**
@@ -179,7 +179,7 @@ export const open = Effect.fnUntraced(function* (
  */
 export const toPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
   Effect.flatMap(Handshake.exchange(connection, {}), (negotiated) =>
-    serve(connection, name as NodeId, negotiated, {
+    startConnection(connection, name as NodeId, negotiated, {
       onNode: () => connection.close,
       onAlive: () => undefined,
       replyMaxBytes
@@ -197,7 +197,7 @@ type OnAlive = (node: NodeId) => Effect.Effect<void> | undefined
 type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
 
 /** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
-const serve = Effect.fnUntraced(function* (
+const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
   { limits, protocol, rest, theirs }: Handshake.Negotiated,
@@ -207,7 +207,7 @@ const serve = Effect.fnUntraced(function* (
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const heads = Wire.headsOf(protocol)
-  const push: Push = (frame, body = nothing, length = frame.length) => {
+  const push: Push = (frame, body = noBytes, length = frame.length) => {
     if (connection.offer?.(frame, length, body) === true) return
     fork(Effect.ignore(connection.send(frame.slice(0, length), body)))
   }
@@ -222,7 +222,7 @@ const serve = Effect.fnUntraced(function* (
     send: (id, request) => {
       const { body } = request
       const length = Wire.writeRequest(heads, id, request.head())
-      push(Wire.written, body.length <= Wire.inlineMaxBytes ? body : nothing, length)
+      push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, length)
     },
     open: (id) => ({
       node,
@@ -232,16 +232,18 @@ const serve = Effect.fnUntraced(function* (
     }),
     upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
   })
-  connection.placeLarge?.((first, bytes) => pending.place(Wire.chunkOf(first), bytes))
+  connection.placeLarge?.((first, bytes) =>
+    pending.bufferForChunk(Wire.chunkRequestId(first), bytes)
+  )
 
   const lost = yield* Deferred.make<void>()
   let lastReceivedMs = nowMs()
-  const takeAll = Wire.inOrder((frame) => pending.take(frame))
+  const handleFrames = Wire.handleInOrder((frame) => pending.take(frame))
   const take: Take<Wire.MalformedFrame> = (frames) => {
     lastReceivedMs = nowMs()
-    return takeAll(frames)
+    return handleFrames(frames)
   }
-  yield* Effect.suspend(() => takeAll(rest) ?? Effect.void).pipe(
+  yield* Effect.suspend(() => handleFrames(rest) ?? Effect.void).pipe(
     Effect.andThen(consume(connection, take)),
     Effect.ignore,
     Effect.ensuring(
@@ -283,7 +285,7 @@ const make = ({
   readonly push: Push
   readonly tellsPart: boolean
 }): ClientConnection => {
-  const whenOpen = <A, E>(send: () => Effect.Effect<A, E>) =>
+  const sendIfOpen = <A, E>(send: () => Effect.Effect<A, E>) =>
     Effect.suspend(() =>
       Deferred.isDoneUnsafe(lost)
         ? Effect.fail(new RequestLost({ node, started: false }))
@@ -302,19 +304,19 @@ const make = ({
     cancel: (id) => {
       if (pending.forget(id)) push(Wire.encodeInterrupt(id))
     },
-    post: (messages) => whenOpen(() => connection.send(Wire.encodeLog(), messages)),
+    post: (messages) => sendIfOpen(() => connection.send(Wire.encodeLog(), messages)),
     offer: (messages) => {
       const head = Wire.encodeLog()
       return connection.offer?.(head, head.length, messages, "now") === true
     },
     tell: (report) =>
-      whenOpen(() => {
+      sendIfOpen(() => {
         const { body, head } = Wire.encodeNode(report, 0)
         return connection.send(head, body)
       }),
-    alive: whenOpen(() => connection.send(Wire.encodeAlive())),
+    alive: sendIfOpen(() => connection.send(Wire.encodeAlive())),
     probe: (service) =>
-      whenOpen(() => {
+      sendIfOpen(() => {
         const [id, probe] = pending.probe()
         return Effect.ignore(connection.send(Wire.encodeProbe(id, service))).pipe(
           Effect.andThen(Deferred.await(probe)),
@@ -324,10 +326,10 @@ const make = ({
   }
 }
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
 /**
- * Sends one request and waits for its answer.
+ * Sends one request and waits for its reply.
  *
  * @category combinators
  */
@@ -369,14 +371,14 @@ export const ask = (
 
 const upload = (
   connection: Connection,
-  isWanted: () => boolean,
+  isPending: () => boolean,
   id: number,
   body: Uint8Array
 ): Effect.Effect<void, ConnectionLost> =>
   Effect.gen(function* () {
     for (const part of Wire.chunks(body, 0)) {
       // The reply can arrive before the last chunk is sent, for example if the node starts draining.
-      if (!isWanted()) return
+      if (!isPending()) return
       yield* connection.send(Wire.encodeChunk(id), part)
     }
   })

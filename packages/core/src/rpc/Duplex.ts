@@ -1,11 +1,11 @@
 /**
  * One end of a streaming call, on the client or on the node. Writes items as far as the flow control window
- * allows, and reads the items from the other end.
+ * (the limit on unacknowledged items, `pure/Window.ts`) allows, and reads the items from the other end.
  *
  * ```
  *   writer                          reader
  *   Items (count, batch) ...  -->
- *                             <--   Credit (items, bytes)   when the reader pulls again
+ *                             <--   Credit (items, bytes)   acknowledges processed items
  *   End                       -->                           from the caller; a node ends with a Reply
  * ```
  *
@@ -39,7 +39,7 @@ export const singly = <E, E2>(codec: {
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
 }): Encoder<E> & Decoder<E2> => ({
   itemsMax: 1,
-  // A copy: the source may fill its buffer again before the socket has written it.
+  // A copy: the stream's producer may reuse its buffer before the socket has written it.
   encode: ([item]) => Effect.mapEager(codec.encode(item), (bytes) => new Uint8Array(bytes)),
   decode: (bytes) => Effect.mapEager(codec.decode(bytes), Arr.of)
 })
@@ -53,12 +53,12 @@ export class Duplex<E = never> {
   readonly #connection: Connection
   readonly #id: number
 
-  #outgoing = Window.none
+  #sendWindow = Window.none
   readonly #writable = Latch.makeUnsafe(true)
   /** The number of sent items that the other end has acknowledged. */
   confirmed = 0
 
-  #incoming = Window.none
+  #receiveWindow = Window.none
   #batches: Array<Batch> = []
   /** Decoded items that the reader has not pulled. Their bytes are acknowledged with the last item. */
   #decoded: Array<unknown> = []
@@ -77,18 +77,18 @@ export class Duplex<E = never> {
   take(message: Wire.StreamMessage): string | undefined {
     if (message._tag === "End") return void this.end(Cause.done())
     if (message._tag === "Credit") {
-      if (!Window.includes(this.#outgoing, message)) return "credit for items that were not sent"
-      this.#outgoing = Window.minus(this.#outgoing, message)
+      if (!Window.includes(this.#sendWindow, message)) return "credit for items that were not sent"
+      this.#sendWindow = Window.minus(this.#sendWindow, message)
       this.confirmed += message.items
-      if (Window.hasRoom(this.#outgoing)) this.#writable.openUnsafe()
+      if (Window.hasRoom(this.#sendWindow)) this.#writable.openUnsafe()
     } else if (this.#end === undefined) {
-      if (!Window.allows(this.#incoming, message.items)) return "items without credit"
+      if (!Window.allowsBatch(this.#receiveWindow, message.items)) return "items without credit"
       const batch = {
         items: message.items,
         bytes: message.body.length,
         body: copyIfSmallView(message.body)
       }
-      this.#incoming = Window.plus(this.#incoming, batch)
+      this.#receiveWindow = Window.plus(this.#receiveWindow, batch)
       this.#batches.push(batch)
     }
     this.#wakeReader.openUnsafe()
@@ -108,25 +108,24 @@ export class Duplex<E = never> {
 
   /**
    * The incoming items. An item is acknowledged only after the reader pulls again, so with a `chunkSize` of 1
-   * the writer learns exactly which items were processed. `limit` wraps each wait for a frame, to add a
-   * timeout.
+   * the writer learns exactly which items were processed. `withTimeout` wraps each wait for a frame.
    */
   read(
     decoder: Decoder<E>,
     chunkSize: number,
-    limit: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
+    withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let [confirmed, confirmedNanos] = [0, 0n]
+    let [confirmed, acknowledgedNanos] = [0, 0n]
     const decode = this.#decode(decoder)
     const refill = Effect.gen({ self: this }, function* () {
-      confirmedNanos = yield* Clock.monotonicTimeNanos
+      acknowledgedNanos = yield* Clock.monotonicTimeNanos
       const items = this.received - confirmed
       confirmed += items
-      if (items > 0) yield* this.#confirm(items)
+      if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
           this.#wakeReader.closeUnsafe()
-          yield* this.#end ?? limit(this.#wakeReader.await)
+          yield* this.#end ?? withTimeout(this.#wakeReader.await)
           // Let the connection handle the remaining frames of the same socket read first.
           yield* Effect.yieldNow
         }
@@ -140,7 +139,7 @@ export class Duplex<E = never> {
       return items
     }
     const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
-      this.#decoded.length > 0 && now - confirmedNanos < confirmEveryNanos
+      this.#decoded.length > 0 && now - acknowledgedNanos < acknowledgeEveryNanos
         ? Effect.succeed(next())
         : refill
     )
@@ -167,8 +166,8 @@ export class Duplex<E = never> {
             const amount = { items: batch.length, bytes: encoded.value.length }
             at += batch.length
             count = Math.min(itemsMax, Window.nextBatchItems(amount))
-            this.#outgoing = Window.plus(this.#outgoing, amount)
-            if (!Window.hasRoom(this.#outgoing)) this.#writable.closeUnsafe()
+            this.#sendWindow = Window.plus(this.#sendWindow, amount)
+            if (!Window.hasRoom(this.#sendWindow)) this.#writable.closeUnsafe()
             yield* this.#send(Wire.encodeItems(this.#id, batch.length), encoded.value)
           } else if (batch.length > 1) count = batch.length >>> 1
           else {
@@ -190,7 +189,7 @@ export class Duplex<E = never> {
         const items = yield* decode(batch.body)
         this.#decoded.push(...items.slice(0, batch.items))
         this.#decodedBytes += batch.bytes
-        if (Window.isBatch({ items: this.#decoded.length, bytes: this.#decodedBytes })) return
+        if (Window.isFullBatch({ items: this.#decoded.length, bytes: this.#decodedBytes })) return
       }
     }).pipe(
       Effect.catchCause((cause) =>
@@ -202,15 +201,15 @@ export class Duplex<E = never> {
     )
   }
 
-  #confirm(items: number): Effect.Effect<void> {
+  #acknowledge(items: number): Effect.Effect<void> {
     const credit = { items, bytes: this.#decoded.length === 0 ? this.#decodedBytes : 0 }
     this.#decodedBytes -= credit.bytes
-    this.#incoming = Window.minus(this.#incoming, credit)
+    this.#receiveWindow = Window.minus(this.#receiveWindow, credit)
     return this.#send(Wire.encodeCredit(this.#id, credit))
   }
 
   /** Ignores send errors, because a lost connection ends the call anyway. */
-  #send(head: Uint8Array, body: Uint8Array = nothing): Effect.Effect<void> {
+  #send(head: Uint8Array, body: Uint8Array = noBytes): Effect.Effect<void> {
     return this.#connection.offer?.(head, head.length, body) === true
       ? Effect.void
       : Effect.ignore(this.#connection.send(head, body))
@@ -218,9 +217,9 @@ export class Duplex<E = never> {
 }
 
 /** A slow reader also acknowledges mid-batch at this interval, so that the writer sees progress. */
-const confirmEveryNanos = 100_000_000n
+const acknowledgeEveryNanos = 100_000_000n
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
 /** A small view would keep the socket's whole read buffer in memory while the batch is queued. */
 const copyIfSmallView = (body: Uint8Array) =>

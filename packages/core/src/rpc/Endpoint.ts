@@ -43,20 +43,22 @@ export type Answer =
 export interface Endpoint {
   readonly name: string
   readonly options: ServiceOptions
+  /** A hash of the service's schemas. */
   readonly fingerprint: string
+  /** The directions in which the service streams, if any. */
   readonly flow: Parts.Flow | undefined
-  /** The encoded `Shape` of the service, which is sent to a caller whose fingerprint differs. */
+  /** An encoded description of the service's schemas, which is sent to a caller whose fingerprint differs. */
   readonly shape: () => Uint8Array
   /**
-   * Runs the handler and calls `ended` with the answer, or with `undefined` if the handler was interrupted.
-   * `ended` may be called before `start` returns. If the handler needs a fiber, returns the fiber.
+   * Runs the handler and calls `onEnd` with the answer, or with `undefined` if the handler was interrupted.
+   * `onEnd` may be called before `start` returns. If the handler needs a fiber, returns the fiber.
    */
   readonly start: (
     target: Target,
     body: Uint8Array,
     request: Request,
     identity: Identity,
-    ended: (answer: Answer | undefined) => void,
+    onEnd: (answer: Answer | undefined) => void,
     streams?: StreamHandler.Streams
   ) => Fiber.Fiber<unknown, unknown> | undefined
 }
@@ -73,50 +75,50 @@ export const make = (
   context: Context.Context<never>,
   random: SecureRandom.SecureRandom["Service"]
 ): Endpoint => {
-  const bound = context.mapUnsafe.get(service.key) as Rpc.Handler<string> | undefined
-  if (typeof bound?.handler !== "function")
+  const registration = context.mapUnsafe.get(service.key) as Rpc.Handler<string> | undefined
+  if (typeof registration?.handler !== "function")
     throw new Error(
       `${service._tag} has no handler: provide ${service._tag}.toLayer((payload) => Effect.succeed(...)) to the layer of the node`
     )
-  const base = Context.merge(context, bound.context)
+  const baseContext = Context.merge(context, registration.context)
   const codecFor = bodyCodecsOf(service)
-  const handle = makeInvoke(service, bound)
-  const { answerTo, checked } = makeEncoders(service, node, random)
-  const begin = (
+  const handle = makeInvoke(service, registration)
+  const { toAnswer, withItemChecks } = makeEncoders(service, node, random)
+  const runHandler = (
     codec: BodyCodec,
     payload: unknown,
     request: Request,
     streams?: StreamHandler.Streams
   ) => {
     if (streams === undefined) return handle(payload, request)
-    const items = { input: codec.input, output: codec.output && checked(codec.output) }
+    const items = { input: codec.input, output: codec.output && withItemChecks(codec.output) }
     return StreamHandler.run(service, streams, items, payload, (whole) => handle(whole, request))
   }
 
-  const start: Endpoint["start"] = ({ mode, params }, body, request, identity, ended, streams) => {
+  const start: Endpoint["start"] = ({ mode, params }, body, request, identity, onEnd, streams) => {
     const codec = codecFor(mode)
     const payload = codec.decode(body, params ?? none)
-    const handled = isDone(payload)
-      ? begin(codec, payload.value, request, streams)
-      : Effect.flatMap(payload, (payload) => begin(codec, payload, request, streams))
-    // Fast path: a handler that returns a finished result needs no fiber.
-    if (Exit.isExit(handled)) {
-      const answer = answerTo(codec, handled)
-      if (isDone(answer)) return void ended(answer.value)
+    const result = isDone(payload)
+      ? runHandler(codec, payload.value, request, streams)
+      : Effect.flatMap(payload, (payload) => runHandler(codec, payload, request, streams))
+    // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber.
+    if (Exit.isExit(result)) {
+      const answer = toAnswer(codec, result)
+      if (isDone(answer)) return void onEnd(answer.value)
     }
     // Each request gets its own scope. The layer's scope would hold resources until the node stops.
     const scope = Scope.makeUnsafe()
-    const requestContext = base.pipe(
+    const requestContext = baseContext.pipe(
       Context.add(Scope.Scope, scope),
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
     )
-    const answer = handled.pipe(
+    const answer = result.pipe(
       Effect.onExit((exit) => Scope.closeUnsafe(scope, exit) ?? Effect.void),
       Effect.exit,
-      Effect.flatMap((exit) => answerTo(codec, exit))
+      Effect.flatMap((exit) => toAnswer(codec, exit))
     )
-    return run(requestContext, answer, (uncaught) => answerTo(codec, uncaught), ended)
+    return forkHandler(requestContext, answer, (uncaught) => toAnswer(codec, uncaught), onEnd)
   }
 
   return {
@@ -130,7 +132,7 @@ export const make = (
 }
 
 /** Returns a function that calls the handler. A returned stream becomes the success value of the effect. */
-const makeInvoke = (service: Service.Any, bound: Rpc.Handler<string>) => {
+const makeInvoke = (service: Service.Any, registration: Rpc.Handler<string>) => {
   const returnsStream = Parts.of(service).output !== undefined
   return (payload: unknown, request: Request): Effect.Effect<unknown, unknown> => {
     const options = {
@@ -142,13 +144,13 @@ const makeInvoke = (service: Service.Any, bound: Rpc.Handler<string>) => {
       rpc: service
     }
     try {
-      const returned: unknown = bound.handler(payload, options)
+      const returned: unknown = registration.handler(payload, options)
       const isObject = typeof returned === "object" && returned !== null
-      const handled = isObject ? Rpc.unwrap(returned as Effect.Effect<unknown, unknown>) : returned
-      if (Effect.isEffect(handled)) return handled as Effect.Effect<unknown, unknown>
+      const result = isObject ? Rpc.unwrap(returned as Effect.Effect<unknown, unknown>) : returned
+      if (Effect.isEffect(result)) return result as Effect.Effect<unknown, unknown>
       return returnsStream
-        ? Effect.succeed(handled)
-        : Effect.die(new Error(notAnEffectMessage(service, handled)))
+        ? Effect.succeed(result)
+        : Effect.die(new Error(notAnEffectMessage(service, result)))
     } catch (defect) {
       return Effect.die(defect)
     }
@@ -156,43 +158,43 @@ const makeInvoke = (service: Service.Any, bound: Rpc.Handler<string>) => {
 }
 
 /** Explains the mistake of a JavaScript handler that does not return an Effect. */
-const notAnEffectMessage = ({ _tag }: Service.Any, handled: unknown): string => {
+const notAnEffectMessage = ({ _tag }: Service.Any, result: unknown): string => {
   const handler = `the handler of ${_tag}`
-  if (handled instanceof Promise)
+  if (result instanceof Promise)
     return `${handler} is async, and has to return an Effect: write Effect.promise(() => ...) around the promise, or Effect.fn(function* () { ... }) instead of async`
-  if (Stream.isStream(handled))
+  if (Stream.isStream(result))
     return `${handler} returned a Stream: give the service the option stream: true`
-  if (handled === undefined)
+  if (result === undefined)
     return `${handler} returned nothing, and has to return an Effect: is there a return?`
-  if (Object.prototype.toString.call(handled) === "[object Generator]")
+  if (Object.prototype.toString.call(result) === "[object Generator]")
     return `${handler} is a generator, and has to return an Effect: write Effect.fn(...) around its function`
   return `${handler} returned no Effect: write Effect.succeed(...) around its result`
 }
 
 /**
  * Runs a handler in a new fiber. If the handler causes an uncaught error, such as an unhandled promise
- * rejection, the fiber is interrupted and `failed` turns that error into the answer.
+ * rejection, the fiber is interrupted and `answerDefect` turns that error into the answer.
  */
-const run = (
+const forkHandler = (
   context: Context.Context<never>,
   answer: Effect.Effect<Answer>,
-  failed: (uncaught: Exit.Exit<never>) => Effect.Effect<Answer>,
-  ended: (answer: Answer | undefined) => void
+  answerDefect: (uncaught: Exit.Exit<never>) => Effect.Effect<Answer>,
+  onEnd: (answer: Answer | undefined) => void
 ): Fiber.Fiber<Answer> => {
   const fork = Effect.runForkWith(context)
-  const owned = Context.get(context, HandlerOwner)
+  const runOwned = Context.get(context, HandlerOwner)
   let uncaught: Exit.Exit<never> | undefined
-  const fiber = owned(
+  const fiber = runOwned(
     () => fork(answer),
     (error) => {
       uncaught ??= Exit.die(error)
       fiber.interruptUnsafe()
     }
   )
-  const end = (exit: Exit.Exit<Answer>) => ended(Exit.isSuccess(exit) ? exit.value : undefined)
+  const end = (exit: Exit.Exit<Answer>) => onEnd(Exit.isSuccess(exit) ? exit.value : undefined)
   fiber.addObserver((exit) => {
     if (uncaught === undefined || Exit.isSuccess(exit)) end(exit)
-    else fork(failed(uncaught)).addObserver(end)
+    else fork(answerDefect(uncaught)).addObserver(end)
   })
   return fiber
 }
@@ -204,23 +206,25 @@ const makeEncoders = (
   random: SecureRandom.SecureRandom["Service"]
 ) => {
   const service = definition._tag
-  const failed = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
+  const answerDefect = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
     yield* Effect.logError(`${service} failed (${reference})`, cause)
-    return refused(new ServiceFailed({ service: service, node, reference }))
+    return refusalAnswer(new ServiceFailed({ service: service, node, reference }))
   })
   const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Answer> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
     const redirected = redirectOf(cause, node)
-    return redirected === undefined ? failed(cause) : Effect.succeed(refused(redirected))
+    return redirected === undefined
+      ? answerDefect(cause)
+      : Effect.succeed(refusalAnswer(redirected))
   }
 
-  const schemaViolation = (schema: "success" | "error", ended: unknown) => (why: unknown) => {
+  const schemaViolation = (schema: "success" | "error", value: unknown) => (why: unknown) => {
     const what =
       schema === "error"
         ? // The caller never receives this error, so include it in the log.
-          `has to catch or declare "${String(ended)}", which`
-        : `ended with ${ended === undefined ? "undefined, which" : "a value that"}`
+          `has to catch or declare "${String(value)}", which`
+        : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
     return new Error(
       `the handler of ${service} ${what} its \`${schema}\` schema does not allow: ${why instanceof Error ? why.message : String(why)}`
     )
@@ -231,7 +235,7 @@ const makeEncoders = (
     service,
     Schema.Array(Parts.of(definition).output ?? Schema.Never)
   )
-  const checked = ({ encode, itemsMax }: Encoder<unknown>): Encoder<never> => ({
+  const withItemChecks = ({ encode, itemsMax }: Encoder<unknown>): Encoder<never> => ({
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
@@ -239,7 +243,7 @@ const makeEncoders = (
       )
   })
 
-  const answerTo = (codec: BodyCodec, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Answer> => {
+  const toAnswer = (codec: BodyCodec, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Answer> => {
     if (Exit.isSuccess(exit)) {
       const { value } = exit
       const body = codec.success(value)
@@ -252,10 +256,10 @@ const makeEncoders = (
         onFailure: onDefect
       })
     }
-    const typed = exit.cause.reasons.find(Cause.isFailReason)
-    if (typed === undefined) return onDefect(exit.cause)
-    const { error } = typed
-    if (error instanceof Refused) return Exit.succeed(refused(error.refusal))
+    const typedFailure = exit.cause.reasons.find(Cause.isFailReason)
+    if (typedFailure === undefined) return onDefect(exit.cause)
+    const { error } = typedFailure
+    if (error instanceof Refused) return Exit.succeed(refusalAnswer(error.refusal))
     return Effect.matchCauseEffect(
       Effect.mapError(codec.failure(error), schemaViolation("error", error)),
       {
@@ -264,10 +268,13 @@ const makeEncoders = (
       }
     )
   }
-  return { answerTo, checked }
+  return { toAnswer, withItemChecks }
 }
 
-/** Logs one warning if JSON encoding drops part of a result. For compatibility, the result is still sent. */
+/**
+ * Logs one warning if JSON encoding drops part of a result. The result is still sent, so that existing
+ * handlers keep working.
+ */
 const makeLossWarning = (service: string, schema: Schema.Top) => {
   let check: Check | undefined
   return (value: unknown): Effect.Effect<unknown> => {
@@ -292,4 +299,4 @@ const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undef
 
 const none: ReadonlyArray<string> = []
 
-const refused = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
+const refusalAnswer = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })

@@ -13,7 +13,8 @@ import { VersionMismatch } from "./RpcError.ts"
 
 /**
  * The protocol versions that this release supports. A connection uses the newest version that both sides
- * support. The first release supports only version 1, which encodes heads and typed bodies differently.
+ * support. The first release supports only version 1, which encodes requests and replies differently
+ * (`Head.ts`).
  */
 export const protocol = { min: 1, max: 2 }
 /** The version of this release. It is only displayed, never compared. */
@@ -38,10 +39,10 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  * - `cluster`: the name of the cloud. Nodes always send it. A client that omits it accepts any cloud.
  * - `node`: the sender's id, if the sender is a node.
  * - `limits`: the node's per-connection limits. The client queues requests beyond them.
- * - `tellsPart`: the node's reports will list only the services that this caller may call.
+ * - `tellsPart`: if true, the node's UpdateInfo reports will list only the services that this caller may call.
  * - `seen`: the database version at which the sending node was not on the deny list. See `RefusedNames`.
- * - `relay`: a relay session. The sender is a peer, and asks the node to forward its frames to the other
- *   peer.
+ * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
+ *   to the other peer.
  *
  * @category schemas
  * @since 0.1.0
@@ -88,7 +89,8 @@ const Rejection = Schema.Struct({
 export type Rejection = typeof Rejection.Type
 
 /**
- * The node rejected the connection because of this process's name or key, or because the node is full.
+ * The node rejected the connection because of this process's name or key, or because the node has reached its
+ * connection limit.
  *
  * @category errors
  * @since 0.1.0
@@ -102,9 +104,12 @@ export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefus
   }
 }
 
-/** The first release knows only `refused`. */
-const Refused = Schema.Struct({ refused: VersionMismatch, why: Schema.optionalKey(Rejection) })
-const FirstFrame = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Refused, Hello])))
+/** Sent instead of a hello. The first release ignores `why`, so `refused` always carries the reason too. */
+const RejectionFrame = Schema.Struct({
+  refused: VersionMismatch,
+  why: Schema.optionalKey(Rejection)
+})
+const FirstFrame = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([RejectionFrame, Hello])))
 const encode = Schema.encodeSync(FirstFrame as unknown as Schema.Codec<unknown, string>)
 const decode = Schema.decodeEffect(FirstFrame)
 
@@ -133,9 +138,9 @@ export interface Negotiated {
   readonly rest: ReadonlyArray<Uint8Array>
 }
 
-type Ours = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
+type OwnHelloFields = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
 
-const helloOf = (ours: Ours): Hello => ({ distri: 1, protocol, release, ...ours })
+const helloOf = (ours: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...ours })
 
 /**
  * The client's side of the handshake: sends our hello, then reads the node's hello.
@@ -143,7 +148,7 @@ const helloOf = (ours: Ours): Hello => ({ distri: 1, protocol, release, ...ours 
  * If the two sides are incompatible, sends the reason to the node and fails with `VersionMismatch`.
  */
 export const exchange = Effect.fnUntraced(
-  function* (connection: Connection, ours: Ours) {
+  function* (connection: Connection, ours: OwnHelloFields) {
     const hello = helloOf(ours)
     yield* send(connection, hello)
     return yield* receive(connection, hello)
@@ -154,17 +159,17 @@ export const exchange = Effect.fnUntraced(
 /**
  * The node's side of the handshake: reads the caller's hello, then sends our hello or a rejection.
  *
- * If the caller is compatible, `refusal` decides whether to reject it for another reason.
+ * If the caller is compatible, `rejectionFor` decides whether to reject it for another reason.
  */
-export const answer = Effect.fnUntraced(
+export const accept = Effect.fnUntraced(
   function* (
     connection: Connection,
-    ours: Ours,
-    refusal: (theirs: Hello) => Rejection | undefined
+    ours: OwnHelloFields,
+    rejectionFor: (theirs: Hello) => Rejection | undefined
   ) {
     const hello = helloOf(ours)
     const negotiated = yield* receive(connection, hello)
-    const why = refusal(negotiated.theirs)
+    const why = rejectionFor(negotiated.theirs)
     if (why !== undefined) {
       yield* refuse(connection, why)
       return yield* new HelloRefused({ remote: connection.remote, ...why })
@@ -182,9 +187,9 @@ export const answer = Effect.fnUntraced(
 const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
   connection.limitNext?.(helloMaxBytes)
   const [first, ...rest] = yield* connection.receive
-  const theirs = yield* read(connection.remote, first)
-  if ("refused" in theirs) return yield* refusedBy(connection, theirs)
-  const mismatch = compare(ours, theirs)
+  const theirs = yield* decodeFirstFrame(connection.remote, first)
+  if ("refused" in theirs) return yield* failWithRejection(connection, theirs)
+  const mismatch = findMismatch(ours, theirs)
   if (mismatch !== undefined) {
     yield* Effect.ignore(send(connection, { refused: mismatch }))
     return yield* mismatch
@@ -199,9 +204,9 @@ const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello
   return negotiated
 })
 
-const refusedBy = (
+const failWithRejection = (
   { remote }: Connection,
-  { refused: { ours, theirs, what }, why }: typeof Refused.Type
+  { refused: { ours, theirs, what }, why }: typeof RejectionFrame.Type
 ) =>
   Effect.fail(
     why === undefined
@@ -216,7 +221,7 @@ const withTimeout = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) 
       Effect.fail(new HandshakeFailed({ remote, issue: "no hello received within 5 s" }))
   })
 
-const read = (remote: string, frame: Uint8Array) =>
+const decodeFirstFrame = (remote: string, frame: Uint8Array) =>
   frame.length > helloMaxBytes
     ? Effect.fail(
         new HandshakeFailed({ remote, issue: `the first frame has ${frame.length} bytes` })
@@ -227,7 +232,7 @@ const read = (remote: string, frame: Uint8Array) =>
         )
       )
 
-const compare = (ours: Hello, theirs: Hello): VersionMismatch | undefined => {
+const findMismatch = (ours: Hello, theirs: Hello): VersionMismatch | undefined => {
   if (ours.protocol.max < theirs.protocol.min || theirs.protocol.max < ours.protocol.min) {
     return new VersionMismatch({
       what: "protocol",

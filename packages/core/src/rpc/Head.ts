@@ -19,9 +19,12 @@ import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import { invariant } from "../invariant.ts"
 import * as Bytes from "./internal/headBytes.ts"
 
-/** Limits service names and idempotency keys. Errors quote them, and an error must fit in a head. */
+/** Limits service names and idempotency keys. Errors quote them, and an error must fit in a head (64 KiB). */
 export const nameMaxLength = 256
-/** Limits the total length of a request's parameters, in UTF-16 units. Larger values belong in the body. */
+/**
+ * Limits the total length of `Target.params` (the strings of `sendDataWithParams`), in UTF-16 units. Larger
+ * values belong in the body.
+ */
 export const paramsMaxLength = 16_384
 
 const Name = Schema.String.check(Schema.isMaxLength(nameMaxLength))
@@ -39,9 +42,9 @@ const Count = Schema.Number.check(
  * - `compact`: `CompactCodec`.
  * - `tolerant`: `TolerantCodec`, for a node whose schemas differ from the caller's.
  *
- * `fingerprint` identifies the service's schemas. In the modes `bytes` and `tolerant`, only streaming calls
- * set it, to their `Flow`. A node of a release without streams therefore rejects every streaming call, and
- * never receives an unknown frame.
+ * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need none, but a
+ * streaming call puts its `Flow` (`codec/Parts.ts`) there. A node of a release without streams sees a wrong
+ * fingerprint and rejects the call, so it never receives a stream frame that it cannot decode.
  *
  * @category schemas
  */
@@ -57,7 +60,7 @@ export type Target = typeof Target.Type & { written?: Uint8Array }
 /**
  * - `size`: the length of the body.
  * - `remainingMs`: the time until the deadline. It is relative because clocks differ between machines.
- * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's log.
+ * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's Raft log.
  *
  * @category schemas
  */
@@ -94,7 +97,8 @@ export type LoadHead = typeof LoadHead.Type
 /**
  * The meaning of `outcome`:
  * - `success`, `failure`: the body is the encoded result or typed error.
- * - `refused`: `refusal` is the error. After a fingerprint mismatch, the body is the service's `Shape`.
+ * - `refused`: `refusal` is the error. After a fingerprint mismatch, the body describes the node's schemas
+ *   (`codec/Shape.ts`).
  * - `open`: the handler of a streaming call is starting. A second reply ends the call.
  *
  * @category schemas
@@ -118,13 +122,13 @@ export interface Heads {
   readonly putReply: (at: number, head: ReplyHead) => number
   readonly takeReply: () => ReplyHead
   /**
-   * Whether the Reply frame carries the first chunk of a large body. False since protocol 2, because the
-   * transport can read separate Chunk frames directly into the body's buffer.
+   * Whether the Reply frame (`Wire.ts`) carries the first chunk of a large body. False since protocol 2,
+   * because the transport can read separate Chunk frames directly into the body's buffer.
    */
   readonly hasFirstChunkInReply: boolean
 }
 
-export const codec = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
+export const binaryCodec = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
   const binary = SchemaBinary.toCodec(schema) as unknown as Schema.Codec<S["Type"], Uint8Array>
   return {
     encode: Schema.encodeSync(binary),
@@ -132,19 +136,19 @@ export const codec = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
   }
 }
 
-const orMalformed = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
-  Result.isSuccess(decoded) ? decoded.success : Bytes.malformed(decoded.failure.message)
+const getOrThrowMalformed = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
+  Result.isSuccess(decoded) ? decoded.success : Bytes.throwMalformed(decoded.failure.message)
 
-const { idempotencyKey: Key, target: _, ...counts } = RequestHead.fields
-const requestV1 = codec(
+const { idempotencyKey: Key, target: _, ...sharedFields } = RequestHead.fields
+const requestV1 = binaryCodec(
   Schema.Struct({
     ...Target.fields,
-    ...counts,
+    ...sharedFields,
     mode: Schema.Literals(["typed", "bytes"]),
     idempotencyKey: Schema.optionalKey(Key.members[0])
   })
 )
-const replyV1 = codec(ReplyHead)
+const replyV1 = binaryCodec(ReplyHead)
 
 const protocol1: Heads = {
   putRequest: (at, { idempotencyKey, target, ...rest }) => {
@@ -163,25 +167,25 @@ const protocol1: Heads = {
     )
   },
   takeRequest: () => {
-    const head = orMalformed(requestV1.decode(Bytes.rest()))
+    const head = getOrThrowMalformed(requestV1.decode(Bytes.rest()))
     const { idempotencyKey, log, remainingMs, seen, size, ...target } = head
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
   putReply: (at, head) => Bytes.put(at, replyV1.encode(head)),
-  takeReply: () => orMalformed(replyV1.decode(Bytes.rest())),
+  takeReply: () => getOrThrowMalformed(replyV1.decode(Bytes.rest())),
   hasFirstChunkInReply: true
 }
 
 const modes = ["typed", "bytes", "compact", "tolerant"] as const
-const hasFingerprint = 4
-const hasParams = 8
+const fingerprintFlag = 4
+const paramsFlag = 8
 
-const targetBytes = ({ fingerprint, mode, params, service }: Target): Uint8Array => {
+const encodeTarget = ({ fingerprint, mode, params, service }: Target): Uint8Array => {
   const { buffer } = Bytes
   buffer[0] =
     modes.indexOf(mode) |
-    (fingerprint === undefined ? 0 : hasFingerprint) |
-    (params === undefined ? 0 : hasParams)
+    (fingerprint === undefined ? 0 : fingerprintFlag) |
+    (params === undefined ? 0 : paramsFlag)
   let at = Bytes.putText(1, service)
   if (fingerprint !== undefined) at = Bytes.putText(at, fingerprint)
   if (params !== undefined) {
@@ -192,13 +196,13 @@ const targetBytes = ({ fingerprint, mode, params, service }: Target): Uint8Array
 }
 
 /** Cached, because the same few targets recur. */
-const targets = new Bytes.DecodeCache((): Target => {
+const targetCache = new Bytes.DecodeCache((): Target => {
   const flags = Bytes.takeByte()
   const mode = modes[flags & 3]!
   const service = Bytes.takeText(nameMaxLength)
-  const fingerprint = (flags & hasFingerprint) === 0 ? undefined : Bytes.takeText(nameMaxLength)
+  const fingerprint = (flags & fingerprintFlag) === 0 ? undefined : Bytes.takeText(nameMaxLength)
   const params =
-    (flags & hasParams) === 0
+    (flags & paramsFlag) === 0
       ? undefined
       : Array.from({ length: Bytes.takeLength() }, () => Bytes.takeText(Infinity))
   return {
@@ -209,17 +213,17 @@ const targets = new Bytes.DecodeCache((): Target => {
   }
 })
 
-const logs = new Bytes.DecodeCache(() => Bytes.takeText(nameMaxLength))
+const logIdCache = new Bytes.DecodeCache(() => Bytes.takeText(nameMaxLength))
 /** Cached, because the log id rarely changes. */
-const takeLog = () => logs.take(Bytes.peekLength() + 2)
+const takeLogId = () => logIdCache.take(Bytes.peekLength() + 2)
 
-const refusals = codec(RpcError)
-const none = new Uint8Array()
+const refusalCodec = binaryCodec(RpcError)
+const noBytes = new Uint8Array()
 const outcomes = ["success", "failure", "refused", "open"] as const
 
 const protocol2: Heads = {
   putRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {
-    target.written ??= targetBytes(target)
+    target.written ??= encodeTarget(target)
     let at = Bytes.putPrefixed(start, target.written)
     at = Bytes.putNumber(at, size)
     at = Bytes.putNumber(at, remainingMs)
@@ -229,11 +233,11 @@ const protocol2: Heads = {
     return idempotencyKey === undefined ? at : Bytes.putText(at, idempotencyKey)
   },
   takeRequest: () => {
-    const target = targets.take(Bytes.takeLength())
+    const target = targetCache.take(Bytes.takeLength())
     const size = Bytes.takeNumber()
     const remainingMs = Bytes.takeNumber()
     const seen = Bytes.takeNumber()
-    const log = takeLog()
+    const log = takeLogId()
     const idempotencyKey = Bytes.takeByte() === 0 ? undefined : Bytes.takeText(nameMaxLength)
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
@@ -245,20 +249,20 @@ const protocol2: Heads = {
     at = Bytes.putNumber(at, load.meanMs)
     at = Bytes.putNumber(at, load.version)
     at = Bytes.putText(at, load.log)
-    return Bytes.putPrefixed(at, refusal === undefined ? none : refusals.encode(refusal))
+    return Bytes.putPrefixed(at, refusal === undefined ? noBytes : refusalCodec.encode(refusal))
   },
   takeReply: () => {
-    const outcome = outcomes[Bytes.takeByte()] ?? Bytes.malformed("unknown outcome")
+    const outcome = outcomes[Bytes.takeByte()] ?? Bytes.throwMalformed("unknown outcome")
     const size = Bytes.takeNumber()
     const inFlight = Bytes.takeNumber()
     const queued = Bytes.takeNumber()
     const meanMs = Bytes.takeNumber()
     const version = Bytes.takeNumber()
-    const load = { inFlight, queued, meanMs, log: takeLog(), version }
+    const load = { inFlight, queued, meanMs, log: takeLogId(), version }
     const refusal = Bytes.takePrefixed()
     return refusal.length === 0
       ? { outcome, size, load }
-      : { outcome, size, load, refusal: orMalformed(refusals.decode(refusal)) }
+      : { outcome, size, load, refusal: getOrThrowMalformed(refusalCodec.decode(refusal)) }
   },
   hasFirstChunkInReply: false
 }

@@ -19,7 +19,7 @@ export interface Memory {
   readonly heapBytes: number
   /**
    * How many more bytes the process can safely retain, measured at the last full garbage collection. Returns
-   * a new object after each collection.
+   * a new object after each garbage collection, so callers can detect a fresh measurement.
    */
   readonly spare: () => { readonly bytes: number }
   /** Requests a full garbage collection, unless one ran recently. */
@@ -39,7 +39,7 @@ export class Load extends Context.Service<
      */
     readonly sample: Effect.Effect<{ readonly eventLoopP99Ms: number; readonly heapRatio: number }>
 
-    /** How many processors this process may use; the default capacity of a node. */
+    /** How many processors this process may use; the default weight of the node in placement. */
     readonly cores: number
 
     /** If absent, the node does not scale its limits to the available memory. */

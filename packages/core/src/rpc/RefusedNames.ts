@@ -1,21 +1,22 @@
 /**
  * The cloud's deny list, with names such as `client/web` and `node/b`.
  *
- * The list comes from this node's database replica. Both ends check it during the handshake, and close an
- * open connection when the other end's name is added (SE4).
+ * The list comes from this node's copy of the database. Both ends of a connection check the list during the
+ * handshake, and close an open connection when the other end's name is added (SE4).
  *
  * **Gotchas**
  *
- * The replica may be stale. After downtime, this node could reject a node that has since been allowed again,
- * possibly the leader that would deliver the update. Each node's hello therefore includes its applied
- * version, unless its own replica lists it as refused. Deny list entries up to that version are ignored.
+ * The copy may be stale. After downtime, this node could reject a node that has since been allowed again,
+ * possibly the leader that would deliver the update. Each node's hello (its handshake frame) therefore
+ * includes its database version as `seen`, unless its own copy lists it as refused. The receiver ignores an
+ * entry for that node from that version or earlier, because the entry must have been removed since.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Identity } from "./Access.ts"
 
-/** A database version, and the id of the log that it belongs to. @category models */
+/** A database version, and the id of the Raft log that it belongs to. @category models */
 export interface Seen {
   readonly log: string
   readonly version: number
@@ -27,8 +28,8 @@ interface Waiter {
 }
 
 export class RefusedNames {
-  #versions: ReadonlyMap<string, number> = new Map()
-  readonly #waiting = new Map<string, Set<Waiter>>()
+  #refusedAtVersion: ReadonlyMap<string, number> = new Map()
+  readonly #waitersByName = new Map<string, Set<Waiter>>()
   /** The version that this node has applied. */
   own: () => Seen | undefined = () => undefined
   /** Opens when another node rejects this node because of the deny list. */
@@ -36,7 +37,7 @@ export class RefusedNames {
 
   /** Whether `name` is refused. `seen` comes from that node's hello, and overrides entries up to its version. */
   has(name: string, seen?: Seen): boolean {
-    const version = this.#versions.get(name)
+    const version = this.#refusedAtVersion.get(name)
     if (version === undefined || seen === undefined) return version !== undefined
     const own = this.own()
     return own?.log !== seen.log || seen.version < version
@@ -50,26 +51,28 @@ export class RefusedNames {
 
   /** Replaces the list. `versions` maps each name to the database version at which it was refused. */
   set(versions: ReadonlyMap<string, number>): void {
-    this.#versions = versions
-    for (const [name, all] of this.#waiting)
-      if (versions.has(name)) for (const { notify, seen } of all) if (this.has(name, seen)) notify()
+    this.#refusedAtVersion = versions
+    for (const [name, waiters] of this.#waitersByName)
+      if (versions.has(name))
+        for (const { notify, seen } of waiters) if (this.has(name, seen)) notify()
   }
 
   /** Completes when `has(name, seen)` becomes true. */
   until(name: string, seen?: Seen): Effect.Effect<void> {
     return Effect.callback((resume) => {
       if (this.has(name, seen)) return resume(Effect.void)
-      const all = this.#waiting.get(name) ?? new Set()
+      const waiters = this.#waitersByName.get(name) ?? new Set()
       const unsubscribe = () => {
-        all.delete(waiting)
-        if (all.size === 0 && this.#waiting.get(name) === all) this.#waiting.delete(name)
+        waiters.delete(waiter)
+        if (waiters.size === 0 && this.#waitersByName.get(name) === waiters)
+          this.#waitersByName.delete(name)
       }
       const notify = () => {
         unsubscribe()
         resume(Effect.void)
       }
-      const waiting = { seen, notify }
-      this.#waiting.set(name, all.add(waiting))
+      const waiter = { seen, notify }
+      this.#waitersByName.set(name, waiters.add(waiter))
       return Effect.sync(unsubscribe)
     })
   }

@@ -1,6 +1,6 @@
 /**
- * Gives a handler access to its request's metadata (deadline, idempotency key), and lets it redirect the
- * request.
+ * Gives a handler access to its request's metadata (deadline, idempotency key), and lets it send the caller
+ * to another node.
  *
  * The values are `Context.Reference`s with safe defaults, so reading one adds no Effect requirement, and a
  * handler can be tested without a node.
@@ -19,19 +19,19 @@ import type { Principal } from "./Access.ts"
  */
 export interface Request {
   /**
-   * The same for all retries of a call. If the cloud has a cloud key, the value is prefixed with the caller's
-   * name, as in `client/web/KEY`, and a KEY longer than 64 bytes is replaced by its hash. Undefined if the
-   * caller did not ask for exactly-once.
+   * The same for all retries of a call. If the cloud authenticates its callers, the value is prefixed with
+   * the caller's name, as in `client/web/KEY`, and a KEY longer than 64 bytes is replaced by its hash.
+   * Undefined if the caller did not ask for exactly-once.
    */
   readonly idempotencyKey: string | undefined
   /**
-   * The original key and the caller's name, which the database services use for deduplication. Absent if keys
-   * are not scoped by caller; `idempotencyKey` is then the original key.
+   * The idempotency key as the caller sent it, and the caller's name, which the database services use for
+   * deduplication. Absent if keys are not scoped by caller; `idempotencyKey` is then the original key.
    */
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */
   readonly seen: number
-  /** The id of the log that `seen` refers to. `""` means this node's log. */
+  /** The id of the Raft log that `seen` refers to. `""` means this node's log. */
   readonly log: string
   /** The caller's deadline, in ms on this process's monotonic clock. Nested calls inherit it (CL12). */
   readonly deadlineMs: number
@@ -107,7 +107,7 @@ export const HandlerOwner = Context.Reference<
 /**
  * Scopes an idempotency key to its authenticated caller. A handler's writes share one key space, whichever
  * client called. The prefix prevents a caller from using up the key of another caller or of the application,
- * and from naming a write session.
+ * and from choosing a key that the database would read as part of a write session.
  */
 export const keysOf = (
   caller: Principal,
@@ -115,19 +115,25 @@ export const keysOf = (
 ): Pick<Request, "idempotencyKey" | "sent"> => {
   const owner = ownerOf(caller)
   if (owner === undefined) return { idempotencyKey: key }
-  const idempotencyKey = key === undefined ? undefined : `${owner}/${shortened(key)}`
+  const idempotencyKey = key === undefined ? undefined : `${owner}/${hashIfLong(key)}`
   return { idempotencyKey, sent: { key, owner } }
 }
 
-/** Returns `undefined` for nodes and in a cloud without a key. Those callers share one key space. */
+/**
+ * Returns `undefined` for nodes and in a cloud without authentication. Those callers share one space of
+ * idempotency keys.
+ */
 const ownerOf = ({ identity, isLocal = false }: Principal): string | undefined => {
   if (isLocal || identity._tag === "Node") return undefined
   if (identity._tag === "Client") return `client/${identity.name}`
   return identity._tag === "Cloud" ? "cloud" : "anonymous"
 }
 
-/** Hashes a long key, so that the prefix and a handler's own suffix still fit within the key length limit. */
-const shortened = (key: string): string => {
+/**
+ * Hashes a long key, so that the prefix and any suffix that a handler adds fit within the database's limit
+ * for idempotency keys.
+ */
+const hashIfLong = (key: string): string => {
   if (utf8Bytes(key) <= 64) return key
   const hash = Sha256.make()
   hash.update(new TextEncoder().encode(key))

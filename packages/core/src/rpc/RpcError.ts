@@ -30,7 +30,7 @@ export class Overloaded extends Schema.TaggedError<Overloaded>()("Overloaded", {
 }
 
 /**
- * The node is shutting down. The request did not start; every other node may serve it.
+ * The node is shutting down. The request did not start; any other node may serve it.
  *
  * @category errors
  * @since 0.1.0
@@ -44,8 +44,9 @@ export class Draining extends Schema.TaggedError<Draining>()("Draining", {
 }
 
 /**
- * The node is still starting, or the handler redirected the request. If `started` is true, the request may
- * have taken effect, and the client treats it like a lost reply.
+ * The node is still starting, or the handler called `redirect` to have another node serve the request.
+ * `state` is the node's state, or the handler's reason. If `started` is true, the request may have taken
+ * effect, and the client treats it like a lost reply.
  *
  * @category errors
  * @since 0.1.0
@@ -121,7 +122,7 @@ const adviceFor = (what: string): string => {
 }
 
 /**
- * The body exceeds the size limit of the node or the service, and was not stored.
+ * The encoded request, or an item of a stream, exceeds its size limit.
  *
  * @category errors
  * @since 0.1.0

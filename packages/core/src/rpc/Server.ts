@@ -21,7 +21,12 @@ import { Halt } from "../Halt.ts"
 import { memoryShares } from "../memoryShares.ts"
 import { pause } from "../sharedTimer.ts"
 import * as Endpoint from "./Endpoint.ts"
-import { type Arrive, makeArrive, offered, RequestTable } from "./internal/requestTable.ts"
+import {
+  type Arrive,
+  makeArrive,
+  advertisedEndpoints,
+  RequestTable
+} from "./internal/requestTable.ts"
 import * as Admission from "./pure/Admission.ts"
 import * as Histogram from "./pure/Histogram.ts"
 import type { Principal, Callers } from "./Access.ts"
@@ -32,12 +37,15 @@ import type { LoadHead } from "./Wire.ts"
 /** The types with which a connection submits a request and receives the reply. @category models */
 export type { Arrive, Caller, Open, Respond } from "./internal/requestTable.ts"
 
-/** Request counts and handler latencies, for Stats. @category models */
+/** Request counts and handler latencies, for the service `Stats`. @category models */
 export interface RequestStats {
   readonly counters: Readonly<Admission.Counters>
   readonly queued: number
   readonly running: number
-  /** How many of `running` are long polls or streams, which do not count as load. */
+  /**
+   * How many of `running` are long polls (handlers that wait for an event) or streams, which do not count as
+   * load.
+   */
   readonly waiting: number
   readonly services: ReadonlyArray<{
     readonly name: string
@@ -59,9 +67,9 @@ export const ServiceLimits = Context.Reference<Admission.Limits>(
 )
 
 /**
- * Returns this node's log id and database version. Every reply includes them, so that the caller's next read,
- * on any node, can wait for that version. The function is called for every reply, so it should return an
- * `Exit`.
+ * Returns the id of this node's Raft log, and its database version. Every reply includes them, so that the
+ * caller's next read, on any node, can wait for that version. The function is called for every reply, so it
+ * should return an `Exit`, which needs no fiber.
  *
  * @category references
  * @since 0.1.0
@@ -84,13 +92,16 @@ export class Server extends Context.Service<
   Server,
   {
     /**
-     * Accepts or rejects a request from its head alone. An accepted request reserves memory for its body
-     * until the reply is sent. Call `start` when the body has arrived.
+     * Accepts or rejects a request from its head (the metadata before the body) alone. An accepted request
+     * reserves memory for its body until the reply is sent. Call `start` when the body has arrived.
      */
     readonly arrive: Arrive
     /** Runs or queues an accepted request. `receivedMs` is when the body was complete, by default now. */
     readonly start: (id: number, body: Uint8Array, receivedMs?: number) => void
-    /** Records that a chunk was received or sent, so that the transfer is not aborted as stalled. */
+    /**
+     * Records that a chunk of a large body was received or sent, so that the transfer is not aborted as
+     * stalled.
+     */
     readonly progress: (id: number) => void
     /** Removes a queued request, or interrupts its handler (CL13). */
     readonly cancel: (id: number) => void
@@ -130,7 +141,7 @@ const make = Effect.fnUntraced(function* (
   callers: ReadonlyMap<string, Callers>
 ) {
   const halt = yield* Halt
-  const loadOfNode = yield* Load
+  const processLoad = yield* Load
   const random = yield* SecureRandom.SecureRandom
   const version = yield* DatabaseVersion
   const clock = yield* Clock.Clock
@@ -144,7 +155,7 @@ const make = Effect.fnUntraced(function* (
       Endpoint.make(service as Service.Any, node, context, random)
     ])
   )
-  const state = Admission.make(lanes(endpoints, loadOfNode), yield* ServiceLimits)
+  const state = Admission.make(laneOptionsOf(endpoints, processLoad), yield* ServiceLimits)
   const times = new Map(Array.from(endpoints.keys(), (name) => [name, Histogram.make()]))
   const load = (service: string) =>
     Effect.map(version(), (version) => loadOf(state, service, version))
@@ -159,7 +170,7 @@ const make = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => table.interruptAll)
 
   const hasRequests = yield* enforceDeadlines(state, table, nowMs)
-  const pressure = yield* sampled(loadOfNode.sample, state)
+  const pressure = yield* samplePeriodically(processLoad.sample, state)
   const { arrive, mayCall } = makeArrive({
     node,
     state,
@@ -177,7 +188,7 @@ const make = Effect.fnUntraced(function* (
       hasRequests.openUnsafe()
       return arrive(...request)
     },
-    progress: (id) => Admission.progressed(state, id, nowMs()),
+    progress: (id) => Admission.recordProgress(state, id, nowMs()),
     start: (id, body, receivedMs) => table.start(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
     load,
@@ -185,12 +196,12 @@ const make = Effect.fnUntraced(function* (
       requests: state.limits.connectionMax,
       bytes: state.limits.connectionBytesMax
     },
-    services: () => infosOf(endpoints, state),
+    services: () => serviceInfosOf(endpoints, state),
     mayCall,
     requestStats: () => requestStats(state, times),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
-    idle: idle(state),
+    idle: awaitIdle(state),
     stop: Effect.sync(() => table.execute(Admission.stop(state)))
   })
 })
@@ -206,8 +217,11 @@ const versionNow = (
 }
 
 /** The services as the node reports them. */
-const infosOf = (endpoints: ReadonlyMap<string, Endpoint.Endpoint>, { lanes }: Admission.State) =>
-  offered(endpoints).map(({ fingerprint, name, options: { repeat } }) => ({
+const serviceInfosOf = (
+  endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
+  { lanes }: Admission.State
+) =>
+  advertisedEndpoints(endpoints).map(({ fingerprint, name, options: { repeat } }) => ({
     name,
     fingerprint,
     repeat,
@@ -232,7 +246,7 @@ const enforceDeadlines = Effect.fnUntraced(function* (
 })
 
 /** Runs `sample` periodically, and returns a getter for the latest value. */
-const sampled = Effect.fnUntraced(function* <A>(
+const samplePeriodically = Effect.fnUntraced(function* <A>(
   sample: Effect.Effect<A>,
   { tickets }: Admission.State
 ) {
@@ -247,7 +261,8 @@ const sampled = Effect.fnUntraced(function* <A>(
   return () => last
 })
 
-const lanes = (
+/** `Admission` keeps a lane for each service: a queue with its own limits. */
+const laneOptionsOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
   { cores, memory }: Load["Service"]
 ) =>
@@ -268,7 +283,7 @@ const lanes = (
 const deadlineCheckEveryMs = 25
 const pressureCheckEveryMs = 250
 
-const idle = (state: Admission.State) =>
+const awaitIdle = (state: Admission.State) =>
   Effect.sync(() => Admission.isIdle(state)).pipe(
     Effect.repeat({ until: (idle) => idle, schedule: Schedule.spaced("10 millis") }),
     Effect.asVoid

@@ -15,7 +15,7 @@ import { local, type Proof } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
 import {
-  malformed,
+  failMalformed,
   replyTimeout,
   ServedRequests,
   type FollowUp
@@ -48,7 +48,7 @@ export interface ServerContext {
   /** If absent, only the transport limits the number of connections. */
   readonly quota?: ConnectionQuota
   /** Wraps a client's connection, to count the client while it is connected. */
-  readonly counted: <A, E>(session: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly counted: <A, E>(serving: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Handles Raft messages from another node. */
   readonly onLog: (from: NodeId, messages: Uint8Array) => Received
   /** Handles another node's status report. */
@@ -66,7 +66,8 @@ export interface ServerContext {
 }
 
 /**
- * Takes over the connection of a peer whose hello names a session. Default: the connection is closed.
+ * Takes over the connection of a peer that asks the node to forward its frames to another peer. `session` is
+ * the id of that relay, from the peer's hello (its handshake frame). Default: the connection is closed.
  *
  * @category references
  */
@@ -81,7 +82,7 @@ const idleMaxMs = 60_000
  * Serves the connection until it closes. Fails with the cause: usually a lost connection, otherwise a
  * malformed frame or a failed handshake.
  *
- * `number` identifies the connection within this process.
+ * `connectionId` identifies the connection within this process.
  *
  * @category constructors
  * @since 0.1.0
@@ -89,28 +90,32 @@ const idleMaxMs = 60_000
 export const serve = Effect.fnUntraced(function* (
   context: ServerContext,
   connection: Connection,
-  number: number
+  connectionId: number
 ) {
   const { proof = local } = connection
-  const full = context.quota?.enter(proof)
-  if (full !== undefined) return yield* Handshake.refuse(connection, { reason: full, passes: true })
+  const quotaReason = context.quota?.enter(proof)
+  if (quotaReason !== undefined)
+    return yield* Handshake.refuse(connection, { reason: quotaReason, passes: true })
   return yield* Effect.ensuring(
-    handshakeAndRun(context, connection, number),
+    handshakeAndServe(context, connection, connectionId),
     Effect.sync(() => context.quota?.leave(proof))
   )
 })
 
-/** Performs the handshake. Serves the caller if its hello matches its key and it is not on the deny list. */
-const handshakeAndRun = Effect.fnUntraced(function* (
+/**
+ * Performs the handshake. Serves the caller if its key proves the identity that it claims, and its name is
+ * not on the deny list (`RefusedNames.ts`).
+ */
+const handshakeAndServe = Effect.fnUntraced(function* (
   context: ServerContext,
   connection: Connection,
-  number: number
+  connectionId: number
 ) {
   const { cluster, node, server } = context
   const { proof = local } = connection
-  const names = yield* CurrentRefusedNames
-  const seen = names.seenBy(node)
-  const negotiated = yield* Handshake.answer(
+  const denyList = yield* CurrentRefusedNames
+  const seen = denyList.seenBy(node)
+  const negotiated = yield* Handshake.accept(
     connection,
     {
       cluster,
@@ -123,7 +128,7 @@ const handshakeAndRun = Effect.fnUntraced(function* (
       const identity = identify(proof, node)
       if (typeof identity === "string") return { reason: identity }
       const name = nameOf(identity)
-      return name !== undefined && names.has(name, seenOf(identity, seen))
+      return name !== undefined && denyList.has(name, seenOf(identity, seen))
         ? { reason: refusalOfName(name), name }
         : undefined
     }
@@ -132,22 +137,22 @@ const handshakeAndRun = Effect.fnUntraced(function* (
   if (typeof identity === "string") return
   const name = nameOf(identity)
   const disconnect = connection.cut ?? connection.close
-  const caller = { connection: number, disconnect, identity, isLocal: proof._tag === "Local" }
+  const caller = { connection: connectionId, disconnect, identity, isLocal: proof._tag === "Local" }
   const { relay } = negotiated.theirs
-  const session =
+  const serving =
     relay !== undefined && identity._tag === "Client"
       ? (yield* Relay)(connection, identity.id, relay)
-      : run(context, connection, negotiated, caller)
-  if (name === undefined) return yield* session
-  const refused = names.until(name, seenOf(identity, negotiated.theirs.seen))
-  yield* Effect.raceFirst(session, Effect.andThen(refused, disconnect))
+      : readFrames(context, connection, negotiated, caller)
+  if (name === undefined) return yield* serving
+  const untilDenied = denyList.until(name, seenOf(identity, negotiated.theirs.seen))
+  yield* Effect.raceFirst(serving, Effect.andThen(untilDenied, disconnect))
 })
 
-/** Ignores a client's `seen`, because only nodes have a database replica. */
+/** `seen` is the database version that the caller has applied. Ignored for clients, which have no database. */
 const seenOf = ({ _tag }: Identity, seen: Seen | undefined) => (_tag === "Node" ? seen : undefined)
 
 /** Reads and dispatches frames until the connection closes. */
-const run = Effect.fnUntraced(function* (
+const readFrames = Effect.fnUntraced(function* (
   { announce, counted, onAlive, onEnd, onLog, onReport, server }: ServerContext,
   connection: Connection,
   { protocol, rest }: Handshake.Negotiated,
@@ -160,49 +165,51 @@ const run = Effect.fnUntraced(function* (
     onReport: (from, report) => onReport(from, report, inbound)
   })
 
-  connection.placeLarge?.((first, bytes) => requests.place(Wire.chunkOf(first), bytes))
+  connection.placeLarge?.((first, bytes) =>
+    requests.bufferForChunk(Wire.chunkRequestId(first), bytes)
+  )
 
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
   const nowMs = () => Number(monotonicTimeNanosUnsafe()) / 1e6
   let heardMs = nowMs()
-  const takeAll = Wire.inOrder((frame) => {
-    const more = requests.take(frame)
-    return more === undefined
+  const handleFrames = Wire.handleInOrder((frame) => {
+    const followUp = requests.handleFrame(frame)
+    return followUp === undefined
       ? undefined
-      : Effect.timeoutOrElse(more, {
+      : Effect.timeoutOrElse(followUp, {
           duration: replyTimeout,
-          orElse: () => malformed("the caller does not read its replies")
+          orElse: () => failMalformed("the caller does not read its replies")
         })
   })
   const flushCancelled = Effect.sync(() => requests.flushCancelled())
-  const takeRead = (frames: ReadonlyArray<Uint8Array>) => {
-    const more = takeAll(frames)
+  const handleAndFlush = (frames: ReadonlyArray<Uint8Array>) => {
+    const followUp = handleFrames(frames)
     requests.flushCancelled()
-    return more === undefined ? undefined : Effect.andThen(more, flushCancelled)
+    return followUp === undefined ? undefined : Effect.andThen(followUp, flushCancelled)
   }
   const take: Take<Wire.MalformedFrame | ConnectionLost> = (frames) => {
     heardMs = nowMs()
-    return takeRead(frames)
+    return handleAndFlush(frames)
   }
   const idleTimeout = Effect.suspend(() => {
     const leftMs = heardMs + idleMaxMs - nowMs()
-    return leftMs > 0 ? Effect.sleep(leftMs) : malformed("the caller was silent for 60 s")
+    return leftMs > 0 ? Effect.sleep(leftMs) : failMalformed("the caller was silent for 60 s")
   }).pipe(Effect.forever)
   const read = Effect.andThen(
-    Effect.suspend(() => takeRead(rest) ?? Effect.void),
+    Effect.suspend(() => handleAndFlush(rest) ?? Effect.void),
     consume(connection, take)
   )
-  const session = Effect.raceAllFirst([
+  const serving = Effect.raceAllFirst([
     read,
     announce(connection, protocol, caller),
     idleTimeout
   ]).pipe(Effect.ensuring(Effect.sync(() => requests.cancelAll())))
   yield* caller.identity._tag === "Node"
     ? Effect.ensuring(
-        session,
+        serving,
         Effect.sync(() => onEnd(inbound))
       )
-    : counted(session)
+    : counted(serving)
 })
 
 /** The maximum number of connected clients without a key. */
@@ -212,7 +219,7 @@ const reservedForNodes = 64
 
 /**
  * Limits connections by kind of caller, so that anonymous clients cannot crowd out authenticated clients, and
- * clients cannot crowd out nodes. Without a cloud key every caller is `Local`, and no quota applies.
+ * clients cannot crowd out nodes. No quota applies on a transport without authentication (`Local`).
  */
 export class ConnectionQuota {
   readonly #connectionsMax: number

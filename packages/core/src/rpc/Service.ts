@@ -40,7 +40,7 @@ export interface ServiceOptions {
   readonly callers?: Callers
   readonly repeat: Repeat
   readonly concurrency: Concurrency
-  /** Answered in every state and under any load, and not counted by Stats. */
+  /** Served in every node state and under any load, and not counted by the service `Stats`. */
   readonly always: boolean
   /** The handler is a long poll: it mostly waits for an event. */
   readonly waits: boolean
@@ -52,8 +52,8 @@ export interface ServiceOptions {
 /**
  * The annotation that carries the options of a service.
  *
- * A plain `Rpc` without it gets safe defaults: it is public, is never retried after it may have run, and runs
- * at most 256 handlers at once.
+ * A plain `Rpc` without it gets safe defaults: every client may call it, and it is never retried after it may
+ * have run. At most 256 of its handlers run at once.
  *
  * @category references
  * @since 0.1.0
@@ -63,7 +63,7 @@ export const OptionsAnnotation = Context.Reference<ServiceOptions | undefined>(
   { defaultValue: () => undefined }
 )
 
-/** Matches the service `Database` by its key, because `rpc` does not import `database`. */
+/** Matches the Effect service `Database` by its key, because `rpc` does not import `database`. */
 interface Database {
   readonly key: `@distri/core/database/Database,${string}`
 }
@@ -137,12 +137,12 @@ export type Error<S extends Any> = S["errorSchema"]["Type"]
 
 /** The item type of the stream that a service returns. @category models */
 export type Item<S extends Any> = Stream.Success<StreamIn<Success<S>>>
-/** The payload as a caller passes it: its stream may fail, and need services. @category models */
+/** The payload as a caller passes it: its stream may fail, and require Effect services. @category models */
 export type Sent<S extends Any> = [StreamOf<Payload<S>>] extends [never]
   ? Payload<S>
   : Payload<S> extends AnyStream
-    ? Loose<Payload<S>>
-    : { readonly [Field in keyof Payload<S>]: Loose<Payload<S>[Field]> }
+    ? WithAnyErrorAndServices<Payload<S>>
+    : { readonly [Field in keyof Payload<S>]: WithAnyErrorAndServices<Payload<S>[Field]> }
 /** The errors of a streaming call: the handler's, and those of the stream in payload `P`. @category models */
 export type StreamError<S extends Any, P> =
   | Error<S>
@@ -154,7 +154,8 @@ type AnyStream = Stream.Stream<unknown, unknown, unknown>
 type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
 type StreamOf<P> = P extends AnyStream ? P : P extends object ? StreamAt<P, keyof P> : never
 type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Field]> : never
-type Loose<A> = A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
+type WithAnyErrorAndServices<A> =
+  A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
 
 /**
  * Declares an input stream. Use it as the `payload`, or as one field of a `Schema.Struct` payload. The
@@ -173,15 +174,17 @@ export const input = <Item extends Schema.Top>(
  * - `payload`, `success`, `error`: schemas. Defaults: `Void`, `Void`, `Never`.
  * - `stream`: the handler returns a `Stream` of `success`. To receive a stream, see `input`.
  * - `callers`: which callers may use the service. Default `clients`. Overrides the older option `access`.
+ *   `Access.ts` lists the values of both, and of `repeat`.
  * - `repeat`: whether a call with an unknown outcome is retried. Default `once`, which means no.
  * - `concurrency`: handlers that run at once on one node. Default 256. Use `cores` for CPU-bound work.
  * - `always`: the service is served in every node state and under any load, so it must be cheap. By default
- *   true only for internal services.
+ *   true only with `access: "internal"`.
  * - `waits`: the handler is a long poll without side effects. Its requests are admitted and counted as usual,
- *   but do not count as load, and a draining node redirects them immediately. Default `false`.
+ *   but do not count as load, and a draining node immediately makes their callers retry elsewhere. Default
+ *   `false`.
  * - `bodyBytesMax`: the size limit of a request body, if lower than the node's limit (16 MiB).
- * - `bytes`: the codec for `sendData`. By default a `Uint8Array` passes unchanged and other types use JSON.
- *   For a stream, the codec applies to each item.
+ * - `bytes`: the codec for `Client.sendData`, which calls a service with raw bytes. By default a `Uint8Array`
+ *   passes unchanged and other types use JSON. For a stream, the codec applies to each item.
  *
  * @category constructors
  * @since 0.1.0
@@ -232,7 +235,7 @@ export const make = <
     always: options.always ?? access === "internal",
     waits: options.waits ?? false,
     bodyBytesMax: options.bodyBytesMax ?? Infinity,
-    bytes: { ...bytesOf(plain), ...options.bytes }
+    bytes: { ...defaultBytesCodec(plain), ...options.bytes }
   })
   const toLayer = (handler: (payload: unknown) => Effect.Effect<unknown, unknown, unknown>) =>
     RpcGroup.make(rpc).toLayerHandler(tag, handler as never)
@@ -253,10 +256,10 @@ export const optionsOf = (service: Any): ServiceOptions =>
     always: false,
     waits: false,
     bodyBytesMax: Infinity,
-    bytes: bytesOf(service)
+    bytes: defaultBytesCodec(service)
   }
 
-const bytesOf = (service: Any) => {
+const defaultBytesCodec = (service: Any) => {
   const { input, output, payload, success } = Parts.of(service)
   return JsonCodec.fromSchemas(input ?? payload, output ?? success)
 }

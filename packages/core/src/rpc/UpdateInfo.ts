@@ -10,7 +10,8 @@
  * - The constructor validates too, and throws if the report is too large. `UpdateInfo.fitting` truncates the
  *   report instead.
  * - Do not add getters to the class: equality checks read them all.
- * - `clock` only bounds the skew between machines. The receiver measures the age of a report.
+ * - `clock` serves only to estimate the clock skew between machines. The receiver measures a report's age on
+ *   its own clock.
  */
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
@@ -35,13 +36,13 @@ export const reportMaxBytes = 65_536
 
 const collectionsMax = 1_000
 
-/** Twelve digits are enough for any count, and keep products of them finite. */
+/** A measure of load. The limit keeps placement's score, which multiplies such values, finite. */
 const Amount = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1e12 }))
 const Count = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }))
 const Name = Schema.String.check(Schema.isBetweenLength(1, 256))
 
 /**
- * The name of a node in the table: up to 128 letters, digits and `. _ : @ [ ] -`, so that it is
+ * The name of a node in the cloud: up to 128 letters, digits and `. _ : @ [ ] -`, so that it is
  * safe in a log line.
  *
  * @category schemas
@@ -65,7 +66,7 @@ export type Incarnation = typeof Incarnation.Type
 
 /**
  * A node's lifecycle state. Only a `ready` node gets requests. No node reports `joining`; the value remains
- * because the wire format and the fingerprint of Stats include it.
+ * because the wire format and the schema of the service `Stats` include it.
  *
  * @category schemas
  * @since 0.1.0
@@ -101,7 +102,8 @@ export const LoadInfo = Schema.Struct({
 export type LoadInfo = typeof LoadInfo.Type
 
 /**
- * A service the node offers. `meanMs`: mean time of its handler here; 0 before the first call.
+ * A service the node offers. `meanMs`: mean time of its handler here; 0 before the first call. `fingerprint`:
+ * a hash of its schemas. `repeat`: whether a call may be retried (`Repeat` in `Access.ts`).
  *
  * @category schemas
  * @since 0.1.0
@@ -130,15 +132,17 @@ export const CollectionInfo = Schema.Struct({
 /** @category models */
 export type CollectionInfo = typeof CollectionInfo.Type
 
-const bytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)).length
+const jsonBytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)).length
 
-const fits = (value: unknown) => {
+const fitsInReport = (value: unknown) => {
   const text = JSON.stringify(value)
   // A UTF-16 code unit takes at most 3 bytes, so most reports need no exact byte count.
-  return 3 * text.length <= reportMaxBytes || bytesOf(value) <= reportMaxBytes
+  return 3 * text.length <= reportMaxBytes || jsonBytesOf(value) <= reportMaxBytes
 }
 
-const withoutTimes = <A extends { readonly services: ReadonlyArray<ServiceInfo> }>(info: A): A => ({
+const withoutMeanTimes = <A extends { readonly services: ReadonlyArray<ServiceInfo> }>(
+  info: A
+): A => ({
   ...info,
   services: info.services.map((service) => ({ ...service, meanMs: 0 }))
 })
@@ -169,11 +173,13 @@ const fields = Schema.Struct({
   ),
   /** The wall clock when the report was made, in ms. */
   clock: Count,
-  /** A digest of the database at `index`: equal on all nodes, or they have diverged. */
+  /** A digest of the database at log position `index`: equal on all nodes, or they have diverged. */
   digest: Schema.optionalKey(
     Schema.Struct({ index: Count, value: Schema.String.check(Schema.isMaxLength(128)) })
   )
-}).check(Schema.makeFilter((info) => fits(info) || `a report has at most ${reportMaxBytes} bytes`))
+}).check(
+  Schema.makeFilter((info) => fitsInReport(info) || `a report has at most ${reportMaxBytes} bytes`)
+)
 
 /**
  * The report of one node about itself.
@@ -189,20 +195,25 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
    */
   static fitting(info: typeof fields.Type): UpdateInfo {
     const { collections, ...all } = info
-    if (collections === undefined || (collections.length <= collectionsMax && fits(info))) {
+    if (collections === undefined || (collections.length <= collectionsMax && fitsInReport(info))) {
       return new UpdateInfo(info)
     }
-    const rest = fits({ ...all, collections: [] }) ? all : withoutTimes(all)
-    let roomBytes = reportMaxBytes - bytesOf({ ...rest, collections: [] })
+    const rest = fitsInReport({ ...all, collections: [] }) ? all : withoutMeanTimes(all)
+    let roomBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
     const recent = collections.toSorted((a, b) => b.version - a.version).slice(0, collectionsMax)
-    const tooMany = recent.findIndex((collection) => (roomBytes -= bytesOf(collection) + 1) < 0)
+    const firstExcess = recent.findIndex(
+      (collection) => (roomBytes -= jsonBytesOf(collection) + 1) < 0
+    )
     return new UpdateInfo({
       ...rest,
-      collections: tooMany === -1 ? recent : recent.slice(0, tooMany)
+      collections: firstExcess === -1 ? recent : recent.slice(0, firstExcess)
     })
   }
 
-  /** A key for detecting significant changes. Omits fields that change in every report, such as `seq`. */
+  /**
+   * A string that differs between two reports if their content differs significantly. Omits fields that
+   * change in every report, such as `seq`.
+   */
   static substance({
     load,
     role,
@@ -213,7 +224,10 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
     return `${state} ${role} ${version} ${services.length} ${load.inFlight} ${load.queued}`
   }
 
-  /** A key for detecting changes that affect routing. Includes the role, because writes go to the leader. */
+  /**
+   * A string that differs between two reports if the change affects routing. Includes the role, because
+   * writes go to the leader.
+   */
   static readonly standing: (info: UpdateInfo) => string = memoize(
     ({ incarnation, node, role, services, state }: UpdateInfo) =>
       `${node} ${incarnation} ${state} ${role} ${services.length}`
@@ -226,7 +240,7 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
     return new UpdateInfo(rest, { disableChecks: true })
   }
 
-  /** The report for clients without a key: only the given services, and no collections or digest. */
+  /** The report for unauthenticated clients: only the given services, and no collections or digest. */
   static forStrangers(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
     const { collections: _, digest: __, ...rest }: typeof fields.Type = info
     return new UpdateInfo({ ...rest, services }, { disableChecks: true })

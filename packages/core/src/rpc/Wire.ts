@@ -9,19 +9,20 @@
  *                                       <--    Proceed      only for a larger body
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
- *   Items, Credit, End                  <->                 between the two replies of a stream: `Duplex.ts`
+ *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`
  *   Interrupt                           -->                 cancels a request
- *   Probe                               -->
+ *   Probe                               -->                 asks for the node's load
  *                                       <--    Load         answered by the connection, no handler
- *                                       <--    Node         the status report of any node
+ *                                       <--    Node         the report (UpdateInfo) of any node
  *                                       <--    Alive        heartbeat: report unchanged; since protocol 2
  *   Log (body)                          -->                 between nodes: Raft messages
  *   Node                                -->                 between nodes: the sender's status report
- *   Alive                               -->                 between nodes, as above
+ *   Alive                               -->                 between nodes: the sender's heartbeat
  * ```
  *
- * The heads of requests and replies depend on the protocol version (`Head.ts`), so encoding and decoding take
- * the connection's `Heads`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
+ * The first three fields are the prefix. The head is the frame's metadata, and the body its payload. The
+ * heads of requests and replies depend on the protocol version (`Head.ts`), so encoding and decoding take the
+ * connection's `Heads`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
  */
 import { Equivalence } from "effect/Bytes"
 import * as Result from "effect/Result"
@@ -29,7 +30,7 @@ import * as Schema from "effect/Schema"
 import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../invariant.ts"
 import { crc32 } from "../crc32.ts"
-import { codec, type Heads, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
+import { binaryCodec, type Heads, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as Bytes from "./internal/headBytes.ts"
 import type { Amount } from "./pure/Window.ts"
 import * as Effect from "effect/Effect"
@@ -110,12 +111,12 @@ const replyKind = kinds.indexOf("Reply") + 1
 const chunkKind = kinds.indexOf("Chunk") + 1
 const prefixBytes = 7
 const headMaxBytes = 0xffff
-const ageMax = 0xffffffff
+const ageMaxMs = 0xffffffff
 const empty = new Uint8Array()
 
-const probe = codec(ProbeHead)
-const load = codec(LoadHead)
-const info = codec(UpdateInfo)
+const probeCodec = binaryCodec(ProbeHead)
+const loadCodec = binaryCodec(LoadHead)
+const infoCodec = binaryCodec(UpdateInfo)
 
 const frame = (kind: (typeof kinds)[number], id: number, head: Uint8Array): Uint8Array => {
   invariant(head.length <= headMaxBytes, "WI4: a head has at most 64 KiB")
@@ -146,37 +147,42 @@ const writePrefix = (kind: number, id: number, end: number): number => {
 }
 
 /** The shared output buffer of `writeRequest` and `writeReply`. Copy the bytes before the next write. */
-export const written = Bytes.buffer
+export const headBuffer = Bytes.buffer
 
-/** Writes the prefix and head of a request to `written`, and returns their length. */
+/** Writes the prefix and head of a request to `headBuffer`, and returns their length. */
 export const writeRequest = (heads: Heads, id: number, head: RequestHead): number =>
   writePrefix(requestKind, id, heads.putRequest(prefixBytes, head))
 
-/** Writes the prefix and head of a reply to `written`, and returns their length. */
+/** Writes the prefix and head of a reply to `headBuffer`, and returns their length. */
 export const writeReply = (heads: Heads, id: number, head: ReplyHead): number =>
   writePrefix(replyKind, id, heads.putReply(prefixBytes, head))
 
 export const encodeRequest = (heads: Heads, id: number, head: RequestHead): Uint8Array =>
-  written.slice(0, writeRequest(heads, id, head))
+  headBuffer.slice(0, writeRequest(heads, id, head))
 export const encodeReply = (heads: Heads, id: number, head: ReplyHead): Uint8Array =>
-  written.slice(0, writeReply(heads, id, head))
+  headBuffer.slice(0, writeReply(heads, id, head))
 export const encodeProceed = (id: number): Uint8Array => frame("Proceed", id, empty)
 export const encodeChunk = (id: number): Uint8Array => frame("Chunk", id, empty)
 export const encodeInterrupt = (id: number): Uint8Array => frame("Interrupt", id, empty)
 export const encodeProbe = (id: number, service: string): Uint8Array =>
-  frame("Probe", id, probe.encode({ service }))
+  frame("Probe", id, probeCodec.encode({ service }))
 export const encodeLoad = (id: number, head: LoadHead): Uint8Array =>
-  frame("Load", id, load.encode(head))
+  frame("Load", id, loadCodec.encode(head))
 
 /** A frame whose head is these numbers. */
-const counts = (kind: "Items" | "Credit", id: number, ...numbers: ReadonlyArray<number>) => {
+const frameOfNumbers = (
+  kind: "Items" | "Credit",
+  id: number,
+  ...numbers: ReadonlyArray<number>
+) => {
   const end = numbers.reduce((at, number) => Bytes.putNumber(at, number), prefixBytes)
-  return written.slice(0, writePrefix(kinds.indexOf(kind) + 1, id, end))
+  return headBuffer.slice(0, writePrefix(kinds.indexOf(kind) + 1, id, end))
 }
-/** The batch follows as the body. */
-export const encodeItems = (id: number, items: number): Uint8Array => counts("Items", id, items)
+/** The encoded stream items follow as the body. */
+export const encodeItems = (id: number, items: number): Uint8Array =>
+  frameOfNumbers("Items", id, items)
 export const encodeCredit = (id: number, { bytes, items }: Amount): Uint8Array =>
-  counts("Credit", id, items, bytes)
+  frameOfNumbers("Credit", id, items, bytes)
 export const encodeEnd = (id: number): Uint8Array => frame("End", id, empty)
 
 /** A Log frame gets no reply, so it needs no id. */
@@ -196,9 +202,9 @@ export const encodeNode = (
   report: UpdateInfo,
   ageMs: number
 ): { readonly head: Uint8Array; readonly body: Uint8Array } => {
-  const body = encodedInfos.get(report) ?? info.encode(report).slice()
+  const body = encodedInfos.get(report) ?? infoCodec.encode(report).slice()
   encodedInfos.set(report, body)
-  return { head: frame("Node", Math.min(Math.round(ageMs), ageMax), empty), body }
+  return { head: frame("Node", Math.min(Math.round(ageMs), ageMaxMs), empty), body }
 }
 
 const decodedInfos = new Map<number, { readonly body: Uint8Array; readonly info: UpdateInfo }>()
@@ -212,7 +218,10 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
     return Result.succeed(known.info)
   }
   return Result.map(
-    Result.mapError(info.decode(body), ({ message }) => new MalformedFrame({ issue: message })),
+    Result.mapError(
+      infoCodec.decode(body),
+      ({ message }) => new MalformedFrame({ issue: message })
+    ),
     (decoded) => {
       if (decodedInfos.size >= decodedInfosMax) decodedInfos.clear()
       decodedInfos.set(hash, { body: body.slice(), info: decoded })
@@ -222,7 +231,7 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
 }
 
 /** Reads the request id from the first bytes of a Chunk frame. Returns 0 for other frames. */
-export const chunkOf = (first: Uint8Array): number =>
+export const chunkRequestId = (first: Uint8Array): number =>
   first[0] === chunkKind && first[5] === 0 && first[6] === 0
     ? ((first[1]! << 24) | (first[2]! << 16) | (first[3]! << 8) | first[4]!) >>> 0
     : 0
@@ -230,10 +239,10 @@ export const chunkOf = (first: Uint8Array): number =>
 /** Reads one frame. Bodies are views of it, not copies. */
 export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, MalformedFrame> => {
   const kind = kinds[(bytes[0] ?? 0) - 1]
-  if (kind === undefined || bytes.length < prefixBytes) return malformed("unknown kind")
+  if (kind === undefined || bytes.length < prefixBytes) return failMalformed("unknown kind")
   const id = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
   const headEnd = prefixBytes + ((bytes[5]! << 8) | bytes[6]!)
-  if (headEnd > bytes.length) return malformed("head is truncated")
+  if (headEnd > bytes.length) return failMalformed("head is truncated")
   // Faster than `subarray`, which looks up the species constructor on every call.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
@@ -241,15 +250,15 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
     try {
       return Result.succeed(decodeFrequent(heads, kind, id, body))
     } catch (error) {
-      return malformed(Bytes.issueOf(error))
+      return failMalformed(Bytes.issueOf(error))
     }
   }
   const head = bytes.subarray(prefixBytes, headEnd)
   switch (kind) {
     case "Probe":
-      return map(probe.decode(head), ({ service }) => ({ _tag: kind, id, service }))
+      return toMessage(probeCodec.decode(head), ({ service }) => ({ _tag: kind, id, service }))
     case "Load":
-      return map(load.decode(head), (head) => ({ _tag: kind, id, head }))
+      return toMessage(loadCodec.decode(head), (head) => ({ _tag: kind, id, head }))
     case "Node":
       return Result.map(decodeInfo(body), (info) => ({ _tag: kind, info, ageMs: id }))
     case "Log":
@@ -284,15 +293,15 @@ const decodeFrequent = (
   }
 }
 
-const malformed = (issue: string) => Result.fail(new MalformedFrame({ issue }))
+const failMalformed = (issue: string) => Result.fail(new MalformedFrame({ issue }))
 
-const map = <A>(
+const toMessage = <A>(
   decoded: Result.Result<A, { readonly message: string }>,
   f: (head: A) => Message
 ): Result.Result<Message, MalformedFrame> =>
   Result.isSuccess(decoded)
     ? Result.succeed(f(decoded.success))
-    : malformed(decoded.failure.message)
+    : failMalformed(decoded.failure.message)
 
 /** A body up to this size is sent in the same frame as its head. */
 export const inlineMaxBytes = 64 * 1024
@@ -325,50 +334,56 @@ const allocate = (bytes: number) =>
 export class Assembly {
   readonly size: number
   #received = 0
-  #whole: Uint8Array | undefined
-  #placed = 0
+  #body: Uint8Array | undefined
+  /** The size of the chunk that the transport is reading directly into `#body`, or 0. */
+  #directBytes = 0
 
   constructor(size: number) {
     this.size = size
   }
 
-  /** Returns the buffer for the transport to read the next chunk into, or `undefined` if `bytes` is wrong. */
-  place(bytes: number): Uint8Array | undefined {
+  /**
+   * Returns the buffer for the transport to read the next chunk into, or `undefined` if `bytes` is not that
+   * chunk's size.
+   */
+  bufferForChunk(bytes: number): Uint8Array | undefined {
     if (bytes !== Math.min(this.size - this.#received, chunkBytes)) return undefined
-    this.#placed = bytes
-    this.#whole ??= allocate(this.size)
-    return this.#whole.subarray(this.#received, this.#received + bytes)
+    this.#directBytes = bytes
+    this.#body ??= allocate(this.size)
+    return this.#body.subarray(this.#received, this.#received + bytes)
   }
 
   /**
-   * Adds a chunk, and returns the body once it is complete. After `place`, an empty `part` signals that the
-   * transport has filled the buffer. Chunks must have exactly the expected size, so that a peer cannot send
-   * an unbounded number of tiny or empty ones.
+   * Adds a chunk, and returns the body once it is complete. After `bufferForChunk`, an empty `part` signals
+   * that the transport has filled the buffer. Chunks must have exactly the expected size, so that the other
+   * side cannot send an unbounded number of tiny or empty ones.
    */
   add(part: Uint8Array): Uint8Array | "Incomplete" | "WrongSize" {
-    if (part.length === 0 && this.#placed > 0) {
-      this.#received += this.#placed
-      this.#placed = 0
-      return this.#received === this.size ? this.#whole! : "Incomplete"
+    if (part.length === 0 && this.#directBytes > 0) {
+      this.#received += this.#directBytes
+      this.#directBytes = 0
+      return this.#received === this.size ? this.#body! : "Incomplete"
     }
     if (part.length !== Math.min(this.size - this.#received, chunkBytes)) return "WrongSize"
     const at = this.#received
     this.#received += part.length
     if (part.length === this.size) return part
-    this.#whole ??= allocate(this.size)
-    this.#whole.set(part, at)
-    return this.#received === this.size ? this.#whole : "Incomplete"
+    this.#body ??= allocate(this.size)
+    this.#body.set(part, at)
+    return this.#received === this.size ? this.#body : "Incomplete"
   }
 }
 
 /** Handles frames in order. If `take` returns an effect, the effect completes before the next frame. */
-export const inOrder = <E>(take: (frame: Uint8Array) => Effect.Effect<void, E> | undefined) => {
+export const handleInOrder = <E>(
+  take: (frame: Uint8Array) => Effect.Effect<void, E> | undefined
+) => {
   const from = (frames: ReadonlyArray<Uint8Array>, start: number): ReturnType<Take<E>> => {
     for (let at = start; at < frames.length; at++) {
-      const more = take(frames[at]!)
-      if (more !== undefined)
+      const followUp = take(frames[at]!)
+      if (followUp !== undefined)
         return Effect.andThen(
-          more,
+          followUp,
           Effect.suspend(() => from(frames, at + 1) ?? Effect.void)
         )
     }

@@ -44,7 +44,7 @@ const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admiss
 const take = (state: Admission.State, id: number, overrides: Partial<Admission.Arrival> = {}) => {
   const decision = Admission.arrive(state, arrival(id, overrides))
   assert.strictEqual(decision._tag, "Accepted")
-  return Admission.uploaded(state, id, overrides.nowMs ?? 0)
+  return Admission.completeUpload(state, id, overrides.nowMs ?? 0)
 }
 
 describe("memory", () => {
@@ -56,7 +56,7 @@ describe("memory", () => {
     assert.lengthOf(write(2, 300), 1)
     for (const id of [3, 4, 5]) assert.isEmpty(write(id, 50))
     assert.deepStrictEqual(
-      Admission.finished(state, 2, true, 1).map(({ id }) => id),
+      Admission.finish(state, 2, true, 1).map(({ id }) => id),
       [3, 4]
     )
   })
@@ -71,7 +71,7 @@ describe("memory", () => {
     )
     take(state, 4, { remainingMs: 60_000 })
     assert.isEmpty(Admission.tick(state, 1999))
-    Admission.progressed(state, 2, 1999)
+    Admission.recordProgress(state, 2, 1999)
     assert.isEmpty(Admission.tick(state, 2500))
     ask(5, 200)
     assert.deepStrictEqual(Admission.tick(state, 2500), [{ _tag: "Disconnect", id: 1 }])
@@ -84,8 +84,8 @@ describe("Admission", () => {
     assert.deepStrictEqual(take(state, 1), [{ _tag: "Start", id: 1 }])
     assert.deepStrictEqual(take(state, 2), [])
     assert.deepStrictEqual(take(state, 3), [])
-    assert.deepStrictEqual(Admission.finished(state, 1, true, 5), [{ _tag: "Start", id: 2 }])
-    assert.deepStrictEqual(Admission.finished(state, 2, true, 9), [{ _tag: "Start", id: 3 }])
+    assert.deepStrictEqual(Admission.finish(state, 1, true, 5), [{ _tag: "Start", id: 2 }])
+    assert.deepStrictEqual(Admission.finish(state, 2, true, 9), [{ _tag: "Start", id: 3 }])
   })
 
   it("one service's queue does not hold up another's", () => {
@@ -122,9 +122,9 @@ describe("Admission", () => {
   it("[CL10] a request holds its memory until its reply is sent", () => {
     const state = ready()
     take(state, 1, { bytes: 400 })
-    Admission.finished(state, 1, true, 1)
+    Admission.finish(state, 1, true, 1)
     assert.strictEqual(state.heldBytes, 400)
-    Admission.released(state, 1)
+    Admission.release(state, 1)
     assert.strictEqual(state.heldBytes, 0)
     assert.strictEqual(state.accounts.size, 0)
   })
@@ -132,10 +132,10 @@ describe("Admission", () => {
   it("[CL10] unread replies count against new requests", () => {
     const state = ready()
     take(state, 1, { bytes: 10 })
-    Admission.finished(state, 1, true, 1, 995)
+    Admission.finish(state, 1, true, 1, 995)
     const decision = Admission.arrive(state, arrival(2, { connection: 1 }))
     assert.deepInclude(decision, { _tag: "Overloaded", reason: "memory" })
-    Admission.released(state, 1)
+    Admission.release(state, 1)
     assert.deepInclude(Admission.arrive(state, arrival(3, { connection: 1, bytes: 400 })), {
       _tag: "Accepted"
     })
@@ -145,7 +145,7 @@ describe("Admission", () => {
     const state = ready()
     take(state, 1, { remainingMs: 5000 })
     take(state, 2, { remainingMs: 10 })
-    const commands = Admission.finished(state, 1, true, 100)
+    const commands = Admission.finish(state, 1, true, 100)
     assert.deepStrictEqual(commands, [{ _tag: "Answer", id: 2, why: "DeadlineExceeded" }])
   })
 
@@ -159,7 +159,7 @@ describe("Admission", () => {
       { _tag: "Answer", id: 2, why: "DeadlineExceeded" }
     ])
     assert.deepStrictEqual(Admission.tick(state, 40), [])
-    Admission.finished(state, 1, false, 41)
+    Admission.finish(state, 1, false, 41)
     assert.strictEqual(state.counters.failed, 2)
   })
 
@@ -173,7 +173,7 @@ describe("Admission", () => {
       { _tag: "Answer", id: 4, why: "Draining" }
     ])
     assert.deepInclude(Admission.arrive(state, arrival(5)), { _tag: "Refused", why: "Draining" })
-    assert.deepStrictEqual(Admission.finished(state, 1, true, 1), [])
+    assert.deepStrictEqual(Admission.finish(state, 1, true, 1), [])
     assert.strictEqual(state.counters.completed, 1)
     assert.strictEqual(state.counters.handedBack, 3)
   })
@@ -182,9 +182,9 @@ describe("Admission", () => {
     const state = ready()
     take(state, 1)
     for (const id of [2, 3, 4, 5]) Admission.arrive(state, arrival(id, { service: "Watch" }))
-    for (const id of [2, 3, 4, 5]) Admission.uploaded(state, id, 0)
+    for (const id of [2, 3, 4, 5]) Admission.completeUpload(state, id, 0)
     assert.deepStrictEqual([state.running, state.waiting], [4, 3])
-    assert.deepStrictEqual(Admission.cancelled(state, 4), [
+    assert.deepStrictEqual(Admission.cancel(state, 4), [
       { _tag: "Interrupt", id: 4, why: "cancelled" }
     ])
     assert.deepStrictEqual(Admission.drain(state), [
@@ -192,7 +192,7 @@ describe("Admission", () => {
       { _tag: "Interrupt", id: 3, why: "draining" },
       { _tag: "Answer", id: 5, why: "Draining" }
     ])
-    for (const id of [2, 3, 4]) Admission.finished(state, id, false, 9)
+    for (const id of [2, 3, 4]) Admission.finish(state, id, false, 9)
     assert.deepStrictEqual([state.running, state.waiting], [1, 0])
     assert.deepInclude(state.counters, { handedBack: 3, cancelled: 1, failed: 0, completed: 0 })
   })
@@ -200,7 +200,7 @@ describe("Admission", () => {
   it("long polls do not count toward handler time", () => {
     const state = ready()
     take(state, 1, { service: "Watch" })
-    Admission.finished(state, 1, true, 20_000)
+    Admission.finish(state, 1, true, 20_000)
     assert.strictEqual(state.lanes.get("Watch")!.meanMs, 0)
     assert.deepInclude(state.counters, { completed: 1, taskTimeMs: 0 })
   })
@@ -225,7 +225,7 @@ describe("Admission", () => {
     for (const id of [1, 2, 3]) take(state, id, { service: "Watch" })
     const refused = Admission.arrive(state, arrival(4, { service: "Watch" }))
     assert.deepInclude(refused, { _tag: "Overloaded", reason: "queue", retryAfterMs: 1000 })
-    Admission.finished(state, 1, true, 1)
+    Admission.finish(state, 1, true, 1)
     take(state, 5, { service: "Watch" })
   })
 
@@ -256,11 +256,11 @@ describe("Admission", () => {
   it("[CL10] a stalled upload expires, but an upload that makes progress does not", () => {
     const state = ready({ uploadIdleMs: 100 })
     for (const id of [1, 2]) Admission.arrive(state, arrival(id))
-    Admission.progressed(state, 2, 80)
+    Admission.recordProgress(state, 2, 80)
     assert.deepStrictEqual(Admission.tick(state, 120), [
       { _tag: "Answer", id: 1, why: "DeadlineExceeded" }
     ])
-    Admission.uploaded(state, 2, 150)
+    Admission.completeUpload(state, 2, 150)
     assert.deepStrictEqual(Admission.tick(state, 500), [])
   })
 
@@ -330,16 +330,16 @@ describe("Admission", () => {
             )
             if (decision._tag !== "Accepted") end(lastId)
           }
-          if (kind === "upload") execute(Admission.uploaded(state, id, nowMs))
+          if (kind === "upload") execute(Admission.completeUpload(state, id, nowMs))
           if (kind === "finish" && phase === "running") {
             running.delete(id)
             end(id)
-            execute(Admission.finished(state, id, ok, nowMs))
+            execute(Admission.finish(state, id, ok, nowMs))
           }
-          if (kind === "release" && phase === "replying") Admission.released(state, id)
+          if (kind === "release" && phase === "replying") Admission.release(state, id)
           if (kind === "cancel") {
             if (phase === "uploading" || phase === "queued") end(id)
-            execute(Admission.cancelled(state, id))
+            execute(Admission.cancel(state, id))
           }
           if (kind === "tick") execute(Admission.tick(state, nowMs))
           if (kind === "drain") execute(Admission.drain(state))
@@ -347,14 +347,14 @@ describe("Admission", () => {
         }
         for (const id of running) {
           end(id)
-          execute(Admission.finished(state, id, true, nowMs))
+          execute(Admission.finish(state, id, true, nowMs))
         }
         execute(Admission.drain(state))
         // After a drain, only requests to `always` services remain queued.
         for (const { id, phase } of Array.from(state.tickets.values())) {
           if (phase === "replying") continue
           end(id)
-          execute(Admission.cancelled(state, id))
+          execute(Admission.cancel(state, id))
         }
         for (const [id, count] of ended) assert.strictEqual(count, 1, `request ${id}`)
         assert.strictEqual(ended.size, lastId)

@@ -2,8 +2,9 @@
  * Encodes the typed bodies of requests and replies.
  *
  * The general form supports every schema. The compact form is smaller and several times faster, and supports
- * schemas made of common parts. Whether a schema has a compact form, and its layout, depend only on what the
- * fingerprint of a service covers: two sides with the same fingerprint always agree on the bytes.
+ * schemas made of the types listed at `compact`. Whether a schema has a compact form, and its layout, depend
+ * only on what `Fingerprint.ts` hashes: a caller and a node with the same fingerprint always agree on the
+ * bytes.
  */
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import * as Effect from "effect/Effect"
@@ -25,15 +26,15 @@ import { interpreted, type ObjectCode, objectCode } from "./objectCode.ts"
 export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
-  /** Any bytes give a valid value or an error. The value does not share memory with `bytes`. */
+  /** Safe for untrusted bytes: returns a valid value or fails. The value does not share memory with `bytes`. */
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
 
-type Plain<Encoded> = Schema.Codec<unknown, Encoded>
+type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
 // An internal export of Effect. Produces the same bytes as `toCodec`, but skips redundant validation.
 const { toCodecDirect } = SchemaBinary as unknown as {
-  readonly toCodecDirect?: (schema: Schema.Top) => Plain<Uint8Array>
+  readonly toCodecDirect?: (schema: Schema.Top) => UntypedCodec<Uint8Array>
 }
 
 /**
@@ -43,7 +44,7 @@ const { toCodecDirect } = SchemaBinary as unknown as {
  * @since 0.1.0
  */
 export const general = (schema: Schema.Top): Codec => {
-  const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as Plain<Uint8Array>
+  const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as UntypedCodec<Uint8Array>
   return { encode: Schema.encodeEffect(codec), decode: Schema.decodeEffect(codec) }
 }
 
@@ -64,12 +65,13 @@ export const compactWith = (schema: Schema.Top, objectCode: ObjectCode): Codec |
   const encoded = Schema.toEncoded(schema).ast
   const layout = CompactLayout.make(encoded, { objectCode: interpreted, checks: "ignored" })
   if (layout === undefined) return undefined
-  // Made on first use: a node has codecs for hundreds of schemas, and generating code for all takes a while.
+  // Made on first use: a node has codecs for hundreds of schemas, and generating code for all would slow its
+  // startup.
   let codec: Codec | undefined
   const make = () => {
-    const direct = CompactLayout.make(schema.ast, { objectCode, checks: "included" })
-    if (direct !== undefined) return directCodec(schema, layout, direct)
-    return codecAround(schema, CompactLayout.make(encoded, { objectCode, checks: "ignored" })!)
+    const checkingLayout = CompactLayout.make(schema.ast, { objectCode, checks: "included" })
+    if (checkingLayout !== undefined) return onePassCodec(schema, layout, checkingLayout)
+    return twoPassCodec(schema, CompactLayout.make(encoded, { objectCode, checks: "ignored" })!)
   }
   return {
     encode: (value) => (codec ??= make()).encode(value),
@@ -81,36 +83,36 @@ export const compactWith = (schema: Schema.Top, objectCode: ObjectCode): Codec |
  * Validates and encodes in one pass. On failure, falls back to the schema's own codec, which has precise
  * errors.
  */
-const directCodec = (schema: Schema.Top, layout: Layout, direct: Layout): Codec => {
-  const { decode, encode } = codecAround(schema, layout)
+const onePassCodec = (schema: Schema.Top, layout: Layout, checkingLayout: Layout): Codec => {
+  const { decode, encode } = twoPassCodec(schema, layout)
   return {
-    encode: (value) => write(direct, value) ?? encode(value),
-    decode: (bytes) => read(direct, bytes) ?? decode(bytes)
+    encode: (value) => write(checkingLayout, value) ?? encode(value),
+    decode: (bytes) => read(checkingLayout, bytes) ?? decode(bytes)
   }
 }
 
 /** Runs the schema's own codec, and writes or reads its encoded side. */
-const codecAround = (schema: Schema.Top, layout: Layout): Codec => {
-  const toEncoded = Schema.encodeUnknownEffect(schema as unknown as Plain<unknown>)
-  const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as Plain<unknown>)
+const twoPassCodec = (schema: Schema.Top, layout: Layout): Codec => {
+  const toEncoded = Schema.encodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
+  const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
   const writeEncoded = (encoded: unknown) =>
     write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or changed meanwhile"))
   return {
     encode: (value) => Effect.flatMapEager(toEncoded(value), writeEncoded),
     decode: (bytes) => {
       const encoded = read(layout, bytes)
-      return encoded === undefined ? Exit.fail(malformed(bytes)) : fromEncoded(encoded.value)
+      return encoded === undefined ? Exit.fail(malformedError(bytes)) : fromEncoded(encoded.value)
     }
   }
 }
 
-let idle: Writer | undefined = new Writer()
+let idleWriter: Writer | undefined = new Writer()
 
 /** Returns `undefined` if the value does not match the layout. */
 const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undefined => {
   // A check of the schema may call `encode` itself: the inner call gets its own writer.
-  const writer = idle ?? new Writer()
-  idle = undefined
+  const writer = idleWriter ?? new Writer()
+  idleWriter = undefined
   try {
     layout.write(writer, value)
     return Exit.succeed(writer.take()) as Exit.Success<Uint8Array>
@@ -118,7 +120,7 @@ const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undef
     writer.reset()
     return undefined
   } finally {
-    idle = writer
+    idleWriter = writer
   }
 }
 
@@ -134,7 +136,7 @@ const read = (layout: Layout, bytes: Uint8Array): Exit.Success<unknown> | undefi
   }
 }
 
-const malformed = (bytes: Uint8Array): Schema.SchemaError =>
+const malformedError = (bytes: Uint8Array): Schema.SchemaError =>
   new Schema.SchemaError(
     new SchemaIssue.InvalidValue(
       { expected: "the compact form of this schema" },

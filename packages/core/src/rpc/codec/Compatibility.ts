@@ -1,7 +1,8 @@
 /**
- * Checks whether a caller's schemas for a service are compatible with a node's, by comparing their `Shape`s.
+ * Checks whether a caller's schemas for a service are compatible with a node's, by comparing their `Shape`s
+ * (schemas as plain data, see `Shape.ts`).
  *
- * One side writes each part (payload, input, result, error), and the other side reads it. A part is
+ * One side writes each part (payload, input stream, result, error), and the other side reads it. A part is
  * compatible if the reader accepts every value that the writer can produce. The check is conservative: when
  * in doubt, it reports the severity `some`.
  */
@@ -31,12 +32,15 @@ export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> =
   if (caller.flow !== node.flow)
     return [{ path: "the kind", caller: caller.flow, node: node.flow, severity: "all" }]
   const [toNode, toCaller] = [new Comparison(caller, node), new Comparison(node, caller)]
-  const sent = [...toNode.part("payload"), ...toNode.part("input")]
+  const sent = [...toNode.comparePart("payload"), ...toNode.comparePart("input")]
   // An incompatible error type affects only the calls that fail.
-  const answered = [...toCaller.part("result"), ...toCaller.part("error").map(capAtSome)]
+  const received = [
+    ...toCaller.comparePart("result"),
+    ...toCaller.comparePart("error").map(capAtSome)
+  ]
   return [
     ...sent.map(({ read, written, ...mismatch }) => ({ ...mismatch, caller: written, node: read })),
-    ...answered.map(({ read, written, ...mismatch }) => ({
+    ...received.map(({ read, written, ...mismatch }) => ({
       ...mismatch,
       caller: read,
       node: written
@@ -50,7 +54,7 @@ export const schemaMismatch = (
   { caller, node, path }: Omit<Difference, "severity">,
   started = false
 ): VersionMismatch =>
-  // Truncated, because the strings may quote the caller's data and must fit in the head of a reply.
+  // Truncated, because the strings may quote the caller's data and must fit in a reply's metadata (64 KiB).
   new VersionMismatch({
     what: `${path.slice(0, 1000)} of ${service}`,
     ours: caller.slice(0, 1000),
@@ -58,6 +62,7 @@ export const schemaMismatch = (
     ...(started && { started })
   })
 
+/** A `Difference` by role: `written` describes the writer's type, and `read` the reader's. */
 interface Mismatch extends Pick<Difference, "path" | "severity"> {
   readonly written: string
   readonly read: string
@@ -68,7 +73,7 @@ type Mismatches = ReadonlyArray<Mismatch>
 const mismatchesMax = 50
 
 const rank = ({ severity }: Mismatch) => severities.indexOf(severity)
-const worst = (mismatches: Mismatches) => Math.max(-1, ...mismatches.map(rank))
+const worstRank = (mismatches: Mismatches) => Math.max(-1, ...mismatches.map(rank))
 const alwaysFails = (mismatches: Mismatches) =>
   mismatches.some(({ severity }) => severity === "all")
 const capAtSome = (mismatch: Mismatch): Mismatch =>
@@ -79,44 +84,47 @@ const prefixPaths = (step: string, mismatches: Mismatches) =>
 class Comparison {
   readonly #writer: Shape
   readonly #reader: Shape
-  readonly #known = new Map<string, Mismatches>()
+  readonly #cache = new Map<string, Mismatches>()
 
   constructor(writer: Shape, reader: Shape) {
     this.#writer = writer
     this.#reader = reader
   }
 
-  part(name: "payload" | "input" | "result" | "error"): Mismatches {
-    return prefixPaths(name, this.#types(this.#writer[name], this.#reader[name]))
+  comparePart(name: "payload" | "input" | "result" | "error"): Mismatches {
+    return prefixPaths(name, this.#compareTypes(this.#writer[name], this.#reader[name]))
   }
 
-  #types(written: number, read: number): Mismatches {
+  #compareTypes(written: number, read: number): Mismatches {
     const pair = `${written} ${read}`
-    if (!this.#known.has(pair)) {
+    if (!this.#cache.has(pair)) {
       // This placeholder ends the recursion for a type that contains itself.
-      this.#known.set(pair, [])
-      const mismatches = this.#unions(written, read).toSorted(
+      this.#cache.set(pair, [])
+      const mismatches = this.#compareUnions(written, read).toSorted(
         (one, other) => rank(other) - rank(one)
       )
-      this.#known.set(pair, mismatches.slice(0, mismatchesMax))
+      this.#cache.set(pair, mismatches.slice(0, mismatchesMax))
     }
-    return this.#known.get(pair)!
+    return this.#cache.get(pair)!
   }
 
   /** Compares each member of the writer's union with the best matching member of the reader's union. */
-  #unions(written: number, read: number): Mismatches {
-    const whole = { written: describe(this.#writer, written), read: describe(this.#reader, read) }
-    const here = { all: mismatchAt("all", whole), some: mismatchAt("some", whole) }
+  #compareUnions(written: number, read: number): Mismatches {
+    const descriptions = {
+      written: describe(this.#writer, written),
+      read: describe(this.#reader, read)
+    }
+    const here = { all: mismatchAt("all", descriptions), some: mismatchAt("some", descriptions) }
     const readers = membersOf(this.#reader, read)
-    const each = membersOf(this.#writer, written).map(
+    const perMember = membersOf(this.#writer, written).map(
       (member) =>
         readers
-          .map((reader) => this.#members(member, reader, here))
-          .toSorted((one, other) => worst(one) - worst(other))
+          .map((reader) => this.#compareMembers(member, reader, here))
+          .toSorted((one, other) => worstRank(one) - worstRank(other))
           .find((mismatches) => mismatches[0] !== here.all) ?? [here.all]
     )
-    const mismatches = each.flat()
-    if (each.every(alwaysFails)) return [...new Set(mismatches)]
+    const mismatches = perMember.flat()
+    if (perMember.every(alwaysFails)) return [...new Set(mismatches)]
     return [
       ...new Set(
         mismatches.map((mismatch) => (mismatch === here.all ? here.some : capAtSome(mismatch)))
@@ -124,7 +132,8 @@ class Comparison {
     ]
   }
 
-  #members(written: Type, read: Type, here: Record<"all" | "some", Mismatch>): Mismatches {
+  /** `here` holds the mismatch to report, by severity, if the two types themselves differ. */
+  #compareMembers(written: Type, read: Type, here: Record<"all" | "some", Mismatch>): Mismatches {
     if (read.kind === "void") return []
     if (read.kind === "unknown") return keptAsJson.includes(written.kind) ? [] : [here.some]
     if (written.kind === "unknown") return [here.some]
@@ -133,17 +142,19 @@ class Comparison {
       return [written.literal === undefined ? here.some : here.all]
     if (this.#hasOtherTag(written, read)) return [here.all]
     const { checks = [] } = read
-    const passes = checks.every((check) => written.checks?.some((own) => implies(own, check)))
+    const passes = checks.every((check) =>
+      written.checks?.some((writerCheck) => implies(writerCheck, check))
+    )
     const isParsable = read.decoded === undefined || written.decoded !== undefined
-    const both = (part: "decoded" | "keys") =>
+    const compareIfBothHave = (part: "decoded" | "keys") =>
       written[part] === undefined || read[part] === undefined
         ? []
-        : this.#types(written[part], read[part]).map(capAtSome)
+        : this.#compareTypes(written[part], read[part]).map(capAtSome)
     return [
       ...(passes && isParsable ? [] : [here.some]),
-      ...both("decoded"),
-      ...prefixPaths("[key]", both("keys")),
-      ...this.#inside(written, read)
+      ...compareIfBothHave("decoded"),
+      ...prefixPaths("[key]", compareIfBothHave("keys")),
+      ...this.#compareChildren(written, read)
     ]
   }
 
@@ -152,20 +163,27 @@ class Comparison {
     return tagsOf(this.#writer, written).some(([name, tag]) => (theirs.get(name) ?? tag) !== tag)
   }
 
-  #inside(written: Type, read: Type): Mismatches {
+  #compareChildren(written: Type, read: Type): Mismatches {
     const [writes, reads] = [fieldsOf(written), fieldsOf(read)]
-    const [more, takesMore] = [restOf(written), restOf(read)]
+    const [writtenRest, readRest] = [restOf(written), restOf(read)]
     const isObject = read.kind === "object"
     const mismatches = Array.from(new Set([...writes.keys(), ...reads.keys()]), (name) => {
-      const inner = this.#field(writes.get(name) ?? more, reads.get(name) ?? takesMore, isObject)
+      const inner = this.#compareField(
+        writes.get(name) ?? writtenRest,
+        reads.get(name) ?? readRest,
+        isObject
+      )
       if (isObject) return prefixPaths(`.${name}`, inner)
-      // A declaration, such as an `Option`, may be empty.
+      // A declaration, such as an `Option`, may be empty, and an empty one decodes whatever its type parameter.
       return read.kind === "array" ? prefixPaths(`[${name}]`, inner) : inner.map(capAtSome)
     })
-    return [...mismatches.flat(), ...prefixPaths("[]", this.#field(more, takesMore, isObject))]
+    return [
+      ...mismatches.flat(),
+      ...prefixPaths("[]", this.#compareField(writtenRest, readRest, isObject))
+    ]
   }
 
-  #field(written: Field | undefined, read: Field | undefined, mayDrop: boolean): Mismatches {
+  #compareField(written: Field | undefined, read: Field | undefined, mayDrop: boolean): Mismatches {
     const here = (severity: Severity) =>
       mismatchAt(severity, {
         written: describeField(this.#writer, written),
@@ -173,7 +191,7 @@ class Comparison {
       })
     if (written === undefined) return read?.isOptional === false ? [here("all")] : []
     if (read === undefined) return [here(mayDrop ? "ignored" : written.isOptional ? "some" : "all")]
-    const mismatches = this.#types(written.type, read.type)
+    const mismatches = this.#compareTypes(written.type, read.type)
     if (!written.isOptional) return mismatches
     if (read.isOptional) return mismatches.map(capAtSome)
     return alwaysFails(mismatches)
@@ -216,10 +234,10 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
 /** The kinds that arrive unchanged if the reader's type is `unknown`. */
 const keptAsJson = ["unknown", "string", "number", "boolean", "null"]
 
-const implies = (own: Check, wanted: Check): boolean =>
-  own.id === wanted.id &&
-  Object.entries(wanted.bounds).every(([name, bound]) =>
-    /min/i.test(name) ? own.bounds[name]! >= bound : own.bounds[name]! <= bound
+const implies = (writerCheck: Check, readerCheck: Check): boolean =>
+  writerCheck.id === readerCheck.id &&
+  Object.entries(readerCheck.bounds).every(([name, bound]) =>
+    /min/i.test(name) ? writerCheck.bounds[name]! >= bound : writerCheck.bounds[name]! <= bound
   )
 
 const describe = (shape: Shape, index: number): string =>

@@ -2,8 +2,9 @@
  * Hashes the schemas of a service, so that a caller and a node can detect that their schemas differ.
  *
  * The fingerprint covers the encoded side of payload, success and error. Documentation and checks
- * that do not change the bytes do not change it. Two sides with the same fingerprint use the compact form;
- * others compare their shapes (`Compatibility.ts`).
+ * that do not change the bytes do not change it. If their fingerprints are equal, caller and node use the
+ * fast encoding of `CompactCodec.ts`. Otherwise the caller compares the schemas field by field
+ * (`Compatibility.ts`).
  */
 import * as Hash from "effect/Hash"
 import * as Schema from "effect/Schema"
@@ -22,20 +23,20 @@ export const of = (service: Any): string => {
   const known = cache.get(service)
   if (known !== undefined) return known
   const { error, input, output, payload, success } = Parts.of(service)
-  const fingerprint = digits(payload, input) + digits(success, output) + digits(error)
+  const fingerprint = hashToHex(payload, input) + hashToHex(success, output) + hashToHex(error)
   cache.set(service, fingerprint)
   return fingerprint
 }
 
-const digits = (value: Schema.Top, item?: Schema.Top): string => {
+const hashToHex = (value: Schema.Top, item?: Schema.Top): string => {
   const text = textOf(value) + (item === undefined ? "" : textOf(item))
   return (Hash.string(text) >>> 0).toString(16).padStart(8, "0")
 }
 
 const textOf = (schema: Schema.Top) =>
-  JSON.stringify(Schema.toRepresentation(Schema.toEncoded(schema)), covered)
+  JSON.stringify(Schema.toRepresentation(Schema.toEncoded(schema)), jsonReplacer)
 
-const covered = (key: string, value: unknown): unknown => {
+const jsonReplacer = (key: string, value: unknown): unknown => {
   if (key === "annotations" || key === "checks") return undefined
   // JSON has no bigint, and the literal `1n` must hash differently from `1` and `"1"`.
   return typeof value === "bigint" ? { bigint: String(value) } : value

@@ -1,5 +1,5 @@
 /**
- * Turns plain bytes and parameters into a service's payload, and its success back into bytes.
+ * Turns plain bytes and parameters into a service's payload, and its result back into bytes.
  *
  * This is what lets `sendDataWithParams(data, "AddDocument", ["catalog"])` reach a typed service
  * without its types. A payload that is a `Uint8Array` passes as it is; anything else is JSON.
@@ -24,6 +24,8 @@ export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("Invali
 }
 
 /**
+ * Converts between raw bytes and the payload and result of one service.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -47,20 +49,20 @@ export type ServiceBytes = Of<any, any>
  * @since 0.1.0
  */
 export const fromSchemas = (payload: Schema.Top, success: Schema.Top): ServiceBytes => ({
-  decode: decoder(payload),
-  encode: encoder(success)
+  decode: makeDecoder(payload),
+  encode: makeEncoder(success)
 })
 
 const isBytes = (schema: Schema.Top) => schema.ast === Schema.Uint8Array.ast
 const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
 
-const decoder = (schema: Schema.Top): ServiceBytes["decode"] => {
+const makeDecoder = (schema: Schema.Top): ServiceBytes["decode"] => {
   if (isBytes(schema)) return (data) => Effect.succeed(data)
   if (isVoid(schema)) return () => Effect.void
-  return decoderOf(schema)
+  return makeJsonDecoder(schema)
 }
 
-const encoder = (schema: Schema.Top): ServiceBytes["encode"] => {
+const makeEncoder = (schema: Schema.Top): ServiceBytes["encode"] => {
   if (isBytes(schema)) return (bytes) => Effect.succeed(bytes)
   if (isVoid(schema)) return () => Effect.succeed(new Uint8Array())
   const encode = Schema.encodeEffect(
@@ -88,43 +90,44 @@ export const textOf = (data: Uint8Array): Effect.Effect<string, string> =>
 const isUtf16 = ([first, second]: Uint8Array) =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
 
-const finish = <A>(steps: Steps<A>): Effect.Effect<A> => {
+const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
   const step = steps.next()
   return step.done === true
     ? Effect.succeed(step.value)
-    : Effect.flatMap(Effect.yieldNow, () => finish(steps))
+    : Effect.flatMap(Effect.yieldNow, () => runSteps(steps))
 }
 
 const parse = (text: string): Effect.Effect<unknown, string> =>
   Effect.try(() => JSON.parse(text)).pipe(
-    Effect.catch(() => Effect.flip(finish(syntaxIssue(text))))
+    Effect.catch(() => Effect.flip(runSteps(syntaxIssue(text))))
   )
 
-const roundingIn = (text: string, json: unknown) => finish(roundingIssue(text, largeNumbers(json)))
+const findRoundingIssue = (text: string, json: unknown) =>
+  runSteps(roundingIssue(text, largeNumbers(json)))
 
 /** Succeeds with `json`, unless parsing `text` rounded one of its integers. */
-const exact = (text: string, json: unknown): Effect.Effect<unknown, string> =>
-  Effect.flatMap(roundingIn(text, json), (issue) =>
+const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, string> =>
+  Effect.flatMap(findRoundingIssue(text, json), (issue) =>
     issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
   )
 
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
-  Effect.flatMap(parse(text), (json) => exact(text, json))
+  Effect.flatMap(parse(text), (json) => rejectIfRounded(text, json))
 
 /** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
-const decoderOf = (schema: Schema.Top) => {
+const makeJsonDecoder = (schema: Schema.Top) => {
   const codec = Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
   const decode = Schema.decodeEffect(codec)
   const encode = Schema.encodeEffect(codec)
   return Effect.fnUntraced(function* (data: Uint8Array) {
     const text = yield* textOf(data)
     const json = yield* parse(text)
-    const rounding = yield* roundingIn(text, json)
+    const rounding = yield* findRoundingIssue(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
       rounding === undefined ? message : `${message}\n${rounding}`
     )
     if (rounding !== undefined)
-      yield* exact(text, yield* Effect.mapError(encode(payload), () => rounding))
+      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
     return payload
   })
 }

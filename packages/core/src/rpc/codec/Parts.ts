@@ -22,7 +22,7 @@ export interface Parts {
   readonly field?: string
   /** An item of the output stream. */
   readonly output?: Schema.Top
-  /** `undefined` for a unary service. */
+  /** `undefined` for a service without streams. */
   readonly flow: Flow | undefined
 }
 
@@ -35,7 +35,7 @@ export const flowOf = (hasInput: boolean, hasOutput: boolean): Flow | undefined 
   return hasOutput ? "a stream out" : undefined
 }
 
-/** Describes a flow in error messages and shapes. @category getters */
+/** Describes a flow in error messages and in a `Shape`. @category getters */
 export const describeFlow = (flow: string | undefined): string => flow ?? "no stream"
 
 /** @category getters */
@@ -47,7 +47,7 @@ export const of = memoize((service: Rpc.AnyWithProps): Parts => {
 const requestParts = (payload: Schema.Top): Pick<Parts, "field" | "input" | "payload"> => {
   if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
   const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }
-  // A class, or a check of the whole struct, would need the stream inside the value.
+  // The stream cannot be split off a class or a struct with checks: validating those needs every field.
   if (payload.ast._tag !== "Objects" || payload.ast.checks !== undefined) return { payload }
   for (const [field, schema] of Object.entries(fields))
     if (RpcSchema.isStreamSchema(schema))
@@ -57,16 +57,17 @@ const requestParts = (payload: Schema.Top): Pick<Parts, "field" | "input" | "pay
 
 const replyParts = ({ errorSchema: error, successSchema: success }: Rpc.AnyWithProps) => {
   if (!RpcSchema.isStreamSchema(success)) return { success, error }
-  const either = error.ast._tag === "Never" ? success.error : Schema.Union([success.error, error])
-  return { success: Schema.Void, error: either, output: success.success }
+  const combinedError =
+    error.ast._tag === "Never" ? success.error : Schema.Union([success.error, error])
+  return { success: Schema.Void, error: combinedError, output: success.success }
 }
 
-/** Whether a schema node accepts values of any type, like `Schema.Unknown`. Such values are sent as JSON. */
+/** Whether an AST node accepts values of any type, like `Schema.Unknown`. Such values are sent as JSON. */
 export const isUntyped = ({ _tag }: { readonly _tag: unknown }): boolean =>
   _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
 
-type Change = (part: SchemaAST.AST) => SchemaAST.AST
+type Transform = (part: SchemaAST.AST) => SchemaAST.AST
 
-/** Applies `change` to the direct children of `ast`. `recur` is internal to Effect. */
-export const mapChildren = (ast: SchemaAST.AST, change: Change): SchemaAST.AST =>
-  (ast as { readonly recur?: (change: Change) => SchemaAST.AST }).recur?.(change) ?? ast
+/** Applies `transform` to the direct children of `ast`. `recur` is internal to Effect. */
+export const mapChildren = (ast: SchemaAST.AST, transform: Transform): SchemaAST.AST =>
+  (ast as { readonly recur?: (transform: Transform) => SchemaAST.AST }).recur?.(transform) ?? ast

@@ -1,9 +1,10 @@
 /**
  * The client's codec for typed calls: encodes payloads and decodes replies.
  *
- * The client first sends the compact form. If the node's schemas differ, the node rejects the request and
- * returns its `Shape`. From then on, calls to that service on that connection use the tolerant form, or fail
- * locally if the schemas are incompatible for all values.
+ * The client first uses the compact encoding (`CompactCodec.ts`), which needs equal schemas on both ends. If
+ * the node's schemas differ, the node rejects the request and returns their description, a `Shape`. From then
+ * on, calls to that service on that connection use the self-describing tolerant encoding
+ * (`TolerantCodec.ts`), or fail locally if the schemas are incompatible for all values.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -11,7 +12,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ClientConnection, Reply } from "../ClientConnection.ts"
 import type { Decoder, Encoder } from "../Duplex.ts"
-import { bodiesOf, isDone, type TypedMode, type Unreadable } from "./bodies.ts"
+import { bodiesOf, isDone, type TypedMode, type DecodeError } from "./bodies.ts"
 import { checkOf, nothingLost } from "./jsonLoss.ts"
 import { mismatchOf } from "./ValueMismatch.ts"
 import type { Target } from "../Wire.ts"
@@ -24,9 +25,9 @@ import * as Service from "../Service.ts"
 import { InvalidPayload } from "./JsonCodec.ts"
 import * as Shape from "./Shape.ts"
 
-export type Unfit = InvalidPayload | VersionMismatch
+export type CodecError = InvalidPayload | VersionMismatch
 
-/** An encoded request body, with the target for its head and the matching codecs. */
+/** An encoded request body, with its `target` (service, encoding and schema hash) and the matching codecs. */
 export interface Form {
   readonly target: Target
   readonly body: Uint8Array
@@ -37,21 +38,24 @@ export interface Form {
 export interface Codecs {
   /** Returns the result, or fails with the service's typed error. */
   readonly decode: (reply: Reply) => Effect.Effect<unknown, unknown>
-  readonly input?: Encoder<Unfit> | undefined
-  readonly output?: Decoder<Unfit> | undefined
+  readonly input?: Encoder<CodecError> | undefined
+  readonly output?: Decoder<CodecError> | undefined
 }
 
 /** The client's codec for one service. */
 export interface Typed {
   readonly repeat: Repeat
-  /** See `ClientConnection.Request`. */
+  /** Whether a call counts toward the node's per-connection limits. */
   readonly isLoad: boolean
   readonly flow: Parts.Flow | undefined
-  /** Encodes the payload in the form that `to` accepts. Without `to`, uses the compact form. */
-  readonly encode: (payload: unknown, to?: ClientConnection) => Effect.Effect<Form, Unfit>
-  readonly takesCompact: (to: ClientConnection) => boolean
+  /** Encodes the payload as the node at `connection` accepts it. The default is the compact encoding. */
+  readonly encode: (
+    payload: unknown,
+    connection?: ClientConnection
+  ) => Effect.Effect<Form, CodecError>
+  readonly takesCompact: (connection: ClientConnection) => boolean
   /** Records the node's shape from a `VersionMismatch` reply. Returns true if the request must be re-encoded. */
-  readonly learn: (to: ClientConnection, refused: Form, reply: Reply) => boolean
+  readonly learn: (connection: ClientConnection, rejectedRequest: Form, reply: Reply) => boolean
 }
 
 const cache = new WeakMap<Service.Any, Typed>()
@@ -68,35 +72,35 @@ export const of = (service: Service.Any): Typed => {
   const { flow } = Parts.of(service)
   /** Connections to nodes whose schemas differ. The value is set if a difference rules out every call. */
   const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
-  const encoders: Partial<Record<TypedMode, ReturnType<typeof encoder>>> = {}
-  const modeFor = (to: ClientConnection) =>
-    to.protocol === 1 ? "typed" : mismatched.has(to) ? "tolerant" : "compact"
-  const made: Typed = {
+  const encoders: Partial<Record<TypedMode, ReturnType<typeof makeEncoder>>> = {}
+  const modeFor = (connection: ClientConnection) =>
+    connection.protocol === 1 ? "typed" : mismatched.has(connection) ? "tolerant" : "compact"
+  const codec: Typed = {
     repeat,
     flow,
     isLoad: !always && !waits && flow === undefined,
-    takesCompact: (to) => modeFor(to) === "compact",
-    encode: (payload, to) => {
-      const incompatibility = to && mismatched.get(to)
+    takesCompact: (connection) => modeFor(connection) === "compact",
+    encode: (payload, connection) => {
+      const incompatibility = connection && mismatched.get(connection)
       if (incompatibility !== undefined)
         return Effect.fail(schemaMismatch(service._tag, incompatibility))
-      const mode = to === undefined ? "compact" : modeFor(to)
-      return (encoders[mode] ??= encoder(service, mode))(payload)
+      const mode = connection === undefined ? "compact" : modeFor(connection)
+      return (encoders[mode] ??= makeEncoder(service, mode))(payload)
     },
-    learn: (to, { target }, { body, head }) => {
-      // A node of an earlier release sends no shape, and does not know the tolerant form.
+    learn: (connection, { target }, { body, head }) => {
+      // A node of an earlier release sends no shape, and does not know the tolerant encoding.
       const hasShape = head.refusal?._tag === "VersionMismatch" && body.length > 0
       if (!hasShape || target.mode !== "compact") return false
-      if (!mismatched.has(to))
-        mismatched.set(to, Option.getOrUndefined(findIncompatibility(service, body)))
+      if (!mismatched.has(connection))
+        mismatched.set(connection, Option.getOrUndefined(findIncompatibility(service, body)))
       return true
     }
   }
-  cache.set(service, made)
-  return made
+  cache.set(service, codec)
+  return codec
 }
 
-/** A peer's shape is untrusted. If it is too large or too deep to compare, only the values are validated. */
+/** A received shape is untrusted. If it is too large or too deep to compare, only the values are validated. */
 const shapeBytesMax = 128 * 1024
 
 const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
@@ -105,27 +109,29 @@ const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
     Option.flatMapNullishOr((all) => all.find(({ severity }) => severity === "all"))
   )
 
-/** A reply can fail to decode even with equal fingerprints, because fingerprints do not cover checks. */
-const unreadable = ({ _tag }: Service.Any, part: string, error: Unreadable) => {
+/** A reply can fail to decode even with equal fingerprints (schema hashes), because they omit schema checks. */
+const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
   const { path, read: caller } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
   const node = error._tag === "ValueMismatch" ? error.written : "another value"
   return schemaMismatch(_tag, { path, caller, node }, true)
 }
 
-const encoder = (service: Service.Any, mode: TypedMode) => {
+const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   const parts = Parts.of(service)
   const { failure, input, output, payload, success } = bodiesOf[mode](service)
   const fingerprint = mode === "tolerant" ? parts.flow : Fingerprint.of(service)
   const target: Target = { service: service._tag, mode, ...(fingerprint && { fingerprint }) }
-  const invalid = ({ message: issue }: Unreadable) =>
+  const toInvalidPayload = ({ message: issue }: DecodeError) =>
     new InvalidPayload({ service: service._tag, issue })
-  const orInvalidPayload = <A>(effect: Effect.Effect<A, Unreadable>) =>
-    isDone(effect) ? effect : Effect.mapError(effect, invalid)
-  const orVersionMismatch = <A>(part: string, effect: Effect.Effect<A, Unreadable>) =>
-    isDone(effect) ? effect : Effect.mapError(effect, (error) => unreadable(service, part, error))
+  const orInvalidPayload = <A>(effect: Effect.Effect<A, DecodeError>) =>
+    isDone(effect) ? effect : Effect.mapError(effect, toInvalidPayload)
+  const orVersionMismatch = <A>(part: string, effect: Effect.Effect<A, DecodeError>) =>
+    isDone(effect)
+      ? effect
+      : Effect.mapError(effect, (error) => toVersionMismatch(service, part, error))
   /** Wraps `encode` to reject values that would lose data in JSON. */
-  const lossless = <A>(
-    encode: (value: A) => Effect.Effect<Uint8Array, Unreadable>,
+  const withLossCheck = <A>(
+    encode: (value: A) => Effect.Effect<Uint8Array, DecodeError>,
     of: Schema.Top
   ) => {
     const check = checkOf(of)
@@ -138,11 +144,11 @@ const encoder = (service: Service.Any, mode: TypedMode) => {
       head.outcome === "success"
         ? orVersionMismatch("result", success.decode(body))
         : Effect.flatMap(orVersionMismatch("error", failure.decode(body)), Effect.fail),
-    input: input && { ...input, encode: lossless(input.encode, Schema.Array(parts.input!)) },
+    input: input && { ...input, encode: withLossCheck(input.encode, Schema.Array(parts.input!)) },
     output: output && { decode: (batch) => orVersionMismatch("result", output.decode(batch)) }
   }
-  const encode = lossless(payload.encode, parts.payload)
-  return (value: unknown): Effect.Effect<Form, Unfit> => {
+  const encode = withLossCheck(payload.encode, parts.payload)
+  return (value: unknown): Effect.Effect<Form, CodecError> => {
     const body = encode(value)
     return isDone(body)
       ? Exit.succeed({ target, body: body.value, codecs })

@@ -11,7 +11,10 @@ import * as Parts from "./Parts.ts"
 /** An index into `Shape.types`. The indirection allows recursive types. */
 const Index = Schema.Natural
 
-/** A check. `bounds`: its limits by name, such as `minimum` and `maxLength`. */
+/**
+ * A schema check. `id`: its name and its settings other than bounds. `text`: its description. `bounds`: its
+ * limits by name, such as `minimum` and `maxLength`.
+ */
 const Check = Schema.Struct({
   id: Schema.String,
   text: Schema.String,
@@ -26,9 +29,10 @@ export type Field = typeof Field.Type
 
 /**
  * - `kind`: `string`, `object`, `array`, `union`, `unknown`, ..., or the name of a declaration, such as `Date`.
- * - `literal`: its only value, as written in code.
+ * - `literal`: the only value of a literal type, as written in code.
  * - `fields`: the properties of an object, the elements of a tuple, the parameters of a declaration.
- * - `rest`: the values of a record, the items of an array. `keys`: of a record. `members`: of a union.
+ * - `rest`: the values of a record, the items of an array. `keys`: the keys of a record.
+ * - `members`: the members of a union.
  * - `decoded`: what a string is parsed to.
  */
 const Type = Schema.Struct({
@@ -44,7 +48,12 @@ const Type = Schema.Struct({
 /** @category models */
 export type Type = typeof Type.Type
 
-/** `result` is the service's success value, or an item of its output stream. @category schemas */
+/**
+ * `result` is the service's success value, or an item of its output stream. `input` is an item of its input
+ * stream. `flow` states which of these streams exist.
+ *
+ * @category schemas
+ */
 export const Shape = Schema.Struct({
   flow: Schema.String,
   payload: Index,
@@ -91,10 +100,10 @@ export const decode = (bytes: Uint8Array) =>
 
 type IndexOf = (ast: SchemaAST.AST) => number
 
-/** The encoded side, with the checks of both sides. */
+/** Describes the encoded type of `ast`, with the checks of both its encoded and its decoded type. */
 const typeOf = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
   const encoded = ast.encoding?.at(-1)?.to
-  const type = encoded === undefined ? unchecked(ast, indexOf) : typeOf(encoded, indexOf)
+  const type = encoded === undefined ? typeWithoutChecks(ast, indexOf) : typeOf(encoded, indexOf)
   const checks = [...(type.checks ?? []), ...(ast.checks ?? []).flatMap(checksOf)]
   const isParsed = encoded?._tag === "String" && ast._tag !== "String"
   return {
@@ -104,7 +113,7 @@ const typeOf = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
   }
 }
 
-const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
+const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
   const field = (type: SchemaAST.AST, name: PropertyKey): Field => ({
     name: String(name),
     type: indexOf(type),
@@ -132,7 +141,7 @@ const unchecked = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
       return { kind: "object", fields, ...anyOf("keys", keys), ...anyOf("rest", values) }
     }
     case "Declaration": {
-      const name = declaredAs(ast)
+      const name = declarationName(ast)
       return {
         kind: name.endsWith("Json") ? "unknown" : name,
         fields: ast.typeParameters.map(field)
@@ -159,7 +168,7 @@ const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =
   (annotations?.["representation"] ?? {}) as { readonly id?: string; readonly payload?: object }
 
 /** The name of a declaration, such as `Date`. @category getters */
-export const declaredAs = (ast: SchemaAST.Declaration): string =>
+export const declarationName = (ast: SchemaAST.Declaration): string =>
   representationOf(ast).id?.replace("effect/schema/", "") ?? "declaration"
 
 const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {

@@ -1,22 +1,23 @@
 /**
- * Encodes typed bodies for a reader whose schema differs from that of the writer.
+ * Encodes the payloads and results of calls for a reader whose schema differs from that of the writer.
  *
  * The encoding is self-describing: it includes the type of every value and the name of every field. The
  * reader parses the bytes without a schema, then decodes the value with its own schema.
  *
- * `SchemaBinary` of the service's schema is not enough: it cannot read a type that became a union, and drops
- * unknown union members. JSON would turn `undefined` into `null`.
+ * Effect's `SchemaBinary` of the service's schema is not enough: it cannot read a type that became a union,
+ * and drops unknown union members. JSON would turn `undefined` into `null`.
  */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
-import { declaredAs } from "./Shape.ts"
+import { declarationName } from "./Shape.ts"
 import { type Codec, general } from "./CompactCodec.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 
+/** Every value that the encoding can represent. */
 const Value: Schema.Codec<unknown> = Schema.Union([
   Schema.Undefined,
   Schema.Null,
@@ -38,13 +39,13 @@ export const tolerant = (
   schema: Schema.Top,
   part: string
 ): Codec<Schema.SchemaError | ValueMismatch> => {
-  const values = general(Value)
-  const own = asValue(schema.ast)
-  const [toValue, fromValue] = [Schema.encodeEffect(own), Schema.decodeEffect(own)]
+  const valueCodec = general(Value)
+  const valueSchema = asValue(schema.ast)
+  const [toValue, fromValue] = [Schema.encodeEffect(valueSchema), Schema.decodeEffect(valueSchema)]
   return {
-    encode: (value) => Effect.flatMap(toValue(value), values.encode),
+    encode: (value) => Effect.flatMap(toValue(value), valueCodec.encode),
     decode: (bytes) =>
-      Effect.flatMap(values.decode(bytes), (value) =>
+      Effect.flatMap(valueCodec.decode(bytes), (value) =>
         Effect.mapError(fromValue(value), (error) => mismatchOf(part, error, value))
       )
   }
@@ -54,18 +55,21 @@ const schemaOf = (ast: SchemaAST.AST) => Schema.make<Schema.Codec<unknown>>(ast)
 
 /** The same schema, with a `Value` as its encoded side. */
 const asValue = (ast: SchemaAST.AST): Schema.Codec<unknown> =>
-  schemaOf(lowered(SchemaAST.toEncoded(ast))).pipe(Schema.decodeTo(schemaOf(ast)))
+  schemaOf(toValueAst(SchemaAST.toEncoded(ast))).pipe(Schema.decodeTo(schemaOf(ast)))
 
-const lowered: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: SchemaAST.AST) => {
+const toValueAst: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: SchemaAST.AST) => {
   if (isUntyped(ast)) return schemaOf(ast).pipe(Schema.encode(throughJson)).ast
-  if (ast._tag === "Declaration") return declared(ast)
+  if (ast._tag === "Declaration") return declarationToValueAst(ast)
   const isSymbol = ast._tag === "Symbol" || ast._tag === "UniqueSymbol"
-  return isSymbol ? Schema.toCodecJson(schemaOf(ast)).ast : mapChildren(ast, lowered)
+  return isSymbol ? Schema.toCodecJson(schemaOf(ast)).ast : mapChildren(ast, toValueAst)
 })
 
-/** Serializes a declaration as its annotations specify. Nested values keep their types. */
-const declared = (ast: SchemaAST.Declaration): SchemaAST.AST => {
-  const name = declaredAs(ast)
+/**
+ * Serializes a declaration (an opaque type, such as `URL` or `Option`) as its annotations specify. Nested
+ * values keep their types.
+ */
+const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
+  const name = declarationName(ast)
   if (name === "Date" || name === "Uint8Array") return ast
   type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
   const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
@@ -74,14 +78,14 @@ const declared = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   if (link === undefined) return ast
   // Wrap the value in an object, so that a union can distinguish a URL from a string.
   const key = `@${name}`
-  const marked = Schema.Struct({ [key]: asValue(link.to) }).pipe(
+  const wrapper = Schema.Struct({ [key]: asValue(link.to) }).pipe(
     Schema.decodeTo(Schema.Unknown, {
-      decode: SchemaGetter.transform((marked) => marked[key]),
+      decode: SchemaGetter.transform((wrapper) => wrapper[key]),
       encode: SchemaGetter.transform((value) => ({ [key]: value }))
     }),
     Schema.decodeTo(schemaOf(ast), link.transformation as never)
   )
-  return (SchemaAST.isOptional(ast) ? Schema.optionalKey(marked) : marked).ast
+  return (SchemaAST.isOptional(ast) ? Schema.optionalKey(wrapper) : wrapper).ast
 }
 
 const throughJson = {

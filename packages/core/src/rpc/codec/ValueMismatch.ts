@@ -18,17 +18,20 @@ export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
 
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
 
-/** `part` is the first segment of the path. `whole` is the received value, if available. */
+/**
+ * `part` is the first segment of the path, such as `payload` or `result`. `received` is the received value,
+ * if available.
+ */
 export const mismatchOf = (
   part: string,
   { issue }: Schema.SchemaError,
-  whole?: unknown
+  received?: unknown
 ): ValueMismatch => {
   const { message, path = [] } = format(issue).issues[0]!
   const keys = path as ReadonlyArray<PropertyKey>
   const value = keys.reduce(
     (at, key) => (Predicate.hasProperty(at, key) ? at[key] : undefined),
-    whole
+    received
   )
   const steps = keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`))
   const read = message
@@ -36,11 +39,15 @@ export const mismatchOf = (
     .replace(/^Expected never$/, "nothing")
     .replace(/^Expected /, "")
     .replaceAll(/readonly "(\w+)"|, \.\.\./g, "$1")
-  return new ValueMismatch({ path: part + steps.join(""), written: describe(value, read), read })
+  return new ValueMismatch({
+    path: part + steps.join(""),
+    written: describeValue(value, read),
+    read
+  })
 }
 
 /** A string may be a secret, so it is quoted only if the reader expects one of a few literals. */
-const describe = (value: unknown, read: string): string => {
+const describeValue = (value: unknown, read: string): string => {
   if (value === undefined) return "nothing"
   if (typeof value === "string") return read.startsWith('"') ? JSON.stringify(value) : "string"
   if (typeof value !== "object" || value === null) return String(value)

@@ -1,4 +1,7 @@
-/** Builds and caches the body codecs of a service, for each typed encoding. Client and server both use them. */
+/**
+ * Builds and caches the codecs for a service's request and reply bodies, for each `TypedMode`. Client and
+ * server both use them.
+ */
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
@@ -11,24 +14,29 @@ import { batchItemsMax } from "../pure/Window.ts"
 import type { ValueMismatch } from "./ValueMismatch.ts"
 import { tolerant } from "./TolerantCodec.ts"
 
-export type Unreadable = Schema.SchemaError | ValueMismatch
-type Items = Encoder<Schema.SchemaError> & Decoder<Unreadable>
+export type DecodeError = Schema.SchemaError | ValueMismatch
+type ItemCodec = Encoder<Schema.SchemaError> & Decoder<DecodeError>
 
-/** One codec for each of the service's `Parts`. */
+/**
+ * The codecs of one service. `input` and `output` are for the items of its streams, which travel in batches.
+ */
 export interface Bodies {
-  readonly payload: Codec<Unreadable>
-  readonly success: Codec<Unreadable>
-  readonly failure: Codec<Unreadable>
-  readonly input: Items | undefined
-  readonly output: Items | undefined
+  readonly payload: Codec<DecodeError>
+  readonly success: Codec<DecodeError>
+  readonly failure: Codec<DecodeError>
+  readonly input: ItemCodec | undefined
+  readonly output: ItemCodec | undefined
 }
 
-/** See `Target.mode`. */
+/**
+ * The encodings of a typed call. `typed`: Effect's `SchemaBinary`. `compact`: faster, for equal schemas on
+ * caller and node. `tolerant`: self-describing, for schemas that differ.
+ */
 export type TypedMode = "typed" | "compact" | "tolerant"
 
-type CodecOf = (schema: Schema.Top, part: string) => Codec<Unreadable>
+type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
 
-const bodies = (codec: CodecOf, items: (item: Schema.Top, part: string) => Items) =>
+const makeBodiesOf = (codec: CodecOf, items: (item: Schema.Top, part: string) => ItemCodec) =>
   memoize((service: Service.Any): Bodies => {
     const { error, input, output, payload, success } = Parts.of(service)
     return {
@@ -40,17 +48,17 @@ const bodies = (codec: CodecOf, items: (item: Schema.Top, part: string) => Items
     }
   })
 
-const batched = (codec: CodecOf) =>
-  bodies(
+const withBatchedItems = (codec: CodecOf) =>
+  makeBodiesOf(
     codec,
-    (item, part) => ({ ...codec(Schema.Array(item), part), itemsMax: batchItemsMax }) as Items
+    (item, part) => ({ ...codec(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
   )
 
 export const bodiesOf: Record<TypedMode, (service: Service.Any) => Bodies> = {
-  typed: batched(general),
-  compact: batched((schema) => compact(schema) ?? general(schema)),
-  // One item per batch, so that the reader gets every item before the first mismatch.
-  tolerant: bodies(tolerant, (item, part) => singly(tolerant(item, part)))
+  typed: withBatchedItems(general),
+  compact: withBatchedItems((schema) => compact(schema) ?? general(schema)),
+  // One item per batch, so that the reader gets every item before the first one that its schema rejects.
+  tolerant: makeBodiesOf(tolerant, (item, part) => singly(tolerant(item, part)))
 }
 
 /** Whether the effect has succeeded already, so that it needs no fiber. */

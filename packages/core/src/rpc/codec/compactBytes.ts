@@ -1,5 +1,5 @@
 /**
- * Writes and reads the primitives of the compact form.
+ * Writes and reads the primitives of the compact form, the binary encoding of `CompactCodec.ts`.
  *
  * The first byte of a number selects its encoding:
  *
@@ -22,21 +22,22 @@ const uint16Tag = 253
 const int32Tag = 254
 const floatTag = 255
 
-/** Up to these lengths, a loop over the characters is faster than a call of the platform's encoder. */
-const writtenByLoop = 32
-const readByLoop = 20
+/** Up to these lengths, a loop over the characters is faster than a call of the platform's UTF-8 codec. */
+const loopWriteLengthMax = 32
+const loopReadBytesMax = 20
 /**
  * The maximum size of a shared block, in UTF-16 units. V8 represents decoded strings as slices of their
  * block, so retaining one string retains one block instead of the whole message.
  */
-const sharedLength = 1024
+const sharedBlockLengthMax = 1024
 /** Longer blocks are encoded into a temporary array: reserving three bytes per character would waste memory. */
-const longLength = 4096
+const inPlaceLengthMax = 4096
 
 /**
- * Messages are written one after the other into a slab of this size, and each is returned as a view of it: a
- * view costs a tenth of an array of its own. The price is that a small message keeps its whole slab in memory,
- * which is why the slab is small. A message larger than a slab has a buffer of its own, up to twice its size.
+ * Messages are written one after the other into a slab of this size, and each is returned as a view of it:
+ * creating a view takes a tenth of the time of allocating an array. The price is that a small message keeps
+ * its whole slab in memory, which is why the slab is small. A message larger than a slab has a buffer of its
+ * own, up to twice its size.
  */
 const slabBytes = 16 * 1024
 
@@ -108,10 +109,13 @@ export class Writer {
 
   text(value: string): void {
     this.number(value.length)
-    // `take` writes the blocks only if the current block is not empty.
+    // An empty string must not start a block: `take` writes no blocks at all if the current one is empty.
     if (value.length === 0) return
-    const begun = this.#block.length
-    if (begun > 0 && (begun + value.length > sharedLength || isLowSurrogate(value.charCodeAt(0)))) {
+    const blockLength = this.#block.length
+    if (
+      blockLength > 0 &&
+      (blockLength + value.length > sharedBlockLengthMax || isLowSurrogate(value.charCodeAt(0)))
+    ) {
       this.#blocks.push(this.#block)
       this.#block = value
     } else this.#block += value
@@ -124,11 +128,11 @@ export class Writer {
     this.#at = at + value.length
   }
 
-  /** Returns what was written since the last call. */
+  /** Returns what was written since the last `take`. */
   take(): Uint8Array {
     if (this.#block.length > 0) this.#writeBlocks()
     const message = new Uint8Array(this.#bytes.buffer, this.#start, this.#at - this.#start)
-    if (this.#bytes.length > slabBytes) this.#replace(new Uint8Array(0))
+    if (this.#bytes.length > slabBytes) this.#replaceBuffer(new Uint8Array(0))
     this.#start = this.#at
     return message
   }
@@ -150,7 +154,7 @@ export class Writer {
 
   #writeBlock(block: string): void {
     const { length } = block
-    if (length > longLength) {
+    if (length > inPlaceLengthMax) {
       const encoded = encoder.encode(block)
       const at = this.#reserve(encoded.length + 5)
       this.#bytes.set(encoded, at)
@@ -158,7 +162,7 @@ export class Writer {
     }
     const at = this.#reserve(3 * length + 5)
     const bytes = this.#bytes
-    let i = length <= writtenByLoop ? 0 : length + 1
+    let i = length <= loopWriteLengthMax ? 0 : length + 1
     for (; i < length; i++) {
       const code = block.charCodeAt(i)
       if (code > 127) break
@@ -198,11 +202,11 @@ export class Writer {
       needed <= slabBytes ? slabBytes : Math.max(2 * written.length, needed + slabBytes)
     )
     larger.set(written)
-    this.#replace(larger)
+    this.#replaceBuffer(larger)
     this.#at = written.length
   }
 
-  #replace(bytes: Uint8Array<ArrayBuffer>): void {
+  #replaceBuffer(bytes: Uint8Array<ArrayBuffer>): void {
     this.#bytes = bytes
     this.#view = new DataView(bytes.buffer)
     this.#start = 0
@@ -230,7 +234,7 @@ export class Reader {
   }
 
   byte(): number {
-    return this.#bytes[this.#take(1)]!
+    return this.#bytes[this.#advance(1)]!
   }
 
   boolean(): boolean {
@@ -243,11 +247,11 @@ export class Reader {
     if (first < uint16Tag) return first
     const bytes = this.#bytes
     if (first === uint16Tag) {
-      const at = this.#take(2)
+      const at = this.#advance(2)
       return (bytes[at]! << 8) | bytes[at + 1]!
     }
-    if (first === int32Tag) return integerAt(bytes, this.#take(4))
-    const at = this.#take(8)
+    if (first === int32Tag) return integerAt(bytes, this.#advance(4))
+    const at = this.#advance(8)
     float.setInt32(0, integerAt(bytes, at))
     float.setInt32(4, integerAt(bytes, at + 4))
     return float.getFloat64(0)
@@ -276,7 +280,7 @@ export class Reader {
   /** Returns a copy. Avoids `slice`, which shares memory if the input is a `Buffer`. */
   binary(): Uint8Array {
     const length = this.count()
-    const from = this.#take(length)
+    const from = this.#advance(length)
     return new Uint8Array(this.#bytes.subarray(from, from + length))
   }
 
@@ -286,10 +290,10 @@ export class Reader {
   }
 
   #takeBlock(): string {
-    const to = this.#takeBlockLength()
+    const to = this.#locateBlock()
     const from = this.#end
     const bytes = this.#bytes
-    if (to - from <= readByLoop) {
+    if (to - from <= loopReadBytesMax) {
       const text = asciiText(bytes, from, to)
       if (text !== undefined) return text
     }
@@ -299,7 +303,7 @@ export class Reader {
   }
 
   /** Moves `#end` to the start of the last unread block, and returns the block's end offset. */
-  #takeBlockLength(): number {
+  #locateBlock(): number {
     const bytes = this.#bytes
     const last = this.#end - 1
     const tag = last < this.#at ? fail() : bytes[last]!
@@ -316,7 +320,7 @@ export class Reader {
     return to
   }
 
-  #take(bytes: number): number {
+  #advance(bytes: number): number {
     const at = this.#at
     if (bytes > this.#end - at) return fail()
     this.#at = at + bytes
@@ -325,11 +329,13 @@ export class Reader {
 }
 
 /** One array for each length, reused by `asciiText`. */
-const codes = Array.from({ length: readByLoop + 1 }, (_, length) => Array.from({ length }, () => 0))
+const charCodeBuffers = Array.from({ length: loopReadBytesMax + 1 }, (_, length) =>
+  Array.from({ length }, () => 0)
+)
 
 /** Returns `undefined` if a byte is not ASCII. */
 const asciiText = (bytes: Uint8Array, from: number, to: number): string | undefined => {
-  const text = codes[to - from]!
+  const text = charCodeBuffers[to - from]!
   for (let i = 0; i < text.length; i++) {
     const code = bytes[from + i]!
     if (code > 127) return undefined

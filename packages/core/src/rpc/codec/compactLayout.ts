@@ -1,9 +1,9 @@
 /**
- * Derives the compact layout from a schema. Values follow each other without names or types: both sides know
- * the schema.
+ * Derives a schema's `Layout`: its writer and reader for the binary encoding of `CompactCodec.ts`. Values
+ * follow each other without names or types: caller and node both know the schema.
  *
  * Invariant: the layout depends only on the encoded side of the schema, without its checks and annotations.
- * That is what `Fingerprint` covers, so two sides with the same fingerprint have the same layout.
+ * That is what `Fingerprint.ts` hashes, so two processes with the same fingerprint have the same layout.
  */
 import * as SchemaAST from "effect/SchemaAST"
 import * as Layouts from "./layouts.ts"
@@ -12,6 +12,7 @@ import type { ObjectCode } from "./objectCode.ts"
 import * as UnionSelector from "./unionSelector.ts"
 
 export interface Options {
+  /** Builds the layout of a struct. */
   readonly objectCode: ObjectCode
   /**
    * - `ignored`: the layout skips checks. For encoded values that were already validated.
@@ -22,11 +23,11 @@ export interface Options {
 
 /** Returns `undefined` if a part of the schema is not supported. */
 export const make = (ast: SchemaAST.AST, options: Options): Layout | undefined => {
-  if (options.checks === "ignored") return withoutChecks(ast, options)
+  if (options.checks === "ignored") return makeWithoutOwnChecks(ast, options)
   const isTransformed = ast.encoding !== undefined || checksOfEncoded(ast) !== undefined
-  const layout = isTransformed ? undefined : withoutChecks(ast, options)
+  const layout = isTransformed ? undefined : makeWithoutOwnChecks(ast, options)
   if (layout === undefined || ast.checks === undefined) return layout
-  return Layouts.filtered(layout, ast, ast.checks.flatMap(filtersOf))
+  return Layouts.withFilters(layout, ast, ast.checks.flatMap(filtersOf))
 }
 
 const checksOfEncoded = (ast: SchemaAST.AST) =>
@@ -35,7 +36,7 @@ const checksOfEncoded = (ast: SchemaAST.AST) =>
 const filtersOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<SchemaAST.Filter<unknown>> =>
   check._tag === "Filter" ? [check] : check.checks.flatMap(filtersOf)
 
-const withoutChecks = (ast: SchemaAST.AST, options: Options): Layout | undefined => {
+const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | undefined => {
   switch (ast._tag) {
     case "Number":
       return Layouts.number
@@ -59,7 +60,7 @@ const withoutChecks = (ast: SchemaAST.AST, options: Options): Layout | undefined
       return ast.indexSignatures.length === 0 ? structOf(ast, options) : recordOf(ast, options)
     case "Union":
       return unionOf(ast, options)
-    // Also `Suspend`: a recursive schema would need a limit for the depth of values.
+    // `Suspend` is among the unsupported kinds: a recursive schema would need a limit for the depth of values.
     default:
       return undefined
   }
@@ -69,7 +70,7 @@ const isBinary = ({ annotations }: SchemaAST.Declaration): boolean =>
   (annotations?.["representation"] as { readonly id?: unknown } | undefined)?.id ===
   "effect/schema/Uint8Array"
 
-const all = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
+const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
   const layouts: Array<Layout> = []
   for (const type of types) {
     const layout = make(type, options)
@@ -80,7 +81,7 @@ const all = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
 }
 
 const arrayOf = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout | undefined => {
-  const layouts = all(elements, options)
+  const layouts = makeAll(elements, options)
   if (layouts === undefined || elements.some(isOptional) || rest.length > 1) return undefined
   if (rest.length === 0) return Layouts.tuple(layouts)
   const item = make(rest[0]!, options)
@@ -88,11 +89,11 @@ const arrayOf = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout
 }
 
 const structOf = ({ propertySignatures }: SchemaAST.Objects, options: Options) => {
-  const layouts = all(
+  const layouts = makeAll(
     propertySignatures.map(({ type }) => type),
     options
   )
-  // `Struct({})` accepts every value except `null` and `undefined`.
+  // `Struct({})` accepts every value except `null` and `undefined`, so it has no layout.
   if (layouts === undefined || layouts.length === 0) return undefined
   const properties = []
   for (const [i, { name, type }] of propertySignatures.entries()) {
@@ -117,7 +118,7 @@ const acceptsUndefined = (ast: SchemaAST.AST): boolean =>
 const recordOf = (ast: SchemaAST.Objects, options: Options): Layout | undefined => {
   const [signature, ...others] = ast.indexSignatures
   if (signature === undefined || others.length + ast.propertySignatures.length > 0) return undefined
-  // With a check on the keys, the schema drops keys that fail it.
+  // Keys must be plain strings: a schema drops the keys that fail a check, and `Layouts.record` does not.
   const isAnyKey = make(signature.parameter, options) === Layouts.text
   const value = make(signature.type, options)
   return isAnyKey && value !== undefined ? Layouts.record(value) : undefined
@@ -128,12 +129,12 @@ const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => 
   if (options.checks === "included" && ast.types.some(isRefinedUnion)) return undefined
   const members = UnionSelector.membersOf(ast)
   if (members === undefined) return undefined
-  const plain = members.filter((member) => !isClass(member))
-  const layouts = all(plain, options)
+  const nonClasses = members.filter((member) => !isClass(member))
+  const layouts = makeAll(nonClasses, options)
   const select = UnionSelector.make(
     members.map((member) => (isClass(member) ? SchemaAST.toEncoded(member) : member))
   )
-  if (plain.length === 0 || layouts === undefined || select === undefined) return undefined
+  if (nonClasses.length === 0 || layouts === undefined || select === undefined) return undefined
   const rest = layouts.values()
   return Layouts.union(
     members.map((member) => (isClass(member) ? Layouts.fallback : rest.next().value!)),

@@ -12,7 +12,7 @@ const valuesPerStep = 20_000
 /** Describes the position and cause of the first syntax error in `text`. */
 export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
-  const { at, expected = "JSON" } = (yield* walk(text, () => false)) ?? { at: 0 }
+  const { at, expected = "JSON" } = (yield* scan(text, () => false)) ?? { at: 0 }
   const lines = text.slice(0, at).split(/\r\n?|\n/)
   const place = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
   return `the data is not JSON: at ${place}, expected ${expected}, found ${excerpt(text, at)}`
@@ -21,12 +21,13 @@ export function* syntaxIssue(text: string): Steps<string> {
 /** The numbers in `json` with a magnitude of 2^53 or more, where doubles cannot represent every integer. */
 export const largeNumbers = (json: unknown): ReadonlySet<number> => {
   const large = new Set<number>()
-  const left = [json]
-  while (left.length > 0) {
-    const value = left.pop()
+  const unvisited = [json]
+  while (unvisited.length > 0) {
+    const value = unvisited.pop()
     if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) large.add(value)
     else if (typeof value === "object" && value !== null)
-      for (const member of Array.isArray(value) ? value : Object.values(value)) left.push(member)
+      for (const member of Array.isArray(value) ? value : Object.values(value))
+        unvisited.push(member)
   }
   return large
 }
@@ -37,11 +38,14 @@ export function* roundingIssue(
   large: ReadonlySet<number>
 ): Steps<string | undefined> {
   if (large.size === 0) return undefined
-  const stop = yield* walk(text, (literal) => large.has(Number(literal)) && isRounded(literal))
+  const stop = yield* scan(text, (literal) => large.has(Number(literal)) && isRounded(literal))
   if (stop === undefined) return undefined
   const literal = text.slice(stop.at, endOf(number, text, stop.at))
-  const steps = stop.path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`))
-  const path = steps.length === 0 ? "" : `${truncate(steps.join("").replace(/^\./, ""), 200)}: `
+  const segments = stop.path.map((segment) =>
+    typeof segment === "number" ? `[${segment}]` : `.${segment}`
+  )
+  const path =
+    segments.length === 0 ? "" : `${truncate(segments.join("").replace(/^\./, ""), 200)}: `
   const short = truncate(literal, 48)
   return `${path}${short} would become ${Number(literal)}, since whole numbers are exact only up to 2^53; write it as text: "${short}"`
 }
@@ -75,8 +79,8 @@ const excerpt = (text: string, at: number): string => {
 
 const space = /[ \t\n\r]+/y
 const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
-const word = /true|false|null/y
-const pieceOfText = /[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}/y
+const keyword = /true|false|null/y
+const stringSegment = /[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}/y
 
 /** Returns the end of the match that starts at `at`, or `at` if there is no match. */
 const endOf = (token: RegExp, text: string, at: number): number => {
@@ -84,60 +88,65 @@ const endOf = (token: RegExp, text: string, at: number): number => {
   return token.test(text) ? token.lastIndex : at
 }
 
+/** Where `scan` stopped. */
 interface Stop {
   readonly at: number
   /** The property names and array indexes that lead to `at`. */
   readonly path: ReadonlyArray<string | number>
-  /** Absent if the scan stopped at a wanted number instead of a syntax error. */
+  /** The valid syntax at `at`. Absent if the scan stopped at a number instead of a syntax error. */
   readonly expected?: string
 }
 
-/** Scans to the first syntax error or the first number that `isWanted`. Iterative, so any depth is safe. */
-function* walk(text: string, isWanted: (literal: string) => boolean): Steps<Stop | undefined> {
+/**
+ * Scans to the first syntax error or the first number for which `isWanted` returns true. Iterative, so any
+ * depth is safe.
+ */
+function* scan(text: string, isWanted: (literal: string) => boolean): Steps<Stop | undefined> {
   const path: Array<string | number> = []
   let at = 0
-  const expect = (expected: string): Stop => ({ at, path, expected })
+  const syntaxError = (expected: string): Stop => ({ at, path, expected })
   const skip = (token: RegExp) => at < (at = endOf(token, text, at))
-  const consume = (sign: string) => {
+  const consume = (char: string) => {
     if (text.charCodeAt(at) <= 32) skip(space)
-    const isNext = text[at] === sign
+    const isNext = text[at] === char
     if (isNext) at++
     return isNext
   }
-  const restOfText = () => {
-    while (skip(pieceOfText));
+  const scanRestOfString = () => {
+    while (skip(stringSegment));
     if (text[at] === '"') return void at++
-    return expect(text[at] === "\\" ? "an escape such as \\\\ or \\n" : "a closing quote")
+    return syntaxError(text[at] === "\\" ? "an escape such as \\\\ or \\n" : "a closing quote")
   }
-  const name = () => {
-    if (!consume('"')) return expect("a field name in double quotes")
+  const scanName = () => {
+    if (!consume('"')) return syntaxError("a field name in double quotes")
     const from = at
-    const stop = restOfText()
+    const stop = scanRestOfString()
     path.push(text.slice(from, at - 1))
-    return stop ?? (consume(":") ? undefined : expect("a colon"))
+    return stop ?? (consume(":") ? undefined : syntaxError("a colon"))
   }
   /** Consumes closing brackets, and advances to the next member. */
-  const afterValue = () => {
-    for (let step = path.pop(); step !== undefined; step = path.pop()) {
-      if (consume(",")) return typeof step === "number" ? void path.push(step + 1) : name()
-      const close = typeof step === "number" ? "]" : "}"
-      if (!consume(close)) return expect(`a comma or ${close}`)
+  const scanAfterValue = () => {
+    for (let segment = path.pop(); segment !== undefined; segment = path.pop()) {
+      if (consume(","))
+        return typeof segment === "number" ? void path.push(segment + 1) : scanName()
+      const close = typeof segment === "number" ? "]" : "}"
+      if (!consume(close)) return syntaxError(`a comma or ${close}`)
     }
     skip(space)
-    return at < text.length ? expect("the end, since a call takes one value") : undefined
+    return at < text.length ? syntaxError("the end, since a call takes one value") : undefined
   }
-  const value = (): Stop | undefined => {
-    if (consume("{")) return consume("}") ? afterValue() : name()
-    if (consume("[")) return consume("]") ? afterValue() : void path.push(0)
-    if (consume('"')) return restOfText() ?? afterValue()
+  const scanValue = (): Stop | undefined => {
+    if (consume("{")) return consume("}") ? scanAfterValue() : scanName()
+    if (consume("[")) return consume("]") ? scanAfterValue() : void path.push(0)
+    if (consume('"')) return scanRestOfString() ?? scanAfterValue()
     const from = at
-    if (skip(number)) return isWanted(text.slice(from, at)) ? { at: from, path } : afterValue()
-    return skip(word) ? afterValue() : expect("a value")
+    if (skip(number)) return isWanted(text.slice(from, at)) ? { at: from, path } : scanAfterValue()
+    return skip(keyword) ? scanAfterValue() : syntaxError("a value")
   }
-  let stop = value()
+  let stop = scanValue()
   for (let values = 1; stop === undefined && path.length > 0; values++) {
     if (values % valuesPerStep === 0) yield
-    stop = value()
+    stop = scanValue()
   }
   return stop
 }

@@ -22,17 +22,18 @@ export const nothingLost: Check = () => Exit.void
 
 export const checkOf = (schema: Schema.Top): Check => {
   const encoded = Schema.toEncoded(schema)
+  // A shortcut: `CompactCodec` supports only schemas without untyped parts.
   if (compact(schema) !== undefined || !hasUntypedPart(encoded)) return nothingLost
   const encode = Schema.encodeUnknownEffect(schema as unknown as Schema.Codec<unknown>)
   const check = Schema.decodeUnknownEffect(
-    Schema.make<Schema.Codec<unknown>>(withChecks(encoded.ast))
+    Schema.make<Schema.Codec<unknown>>(withLossChecks(encoded.ast))
   )
   return (value) => {
-    const parts = encode(value)
-    return isDone(parts)
-      ? check(parts.value)
-      : // The encoder reports schema violations later.
-        Effect.matchEffect(parts, { onSuccess: check, onFailure: () => Exit.void })
+    const encodedValue = encode(value)
+    return isDone(encodedValue)
+      ? check(encodedValue.value)
+      : // A schema violation is reported when the value is encoded for sending.
+        Effect.matchEffect(encodedValue, { onSuccess: check, onFailure: () => Exit.void })
   }
 }
 
@@ -45,30 +46,30 @@ const hasUntypedPart = (schema: Schema.Top): boolean => {
   return found
 }
 
-const withChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
+const withLossChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
   isUntyped(ast)
-    ? Schema.make<typeof Schema.Unknown>(ast as never).check(keptByJson).ast
-    : mapChildren(ast, withChecks)
+    ? Schema.make<typeof Schema.Unknown>(ast as never).check(survivesJson).ast
+    : mapChildren(ast, withLossChecks)
 
 type Path = ReadonlyArray<string | number>
 
-const keptByJson = Schema.makeFilter((value: unknown) => lossIn(value, [], []))
+const survivesJson = Schema.makeFilter((value: unknown) => findLoss(value, [], []))
 
 /**
- * `ancestors` are the objects that contain `value`. Cycles are skipped here, because the encoder rejects
- * them.
+ * `ancestors` are the objects that contain `value`. Cycles are skipped here, because encoding the value for
+ * sending fails on them.
  */
-const lossIn = (
+const findLoss = (
   value: unknown,
   path: Path,
   ancestors: ReadonlyArray<unknown>
 ): { readonly path: Path; readonly issue: string } | undefined => {
   if (ancestors.includes(value)) return undefined
-  const within = [...ancestors, value]
+  const ancestorsOfMembers = [...ancestors, value]
   if (isDate(value) && Number.isNaN(value.getTime()))
     return { path, issue: "JSON would lose a date that is not valid; send null" }
   if (Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function")
-    return lossIn(value.toJSON(), path, within)
+    return findLoss(value.toJSON(), path, ancestorsOfMembers)
   const advice = adviceFor(value)
   if (advice !== undefined) return { path, issue: `JSON would lose ${advice}` }
   if (typeof value !== "object" || value === null) return undefined
@@ -77,7 +78,7 @@ const lossIn = (
     ? Array.from(value).entries()
     : Object.entries(value).filter(([, member]) => member !== undefined)
   for (const [key, member] of members) {
-    const loss = lossIn(member, [...path, key], within)
+    const loss = findLoss(member, [...path, key], ancestorsOfMembers)
     if (loss !== undefined) return loss
   }
   return undefined

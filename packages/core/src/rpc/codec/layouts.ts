@@ -1,8 +1,10 @@
-/** The compact form of each kind of value. */
+/**
+ * The writer and reader for each kind of value in the compact form, the binary encoding of `CompactCodec.ts`.
+ */
 import type * as SchemaAST from "effect/SchemaAST"
 import { fail, type Reader, type Writer } from "./compactBytes.ts"
 
-/** `write` and `read` call `fail` if the value or the bytes do not match. */
+/** `write` and `read` call `fail` if the value or the bytes do not match the layout. */
 export interface Layout {
   readonly write: (writer: Writer, value: unknown) => void
   readonly read: (reader: Reader) => unknown
@@ -38,8 +40,8 @@ export const binary: Layout = {
 export const nothing: Layout = { write: () => {}, read: () => undefined, isEmpty: true }
 
 /**
- * Always fails, so that the schema's own codec handles the value. Used for the classes in a union, which are
- * typically rare errors.
+ * Always fails, so that `CompactCodec` falls back to Effect's Schema codec to convert the value. Used for the
+ * classes in a union, which are typically rare errors.
  */
 export const fallback: Layout = { write: fail, read: fail, isEmpty: false }
 
@@ -58,9 +60,9 @@ export const tuple = (elements: ReadonlyArray<Layout>): Layout => ({
   isEmpty: elements.every(({ isEmpty }) => isEmpty)
 })
 
-/** Required elements, then any number of items. */
+/** An array with fixed leading `elements`, as in a tuple, followed by any number of values of `item`. */
 export const array = (elements: ReadonlyArray<Layout>, item: Layout): Layout => {
-  const { read, write } = item.isEmpty ? padded(item) : item
+  const { read, write } = item.isEmpty ? withPaddingByte(item) : item
   const first = tuple(elements)
   return {
     write: (writer, value) => {
@@ -79,8 +81,11 @@ export const array = (elements: ReadonlyArray<Layout>, item: Layout): Layout => 
   }
 }
 
-/** Adds a byte to items without bytes: otherwise a few bytes could announce millions of them. */
-const padded = ({ read, write }: Layout): Layout => ({
+/**
+ * Adds a byte to items that take none. Otherwise a tiny message could make the reader create millions of
+ * items.
+ */
+const withPaddingByte = ({ read, write }: Layout): Layout => ({
   write: (writer, value) => {
     writer.number(0)
     write(writer, value)
@@ -132,8 +137,8 @@ export const union = (
   isEmpty: false
 })
 
-/** Also fails for values that do not pass the filters of the schema `ast`. */
-export const filtered = (
+/** Wraps a layout so that it also fails for values that do not pass the filters of the schema `ast`. */
+export const withFilters = (
   { isEmpty, read, write }: Layout,
   ast: SchemaAST.AST,
   filters: ReadonlyArray<SchemaAST.Filter<unknown>>
@@ -141,17 +146,17 @@ export const filtered = (
   write: (writer, value) => {
     write(writer, value)
     for (let i = 0; i < filters.length; i++) {
-      if (filters[i]!.run(value, ast, defaults) !== undefined) fail()
+      if (filters[i]!.run(value, ast, parseOptions) !== undefined) fail()
     }
   },
   read: (reader) => {
     const value = read(reader)
     for (let i = 0; i < filters.length; i++) {
-      if (filters[i]!.run(value, ast, defaults) !== undefined) fail()
+      if (filters[i]!.run(value, ast, parseOptions) !== undefined) fail()
     }
     return value
   },
   isEmpty
 })
 
-const defaults: SchemaAST.ParseOptions = {}
+const parseOptions: SchemaAST.ParseOptions = {}

@@ -1,8 +1,9 @@
 /**
  * Writes and reads structs, either by code generated for each struct or by a loop over its properties.
  *
- * Generated code takes about two thirds of the time, because each call in it always has the same target. Where
- * the content security policy of a page forbids it, the loop runs. Both produce the same bytes.
+ * Generated code takes about two thirds of the loop's time, because each of its call sites always calls the
+ * same function, which the engine optimizes. Where a web page's content security policy forbids `new
+ * Function`, the loop runs. Both produce the same bytes.
  */
 import { fail } from "./compactBytes.ts"
 import type { Layout } from "./layouts.ts"
@@ -12,11 +13,12 @@ export interface Property {
   readonly name: string
   /** If true, a leading byte records whether the property is present. */
   readonly isOptional: boolean
-  /** If so, reading the property does not show whether it exists. */
+  /** If true, reading `undefined` from the property does not show whether it exists. */
   readonly canBeUndefined: boolean
   readonly layout: Layout
 }
 
+/** Builds the writer and reader of a struct. The two implementations are `interpreted` and `generated`. */
 export type ObjectCode = (properties: ReadonlyArray<Property>) => Layout
 
 type Values = Record<string, unknown>
@@ -32,10 +34,10 @@ export const interpreted: ObjectCode = (properties) => ({
   write: (writer, value) => {
     requireObject(value)
     for (const { canBeUndefined, isOptional, layout, name } of properties) {
-      const isThere = !(isOptional || canBeUndefined) || name in (value as Values)
-      if (isOptional) writer.boolean(isThere)
-      else if (!isThere) fail()
-      if (isThere) layout.write(writer, (value as Values)[name])
+      const isPresent = !(isOptional || canBeUndefined) || name in (value as Values)
+      if (isOptional) writer.boolean(isPresent)
+      else if (!isPresent) fail()
+      if (isPresent) layout.write(writer, (value as Values)[name])
     }
   },
   read: (reader) => {
@@ -48,7 +50,7 @@ export const interpreted: ObjectCode = (properties) => ({
   isEmpty: isEmpty(properties)
 })
 
-/** The source contains only indexes and quoted names; everything else is a parameter. */
+/** Safe from injection: only indexes and JSON-quoted property names are inserted into the source. */
 export const generated: ObjectCode = (properties) => {
   const writes = properties.map(({ canBeUndefined, isOptional, name }, i) => {
     const key = JSON.stringify(name)
@@ -58,12 +60,12 @@ export const generated: ObjectCode = (properties) => {
     }
     return canBeUndefined ? `if (!(${key} in value)) fail(); ${write}` : write
   })
-  // One literal creates all properties up to the first optional one, which is faster than assignments.
-  const optional = properties.findIndex(({ isOptional }) => isOptional)
-  const required = optional < 0 ? properties.length : optional
+  // One object literal creates all properties up to the first optional one, which is faster than assignments.
+  const firstOptional = properties.findIndex(({ isOptional }) => isOptional)
+  const leadingRequired = firstOptional < 0 ? properties.length : firstOptional
   const reads = properties.map(({ isOptional, name }, i) => {
     const read = `reads[${i}](reader)`
-    if (i < required) return `${JSON.stringify(name)}: ${read}`
+    if (i < leadingRequired) return `${JSON.stringify(name)}: ${read}`
     return `${isOptional ? "if (reader.boolean()) " : ""}value[${JSON.stringify(name)}] = ${read}`
   })
   return {
@@ -73,8 +75,8 @@ export const generated: ObjectCode = (properties) => {
     ),
     read: compile<Layout["read"]>(
       `(reader) => {
-        const value = { ${reads.slice(0, required).join(", ")} }
-        ${reads.slice(required).join("; ")}
+        const value = { ${reads.slice(0, leadingRequired).join(", ")} }
+        ${reads.slice(leadingRequired).join("; ")}
         return value
       }`,
       { reads: properties.map(({ layout }) => layout.read) }
@@ -83,11 +85,13 @@ export const generated: ObjectCode = (properties) => {
   }
 }
 
-const compile = <A>(code: string, given: Record<string, unknown>): A =>
+const compile = <A>(code: string, bindings: Record<string, unknown>): A =>
   // eslint-disable-next-line no-new-func -- see `generated`
-  new Function(...Object.keys(given), `"use strict"; return ${code}`)(...Object.values(given)) as A
+  new Function(...Object.keys(bindings), `"use strict"; return ${code}`)(
+    ...Object.values(bindings)
+  ) as A
 
-const allowsCode = (): boolean => {
+const canGenerateCode = (): boolean => {
   try {
     return compile("true", {})
   } catch {
@@ -96,4 +100,4 @@ const allowsCode = (): boolean => {
 }
 
 /** Generated code where it is allowed, otherwise the loop. */
-export const objectCode: ObjectCode = allowsCode() ? generated : interpreted
+export const objectCode: ObjectCode = canGenerateCode() ? generated : interpreted

@@ -23,13 +23,14 @@ export const membersOf = ({
 }
 
 /**
- * Returns `undefined` if several members could accept the same value. Their checks would decide then, and the
- * fingerprint of a service does not cover checks.
+ * Builds the selector. Returns `undefined` if several members could accept the same value. Their schema
+ * checks would then decide, but writer and reader may have different checks (see `Fingerprint.ts`).
  */
 export const make = (types: ReadonlyArray<SchemaAST.AST>): Select | undefined => {
+  // The member's index is encoded as one byte.
   if (types.length > 256) return undefined
   const constants = types.map(constantOf)
-  const others = Array.from(types.entries()).filter(([index]) => constants[index] === none)
+  const others = Array.from(types.entries()).filter(([index]) => constants[index] === notConstant)
   const select = others.length === 1 ? () => others[0]![0] : selectByKind(others)
   if (select === undefined) return undefined
   return (value) => {
@@ -38,11 +39,11 @@ export const make = (types: ReadonlyArray<SchemaAST.AST>): Select | undefined =>
   }
 }
 
-const none = Symbol()
+const notConstant = Symbol()
 
 const constantOf = (ast: SchemaAST.AST): unknown => {
   if (ast._tag === "Literal") return ast.literal
-  return ast._tag === "Null" ? null : ast._tag === "Undefined" ? undefined : none
+  return ast._tag === "Null" ? null : ast._tag === "Undefined" ? undefined : notConstant
 }
 
 type Members = ReadonlyArray<readonly [index: number, ast: SchemaAST.AST]>
@@ -58,12 +59,14 @@ const selectByKind = (members: Members): Select | undefined => {
     ast._tag === "Objects" ? [[index, ast] as const] : []
   )
   if (structs.length < 2) return (value) => byKind.get(kindOf(value)) ?? -1
-  const tag = tagOf(structs)
-  if (tag === undefined) return undefined
+  const discriminator = findDiscriminator(structs)
+  if (discriminator === undefined) return undefined
   return (value) => {
     const kind = kindOf(value)
     if (kind !== "object" || value === null) return byKind.get(kind) ?? -1
-    return tag.indexes.get((value as Record<PropertyKey, unknown>)[tag.name]) ?? -1
+    return (
+      discriminator.indexes.get((value as Record<PropertyKey, unknown>)[discriminator.name]) ?? -1
+    )
   }
 }
 
@@ -78,7 +81,9 @@ const kinds: { readonly [Tag in SchemaAST.AST["_tag"]]?: string } = {
 const kindOf = (value: unknown): string => (Array.isArray(value) ? "array" : typeof value)
 
 /** Finds a property that has a different literal in each struct. */
-const tagOf = (structs: ReadonlyArray<readonly [index: number, struct: SchemaAST.Objects]>) => {
+const findDiscriminator = (
+  structs: ReadonlyArray<readonly [index: number, struct: SchemaAST.Objects]>
+) => {
   for (const { name } of structs[0]![1].propertySignatures) {
     const indexes = new Map<unknown, number>()
     for (const [index, { propertySignatures }] of structs) {

@@ -1,40 +1,40 @@
 /**
- * Hand-written encoding of the fields of a head. Each call encodes two heads and decodes two, which would
- * take half of the call's time with a schema codec.
+ * Hand-written encoding of the fields of a head, the metadata of a request or reply (`Head.ts`). Each RPC
+ * encodes two heads and decodes two, which would take half of the RPC's time with a schema codec.
  *
  * A number is an f64. A string is its byte length (u16be) followed by UTF-8. `put` functions write to
  * `buffer` and return the end offset. `take` functions read from the range passed to `open`. Both use
  * module-level state, so they are not re-entrant.
  */
 
-const numbers = new Float64Array(1)
-const octets = new Uint8Array(numbers.buffer)
+const floatScratch = new Float64Array(1)
+const floatBytes = new Uint8Array(floatScratch.buffer)
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** The shared output buffer. Large enough for the frame prefix and the largest head. */
+/** The shared output buffer. Large enough for the frame prefix (`Wire.ts`) and the largest head. */
 export const buffer = new Uint8Array(0x10000 + 0x20000)
 
 export const putNumber = (at: number, value: number): number => {
-  numbers[0] = value
-  buffer[at] = octets[0]!
-  buffer[at + 1] = octets[1]!
-  buffer[at + 2] = octets[2]!
-  buffer[at + 3] = octets[3]!
-  buffer[at + 4] = octets[4]!
-  buffer[at + 5] = octets[5]!
-  buffer[at + 6] = octets[6]!
-  buffer[at + 7] = octets[7]!
+  floatScratch[0] = value
+  buffer[at] = floatBytes[0]!
+  buffer[at + 1] = floatBytes[1]!
+  buffer[at + 2] = floatBytes[2]!
+  buffer[at + 3] = floatBytes[3]!
+  buffer[at + 4] = floatBytes[4]!
+  buffer[at + 5] = floatBytes[5]!
+  buffer[at + 6] = floatBytes[6]!
+  buffer[at + 7] = floatBytes[7]!
   return at + 8
 }
 
 /** Up to these lengths, a loop is faster than a native call. */
-const shortText = 64
-const shortPiece = 160
+const loopTextLengthMax = 64
+const loopCopyBytesMax = 160
 
 export const putText = (at: number, text: string): number => {
   const { length } = text
-  if (length <= shortText) {
+  if (length <= loopTextLengthMax) {
     let i = 0
     for (; i < length; i++) {
       const code = text.charCodeAt(i)
@@ -63,7 +63,7 @@ class Malformed {
   }
 }
 
-export const malformed = (issue: string): never => {
+export const throwMalformed = (issue: string): never => {
   throw new Malformed(issue)
 }
 
@@ -84,10 +84,11 @@ export const open = (from: Uint8Array, start: number, stop: number): void => {
   end = stop
 }
 
-export const takeByte = (): number => (at < end ? bytes[at++]! : malformed("head is truncated"))
+export const takeByte = (): number =>
+  at < end ? bytes[at++]! : throwMalformed("head is truncated")
 
 export const takeLength = (): number => {
-  if (at + 2 > end) malformed("head is truncated")
+  if (at + 2 > end) throwMalformed("head is truncated")
   const length = (bytes[at]! << 8) | bytes[at + 1]!
   at += 2
   return length
@@ -95,11 +96,11 @@ export const takeLength = (): number => {
 
 /** Reads the next length without advancing. */
 export const peekLength = (): number => {
-  if (at + 2 > end) malformed("head is truncated")
+  if (at + 2 > end) throwMalformed("head is truncated")
   return (bytes[at]! << 8) | bytes[at + 1]!
 }
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
 /** The unread bytes, as a view. */
 export const rest = (): Uint8Array => bytes.subarray(at, end)
@@ -107,8 +108,8 @@ export const rest = (): Uint8Array => bytes.subarray(at, end)
 /** Reads length-prefixed bytes, as a view. */
 export const takePrefixed = (): Uint8Array => {
   const length = takeLength()
-  if (length === 0) return nothing
-  if (at + length > end) malformed("head is truncated")
+  if (length === 0) return noBytes
+  if (at + length > end) throwMalformed("head is truncated")
   at += length
   return bytes.subarray(at - length, at)
 }
@@ -128,7 +129,7 @@ export const putLength = (at: number, length: number): number => {
 export const putPrefixed = (at: number, piece: Uint8Array): number => {
   const { length } = piece
   putLength(at, length)
-  if (length <= shortPiece) for (let i = 0; i < length; i++) buffer[at + 2 + i] = piece[i]!
+  if (length <= loopCopyBytesMax) for (let i = 0; i < length; i++) buffer[at + 2 + i] = piece[i]!
   else buffer.set(piece, at + 2)
   return at + 2 + length
 }
@@ -137,26 +138,26 @@ const numberMax = Number.MAX_SAFE_INTEGER
 
 /** Reads a number, which must be between 0 and `Number.MAX_SAFE_INTEGER`. */
 export const takeNumber = (): number => {
-  if (at + 8 > end) malformed("head is truncated")
-  octets[0] = bytes[at]!
-  octets[1] = bytes[at + 1]!
-  octets[2] = bytes[at + 2]!
-  octets[3] = bytes[at + 3]!
-  octets[4] = bytes[at + 4]!
-  octets[5] = bytes[at + 5]!
-  octets[6] = bytes[at + 6]!
-  octets[7] = bytes[at + 7]!
+  if (at + 8 > end) throwMalformed("head is truncated")
+  floatBytes[0] = bytes[at]!
+  floatBytes[1] = bytes[at + 1]!
+  floatBytes[2] = bytes[at + 2]!
+  floatBytes[3] = bytes[at + 3]!
+  floatBytes[4] = bytes[at + 4]!
+  floatBytes[5] = bytes[at + 5]!
+  floatBytes[6] = bytes[at + 6]!
+  floatBytes[7] = bytes[at + 7]!
   at += 8
-  const value = numbers[0]!
-  return value >= 0 && value <= numberMax ? value : malformed("a number is out of range")
+  const value = floatScratch[0]!
+  return value >= 0 && value <= numberMax ? value : throwMalformed("a number is out of range")
 }
 
 export const takeText = (maxLength: number): string => {
   const length = takeLength()
-  if (at + length > end) malformed("head is truncated")
+  if (at + length > end) throwMalformed("head is truncated")
   const text = length === 0 ? "" : decoder.decode(bytes.subarray(at, at + length))
   at += length
-  return text.length <= maxLength ? text : malformed("a string is too long")
+  return text.length <= maxLength ? text : throwMalformed("a string is too long")
 }
 
 interface CacheEntry<A> {
@@ -176,27 +177,27 @@ export class DecodeCache<A> {
   /** Decodes the next `length` bytes, or returns their cached value. */
   take(length: number): A {
     const start = at
-    if (start + length > end) malformed("head is truncated")
+    if (start + length > end) throwMalformed("head is truncated")
     let hash = length
-    // Sample the whole range, because names often share a prefix.
+    // Sample the whole range, because the cached service names often share a prefix.
     for (let i = start; i < start + length; i += 3) hash = (hash * 31 + bytes[i]!) | 0
     const slot = hash & 63
     const cached = this.#cached[slot]
-    if (cached !== undefined && isSame(cached.bytes, start, length)) {
+    if (cached !== undefined && inputEquals(cached.bytes, start, length)) {
       at = start + length
       return cached.value
     }
-    const outer = end
+    const outerEnd = end
     end = start + length
     const value = this.#read()
     this.#cached[slot] = { bytes: bytes.slice(start, start + length), value }
     at = start + length
-    end = outer
+    end = outerEnd
     return value
   }
 }
 
-const isSame = (cached: Uint8Array, start: number, length: number): boolean => {
+const inputEquals = (cached: Uint8Array, start: number, length: number): boolean => {
   if (cached.length !== length) return false
   for (let i = 0; i < length; i++) if (cached[i] !== bytes[start + i]) return false
   return true

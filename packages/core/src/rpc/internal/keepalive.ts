@@ -2,8 +2,9 @@
  * Detects a node that stops responding while its connection stays open, because its process is paused or the
  * network drops packets.
  *
- * Any frame counts as a sign of life. Both loops ping the node and check again before they act: after a pause
- * of the local process every node appears silent, until the buffered frames have been read.
+ * Any frame counts as a sign of life. A ping is `probe("")`: a request for the node's load, which runs no
+ * handler. `closeWhenSilent` and `failOverWhenSilent` both ping and check again before they act: after a
+ * pause of the local process every node appears silent, until the buffered frames have been read.
  */
 import * as Effect from "effect/Effect"
 import { until } from "../../sharedTimer.ts"
@@ -18,7 +19,7 @@ const keepaliveEveryMs = 25_000
 
 /** Closes the connection if the node stays silent. Pings only while no other frames arrive. */
 export const closeWhenSilent = (
-  node: ClientConnection,
+  connection: ClientConnection,
   /** Sends a frame that needs no reply. */
   sendKeepalive: () => void,
   lastReceivedMs: () => number,
@@ -26,7 +27,7 @@ export const closeWhenSilent = (
   close: Effect.Effect<void>
 ) =>
   Effect.gen(function* () {
-    const ping = Effect.ignore(node.probe(""))
+    const ping = Effect.ignore(connection.probe(""))
     let lastSentMs = nowMs()
     while (true) {
       yield* until(() => Math.min(lastReceivedMs() + pingAfterMs, lastSentMs + keepaliveEveryMs))
@@ -47,7 +48,10 @@ export const closeWhenSilent = (
   })
 
 const checkEveryMs = 1000
-/** The first silent check sends a ping, so the node has two seconds to reply before the third check. */
+/**
+ * The first check that finds the node silent sends a ping, so the node has two seconds to reply before the
+ * third check.
+ */
 const silentChecksMax = 3
 
 /**
@@ -55,7 +59,7 @@ const silentChecksMax = 3
  * connection stays open in case the node resumes. The loop sleeps while there are no such requests.
  */
 export const failOverWhenSilent = (
-  node: ClientConnection,
+  connection: ClientConnection,
   pending: PendingRequests,
   silentMs: () => number
 ) =>
@@ -66,7 +70,7 @@ export const failOverWhenSilent = (
     yield* Effect.sleep(checkEveryMs)
     while (pending.hasRetryable) {
       silentChecks = silentMs() < checkEveryMs ? 0 : silentChecks + 1
-      if (silentChecks === 1) yield* Effect.forkChild(Effect.ignore(node.probe("")))
+      if (silentChecks === 1) yield* Effect.forkChild(Effect.ignore(connection.probe("")))
       if (silentChecks >= silentChecksMax) pending.failRetryable()
       yield* Effect.sleep(checkEveryMs)
     }

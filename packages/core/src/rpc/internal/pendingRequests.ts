@@ -2,7 +2,7 @@
  * Tracks the queued and in-flight requests of a client connection, and matches replies to them by id.
  *
  * A node rejects requests beyond its per-connection limits, and each rejection costs a retry. The client
- * therefore queues the excess here, in order, at no cost to the node.
+ * therefore queues the excess here, in order, at no cost to the node. `Wire.ts` describes the kinds of frames.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -38,8 +38,11 @@ export interface Options {
   readonly upload: (id: number, body: Uint8Array) => void
   /** Called when the node starts the handler of a streaming call. */
   readonly open: (id: number) => OpenStream
+  /** Called with each UpdateInfo that the node sends or forwards. */
   readonly onNode: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
+  /** Called for each heartbeat of the node. */
   readonly onAlive: () => Effect.Effect<void> | undefined
+  /** Builds the error for a request without a reply. `started`: whether the request was sent. */
   readonly lost: (started: boolean) => RequestLost
   /** Defers `callback` until the current synchronous work has finished. */
   readonly later: (callback: () => void) => void
@@ -50,11 +53,14 @@ export class PendingRequests {
   readonly #entries = new IdTable<Entry>()
   /** Requests that wait for capacity, in order. A `Map`, because any of them can be cancelled. */
   readonly #queue = new Map<number, Entry>()
-  /** Probes have their own ids, because their replies use a different kind of frame. */
+  /**
+   * Probes (requests for the node's load) have their own ids, because their replies use a different kind of
+   * frame.
+   */
   readonly #probes = new IdTable<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
-  /** The count and total body size of the sent, unanswered requests that have `isLoad`. */
+  /** The count and total body size of the sent, unanswered requests that count toward `limits` (`isLoad`). */
   #inFlight = 0
-  #bytes = 0
+  #inFlightBytes = 0
   #isFlushScheduled = false
   /** Opens when a request with `canRetryElsewhere` is added. */
   readonly retryableAdded = Latch.makeUnsafe(false)
@@ -79,7 +85,7 @@ export class PendingRequests {
     return [this.#probes.add(probe), probe]
   }
 
-  /** How many requests wait for an answer. */
+  /** How many requests wait for a reply. */
   get size(): number {
     return this.#entries.size
   }
@@ -98,7 +104,7 @@ export class PendingRequests {
   forget(id: number): boolean {
     const entry = this.#entries.get(id)
     if (entry === undefined) return false
-    this.#end(id, entry)
+    this.#remove(id, entry)
     if (this.#queue.size > 0 && !this.#isFlushScheduled) {
       this.#isFlushScheduled = true
       // Deferred: when many requests are cancelled together, each would otherwise send a queued request that
@@ -116,8 +122,8 @@ export class PendingRequests {
   }
 
   /** Returns the buffer for the transport to read the next reply chunk into. */
-  place(id: number, bytes: number): Uint8Array | undefined {
-    return this.#entries.get(id)?.reply?.assembly.place(bytes)
+  bufferForChunk(id: number, bytes: number): Uint8Array | undefined {
+    return this.#entries.get(id)?.reply?.assembly.bufferForChunk(bytes)
   }
 
   /** Handles one frame. Fails if the frame is malformed, or of a kind that nodes do not send. */
@@ -127,13 +133,13 @@ export class PendingRequests {
     const message = decoded.success
     switch (message._tag) {
       case "Reply":
-        return this.#reply(message.id, message.head, message.body)
+        return this.#onReply(message.id, message.head, message.body)
       case "Chunk":
-        return this.#chunk(message.id, message.body)
+        return this.#onChunk(message.id, message.body)
       case "Proceed": {
         const entry = this.#entries.get(message.id)
         if (entry === undefined) return
-        if (entry.isUploading) return malformed("duplicate Proceed frame")
+        if (entry.isUploading) return failMalformed("duplicate Proceed frame")
         entry.isUploading = true
         this.#options.upload(message.id, entry.request.body)
         return
@@ -141,7 +147,7 @@ export class PendingRequests {
       case "Items":
       case "Credit": {
         const issue = this.#entries.get(message.id)?.stream?.duplex.take(message)
-        return issue === undefined ? undefined : malformed(issue)
+        return issue === undefined ? undefined : failMalformed(issue)
       }
       case "Load": {
         const probe = this.#probes.get(message.id)
@@ -153,7 +159,7 @@ export class PendingRequests {
       case "Alive":
         return this.#options.onAlive()
       default:
-        return malformed(`a node sent ${message._tag}`)
+        return failMalformed(`a node sent ${message._tag}`)
     }
   }
 
@@ -177,41 +183,41 @@ export class PendingRequests {
   }
 
   // Replies to cancelled requests are ignored.
-  #reply(id: number, head: Wire.ReplyHead, body: Uint8Array): FollowUp {
+  #onReply(id: number, head: Wire.ReplyHead, body: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     const { request } = entry
     const opens = request.opened !== undefined && entry.stream === undefined
     if (head.refusal === undefined) {
-      if (opens !== (head.outcome === "open")) return malformed("a reply out of order")
+      if (opens !== (head.outcome === "open")) return failMalformed("a reply out of order")
       if (opens) {
         request.opened((entry.stream = this.#options.open(id)))
         return void request.answered({ head, body })
       }
     }
     if (body.length === head.size) {
-      this.#answer(id, entry, { head, body })
+      this.#complete(id, entry, { head, body })
       return
     }
     if (head.size > (this.#options.replyMaxBytes ?? Infinity))
-      return malformed(`a reply of ${head.size} bytes`)
+      return failMalformed(`a reply of ${head.size} bytes`)
     entry.reply = { head, assembly: new Wire.Assembly(head.size) }
-    return body.length === 0 ? undefined : this.#chunk(id, body)
+    return body.length === 0 ? undefined : this.#onChunk(id, body)
   }
 
-  #chunk(id: number, part: Uint8Array): FollowUp {
+  #onChunk(id: number, part: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
-    if (entry.reply === undefined) return malformed("a chunk before its reply")
+    if (entry.reply === undefined) return failMalformed("a chunk before its reply")
     const { assembly, head } = entry.reply
     const body = assembly.add(part)
     if (body === "Incomplete") return
-    if (body === "WrongSize") return malformed("chunk has the wrong size")
-    this.#answer(id, entry, { head, body })
+    if (body === "WrongSize") return failMalformed("chunk has the wrong size")
+    this.#complete(id, entry, { head, body })
   }
 
-  #answer(id: number, entry: Entry, reply: Reply): void {
-    this.#end(id, entry)
+  #complete(id: number, entry: Entry, reply: Reply): void {
+    this.#remove(id, entry)
     if (this.#queue.size > 0) this.#flushQueue()
     entry.request.answered(reply)
     if (entry.stream !== undefined) Deferred.doneUnsafe(entry.stream.last, Exit.succeed(reply))
@@ -221,7 +227,7 @@ export class PendingRequests {
     const { limits } = this.#options
     return (
       this.#inFlight === 0 ||
-      (this.#inFlight < limits.requests && this.#bytes + bytes <= limits.bytes)
+      (this.#inFlight < limits.requests && this.#inFlightBytes + bytes <= limits.bytes)
     )
   }
 
@@ -229,17 +235,17 @@ export class PendingRequests {
     entry.isSent = true
     if (entry.request.isLoad) {
       this.#inFlight++
-      this.#bytes += entry.bytes
+      this.#inFlightBytes += entry.bytes
     }
     this.#options.send(id, entry.request)
   }
 
-  #end(id: number, entry: Entry): void {
+  #remove(id: number, entry: Entry): void {
     this.#entries.delete(id)
     if (!entry.isSent) this.#queue.delete(id)
     else if (entry.request.isLoad) {
       this.#inFlight--
-      this.#bytes -= entry.bytes
+      this.#inFlightBytes -= entry.bytes
     }
   }
 
@@ -252,7 +258,7 @@ export class PendingRequests {
   }
 }
 
-const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
+const failMalformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
 /**
  * A table that assigns an id to each item, and reuses its slots.
@@ -262,9 +268,9 @@ const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue
  */
 class IdTable<A> implements Iterable<A> {
   /** An item's slot is its id modulo the length, which is a power of two. */
-  #items: Array<A | undefined> = empty(64)
-  #numbers: Array<number> = []
-  #last = 0
+  #items: Array<A | undefined> = emptySlots(64)
+  #ids: Array<number> = []
+  #lastId = 0
   #size = 0
 
   get size(): number {
@@ -276,22 +282,22 @@ class IdTable<A> implements Iterable<A> {
     if (this.#size * 2 >= this.#items.length) this.#grow()
     const mask = this.#items.length - 1
     // Most requests finish in order, so the next slot is nearly always free.
-    do this.#last = (this.#last + 1) >>> 0
-    while (this.#last === 0 || this.#items[this.#last & mask] !== undefined)
-    this.#items[this.#last & mask] = item
-    this.#numbers[this.#last & mask] = this.#last
+    do this.#lastId = (this.#lastId + 1) >>> 0
+    while (this.#lastId === 0 || this.#items[this.#lastId & mask] !== undefined)
+    this.#items[this.#lastId & mask] = item
+    this.#ids[this.#lastId & mask] = this.#lastId
     this.#size++
-    return this.#last
+    return this.#lastId
   }
 
-  get(number: number): A | undefined {
-    const place = number & (this.#items.length - 1)
-    return this.#numbers[place] === number ? this.#items[place] : undefined
+  get(id: number): A | undefined {
+    const slot = id & (this.#items.length - 1)
+    return this.#ids[slot] === id ? this.#items[slot] : undefined
   }
 
-  delete(number: number): void {
-    if (this.get(number) === undefined) return
-    this.#items[number & (this.#items.length - 1)] = undefined
+  delete(id: number): void {
+    if (this.get(id) === undefined) return
+    this.#items[id & (this.#items.length - 1)] = undefined
     this.#size--
   }
 
@@ -309,17 +315,17 @@ class IdTable<A> implements Iterable<A> {
 
   #grow(): void {
     const items = this.#items
-    const numbers = this.#numbers
-    this.#items = empty(items.length * 2)
-    this.#numbers = []
+    const ids = this.#ids
+    this.#items = emptySlots(items.length * 2)
+    this.#ids = []
     const mask = this.#items.length - 1
-    for (const [place, item] of items.entries()) {
+    for (const [slot, item] of items.entries()) {
       if (item === undefined) continue
-      const number = numbers[place]!
-      this.#items[number & mask] = item
-      this.#numbers[number & mask] = number
+      const id = ids[slot]!
+      this.#items[id & mask] = item
+      this.#ids[id & mask] = id
     }
   }
 }
 
-const empty = (length: number) => Array.from({ length }, () => undefined)
+const emptySlots = (length: number) => Array.from({ length }, () => undefined)

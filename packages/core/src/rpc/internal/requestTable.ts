@@ -1,9 +1,10 @@
 /**
  * Takes a request from its arrival to its reply.
  *
- * `makeArrive` checks the service name, the caller and the schema fingerprint, then asks `Admission`.
- * `RequestTable` holds the accepted requests and executes the commands of `Admission`: it starts the handler,
- * sends the reply, and only then releases the request's memory.
+ * `makeArrive` checks the service name, the caller and the fingerprint (a hash of the service's schemas),
+ * then asks `Admission` (admission control) whether there is capacity. `RequestTable` holds the accepted
+ * requests and executes the commands of `Admission`: it starts the handler, sends the reply, and only then
+ * releases the request's memory.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -34,7 +35,7 @@ import { callersOf } from "../Service.ts"
 /** Sends a reply synchronously, or returns an effect that sends it and fails if the connection is lost. */
 export type Respond = (answer: Answer, load: LoadHead) => Effect.Effect<void, unknown> | undefined
 
-/** Sends the opening reply of a streaming call. */
+/** Sends the first reply of a streaming call, which tells the caller that the handler is starting. */
 export type Open = (load: LoadHead) => Streams["open"]
 
 /** A request that `Admission` has accepted. */
@@ -75,7 +76,7 @@ export class RequestTable {
   }
 
   add(id: number, request: AcceptedRequest): void {
-    this.#entries.set(id, { ...request, body: nothing, fiber: undefined, interruption: undefined })
+    this.#entries.set(id, { ...request, body: noBytes, fiber: undefined, interruption: undefined })
   }
 
   /** `receivedMs` is when the body was complete, by default now. */
@@ -84,12 +85,12 @@ export class RequestTable {
     if (entry === undefined) return
     entry.body = body
     this.execute(
-      Admission.uploaded(this.#environment.state, id, receivedMs ?? this.#environment.nowMs())
+      Admission.completeUpload(this.#environment.state, id, receivedMs ?? this.#environment.nowMs())
     )
   }
 
   cancel(id: number): void {
-    const commands = Admission.cancelled(this.#environment.state, id)
+    const commands = Admission.cancel(this.#environment.state, id)
     this.execute(commands)
     // A request that is running, or about to start, is removed when its handler ends.
     if (commands.length === 0 && this.#entries.get(id)?.fiber === undefined)
@@ -97,7 +98,7 @@ export class RequestTable {
   }
 
   /**
-   * Executes commands in order. A handler can finish synchronously and start the next request in its lane.
+   * Executes commands in order. A handler can finish synchronously and start the next request of its service.
    * Re-entrant calls only enqueue their commands, because recursion would overflow the stack on a long queue.
    */
   execute(commands: ReadonlyArray<Admission.Command>): void {
@@ -106,7 +107,7 @@ export class RequestTable {
     this.#isExecuting = true
     try {
       for (let next = this.#commands.shift(); next !== undefined; next = this.#commands.shift()) {
-        this.#execute(next)
+        this.#executeOne(next)
       }
     } finally {
       this.#isExecuting = false
@@ -124,13 +125,13 @@ export class RequestTable {
     )
   }
 
-  #execute(command: Admission.Command): void {
+  #executeOne(command: Admission.Command): void {
     const entry = this.#entries.get(command.id)
     if (entry === undefined) return
     const { fork, load, node } = this.#environment
     switch (command._tag) {
       case "Start": {
-        this.#start(command.id, entry)
+        this.#startHandler(command.id, entry)
         return
       }
       case "Interrupt": {
@@ -145,29 +146,29 @@ export class RequestTable {
       case "Answer": {
         this.#entries.delete(command.id)
         const refusal =
-          command.why === "Draining" ? new Draining({ node }) : expired(entry.head, false)
-        const more = entry.respond(refused(refusal), load(entry.endpoint.name))
-        if (more !== undefined) fork(Effect.ignore(more))
+          command.why === "Draining" ? new Draining({ node }) : deadlineError(entry.head, false)
+        const sendReply = entry.respond(refusalAnswer(refusal), load(entry.endpoint.name))
+        if (sendReply !== undefined) fork(Effect.ignore(sendReply))
         return
       }
     }
   }
 
-  #start(id: number, entry: Entry): void {
+  #startHandler(id: number, entry: Entry): void {
     const { caller, deadlineMs, endpoint, head } = entry
     const { idempotencyKey, log, seen } = head
     const startedMs = Admission.startedMs(this.#environment.state, id)
     const request = { ...keysOf(caller, idempotencyKey), seen, log, deadlineMs }
-    const ended = (answer: Answer | undefined) => {
+    const onEnd = (answer: Answer | undefined) => {
       try {
-        this.#ended(id, entry, startedMs, answer && this.#shedIfNoMemory(id, entry, answer))
+        this.#onHandlerEnd(id, entry, startedMs, answer && this.#shedIfNoMemory(id, entry, answer))
       } catch (defect) {
         // An invariant was violated. `fork` passes the defect to `Halt`, which stops the node.
         this.#environment.fork(Effect.die(defect))
       }
     }
     const streams = endpoint.flow && this.#streamsOf(entry)
-    entry.fiber = endpoint.start(head.target, entry.body, request, caller.identity, ended, streams)
+    entry.fiber = endpoint.start(head.target, entry.body, request, caller.identity, onEnd, streams)
   }
 
   #streamsOf({ endpoint, open }: Entry): Streams {
@@ -178,22 +179,23 @@ export class RequestTable {
     }
   }
 
-  #ended(id: number, entry: Entry, startedMs: number, answer: Answer | undefined): void {
+  #onHandlerEnd(id: number, entry: Entry, startedMs: number, answer: Answer | undefined): void {
     const { load, nowMs, state, times } = this.#environment
     const { endpoint } = entry
-    entry.body = nothing
+    entry.body = noBytes
     const endedMs = nowMs()
     const ok = answer !== undefined && !isDefect(answer)
     if (ok && !endpoint.options.waits && !endpoint.flow)
       Histogram.record(times.get(endpoint.name)!, endedMs - startedMs)
     const replyBytes = answer?.body?.length ?? 0
-    this.execute(Admission.finished(state, id, ok, endedMs, replyBytes))
-    const last = this.#finalAnswer(id, entry, answer)
-    const more = last === undefined ? undefined : entry.respond(last, load(endpoint.name))
-    if (more === undefined) return this.#release(id)
+    this.execute(Admission.finish(state, id, ok, endedMs, replyBytes))
+    const finalAnswer = this.#finalAnswer(id, entry, answer)
+    const sendReply =
+      finalAnswer === undefined ? undefined : entry.respond(finalAnswer, load(endpoint.name))
+    if (sendReply === undefined) return this.#release(id)
     this.#environment.fork(
       Effect.ensuring(
-        Effect.ignore(more),
+        Effect.ignore(sendReply),
         Effect.sync(() => this.#release(id))
       )
     )
@@ -207,12 +209,12 @@ export class RequestTable {
     const isRead = options.access === "database" && options.repeat === "read"
     return !isRead || Admission.hasMemoryForReply(this.#environment.state, id)
       ? answer
-      : refused(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
+      : refusalAnswer(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
   }
 
   #release(id: number): void {
     this.#entries.delete(id)
-    Admission.released(this.#environment.state, id)
+    Admission.release(this.#environment.state, id)
   }
 
   /**
@@ -226,10 +228,10 @@ export class RequestTable {
   ): Answer | undefined {
     if (interruption === "cancelled") return undefined
     if (answer !== undefined) return answer
-    if (interruption === "deadline") return refused(expired(head, true))
+    if (interruption === "deadline") return refusalAnswer(deadlineError(head, true))
     if (interruption === "stopped" && !endpoint.flow) return undefined
     const { fork, node } = this.#environment
-    if (interruption !== undefined) return refused(new Draining({ node }))
+    if (interruption !== undefined) return refusalAnswer(new Draining({ node }))
     // The handler interrupted itself. Report that like any other defect.
     const { service } = head.target
     const reference = `interrupted-${id}`
@@ -238,21 +240,21 @@ export class RequestTable {
         `${service} failed (${reference}): its handler was interrupted from inside. It waited for a fiber that was interrupted, or ran Effect.interrupt itself; with Fiber.await it can see how the fiber ended`
       )
     )
-    return refused(new ServiceFailed({ service, node, reference }))
+    return refusalAnswer(new ServiceFailed({ service, node, reference }))
   }
 }
 
 /** The error for a request that missed its deadline. */
-const expired = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
+const deadlineError = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
   new DeadlineExceeded({
     service: target.service,
     started,
     ...(idempotencyKey !== undefined && { idempotencyKey })
   })
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
-const refused = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
+const refusalAnswer = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
 
 const isDefect = (answer: Answer) =>
   answer.outcome === "refused" && answer.refusal._tag === "ServiceFailed"
@@ -264,7 +266,10 @@ export interface Caller extends Principal {
   readonly disconnect?: Effect.Effect<void>
 }
 
-/** Submits a request's head. Returns the id of the accepted request, or the error. */
+/**
+ * Submits a request's head, the metadata before its body. Returns the id of the accepted request, or the
+ * error.
+ */
 export type Arrive = (
   caller: Caller,
   head: RequestHead,
@@ -277,7 +282,7 @@ export type Arrive = (
 /** The longest deadline of any call: 10 minutes. */
 const remainingMaxMs = 600_000
 
-/** `ServiceNotFound` lists at most this many services, so that it fits in a head. */
+/** `ServiceNotFound` lists at most this many services, so that the error fits in a reply's head (64 KiB). */
 const offeredMax = 50
 /** The reason in `NotAuthorized` is truncated to this length. */
 const reasonMaxLength = 2000
@@ -299,10 +304,10 @@ export const makeArrive = (options: {
   const { onRuleDefect, callers, endpoints, node, nowMs, pressure, state, table } = options
   let lastId = 0
   const refuse = (refusal: RpcError) => {
-    Admission.refused(state, refusal._tag)
+    Admission.recordRefusal(state, refusal._tag)
     return { refusal }
   }
-  const notAuthorized = (endpoint: Endpoint, caller: Principal): string | undefined => {
+  const denialReasonFor = (endpoint: Endpoint, caller: Principal): string | undefined => {
     try {
       return denialReason(callers(endpoint), caller)?.slice(0, reasonMaxLength)
     } catch (defect) {
@@ -312,22 +317,23 @@ export const makeArrive = (options: {
   }
   const mayCall = (service: string, caller: Principal) => {
     const endpoint = endpoints.get(service)
-    return endpoint !== undefined && notAuthorized(endpoint, caller) === undefined
+    return endpoint !== undefined && denialReasonFor(endpoint, caller) === undefined
   }
   const arrive: Arrive = (caller, head, respond, open) => {
     const { fingerprint: theirs, mode, service } = head.target
     const endpoint = endpoints.get(service)
     if (endpoint === undefined) {
-      const names = offered(endpoints)
-        .filter((endpoint) => notAuthorized(endpoint, caller) === undefined)
+      const names = advertisedEndpoints(endpoints)
+        .filter((endpoint) => denialReasonFor(endpoint, caller) === undefined)
         .map(({ name }) => name)
         .slice(0, offeredMax)
       return refuse(new ServiceNotFound({ service, offered: names }))
     }
-    const reason = notAuthorized(endpoint, caller)
+    const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
+    // A caller that does not rely on equal schemas sends its `flow` (which directions stream) instead.
     if (theirs !== endpoint.fingerprint && theirs !== endpoint.flow) {
-      const refused = refuse(mismatch(endpoint, head.target))
+      const refused = refuse(mismatchError(endpoint, head.target))
       return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused
     }
     const id = ++lastId
@@ -352,7 +358,10 @@ export const makeArrive = (options: {
   return { arrive, mayCall }
 }
 
-const mismatch = ({ fingerprint: ours, flow, name }: Endpoint, { fingerprint, mode }: Target) =>
+const mismatchError = (
+  { fingerprint: ours, flow, name }: Endpoint,
+  { fingerprint, mode }: Target
+) =>
   mode === "typed" || mode === "compact"
     ? new VersionMismatch({ what: `the schema of ${name}`, ours, theirs: fingerprint ?? "none" })
     : schemaMismatch(name, {
@@ -362,7 +371,7 @@ const mismatch = ({ fingerprint: ours, flow, name }: Endpoint, { fingerprint, mo
       })
 
 /** The services that are advertised: all except those restricted to nodes. */
-export const offered = (endpoints: ReadonlyMap<string, Endpoint>) =>
+export const advertisedEndpoints = (endpoints: ReadonlyMap<string, Endpoint>) =>
   Array.from(endpoints.values()).filter(({ options }) => callersOf(options) !== "nodes")
 
 const toRpcError = (
@@ -380,7 +389,7 @@ const toRpcError = (
     case "BodyTooLarge":
       return new BodyTooLarge({ bytes: head.size, maxBytes: bodyMaxOf(state, head.target.service) })
     case "DeadlineExceeded":
-      return expired(head, false)
+      return deadlineError(head, false)
   }
 }
 

@@ -1,4 +1,7 @@
-/** Dispatches the frames of one inbound connection to `Server`, and sends the replies. */
+/**
+ * Dispatches the frames of one inbound connection to `Server`, and sends the replies. `Wire.ts` describes the
+ * kinds of frames.
+ */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
@@ -52,62 +55,64 @@ export class ServedRequests {
     this.#nodeCallbacks = nodeCallbacks
   }
 
-  take(frame: Uint8Array): FollowUp {
+  handleFrame(frame: Uint8Array): FollowUp {
     const decoded = Wire.decode(this.#heads, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
     switch (message._tag) {
       case "Request":
-        return this.#request(message.id, message.head, message.body)
+        return this.#onRequest(message.id, message.head, message.body)
       case "Chunk":
-        return this.#chunk(message.id, message.body)
+        return this.#onChunk(message.id, message.body)
       case "Interrupt":
-        return void this.#interrupt(message.id)
+        return void this.#onInterrupt(message.id)
       case "Items":
       case "Credit":
       case "End": {
         const issue = this.#streams.get(message.id)?.take(message)
-        return issue === undefined ? undefined : malformed(issue)
+        return issue === undefined ? undefined : failMalformed(issue)
       }
       case "Log":
-        return this.#log(message.body)
+        return this.#onLog(message.body)
       case "Node":
-        return this.#report(message.info)
+        return this.#onReport(message.info)
       case "Alive":
-        return this.#alive()
+        return this.#onAlive()
       case "Probe":
-        // If the caller may not call the service, it gets only the load of the node.
-        return Effect.flatMap(this.#server.load(this.#visibleName(message.service)), (load) =>
-          this.#connection.send(Wire.encodeLoad(message.id, load))
+        // If the caller may not call the service, it gets the node's load without the service's mean handler
+        // time.
+        return Effect.flatMap(
+          this.#server.load(this.#serviceNameIfAllowed(message.service)),
+          (load) => this.#connection.send(Wire.encodeLoad(message.id, load))
         )
       default:
-        return malformed(`a client sent ${message._tag}`)
+        return failMalformed(`a client sent ${message._tag}`)
     }
   }
 
-  #visibleName(service: string): string {
+  #serviceNameIfAllowed(service: string): string {
     return this.#server.mayCall(service, this.#caller) ? service : ""
   }
 
-  #log(messages: Uint8Array): FollowUp {
+  #onLog(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
-    if (identity._tag !== "Node") return malformed("a client sent Log")
+    if (identity._tag !== "Node") return failMalformed("a client sent Log")
     const issue = this.#nodeCallbacks.onLog(identity.node as NodeId, messages)
-    return issue === undefined ? undefined : malformed(issue.issue)
+    return issue === undefined ? undefined : failMalformed(issue.issue)
   }
 
-  #alive(): FollowUp {
+  #onAlive(): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
       ? this.#nodeCallbacks.onAlive(identity.node as NodeId)
-      : malformed("a client sent Alive")
+      : failMalformed("a client sent Alive")
   }
 
-  #report(report: UpdateInfo): FollowUp {
+  #onReport(report: UpdateInfo): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
       ? this.#nodeCallbacks.onReport(identity.node as NodeId, report)
-      : malformed("a client sent Node")
+      : failMalformed("a client sent Node")
   }
 
   cancelAll(): void {
@@ -116,8 +121,8 @@ export class ServedRequests {
   }
 
   /**
-   * Cancels the newest first. Otherwise each cancellation would start a queued request that is cancelled
-   * next.
+   * Passes the collected cancellations to `Server`, the newest request first. Otherwise each cancellation
+   * would start a queued request that is cancelled next.
    */
   flushCancelled(): void {
     const ids = this.#cancelled
@@ -125,26 +130,26 @@ export class ServedRequests {
     while (ids.length > 0) this.#server.cancel(ids.pop()!)
   }
 
-  #request(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
-    if (this.#ids.has(wireId)) return malformed("duplicate request id")
+  #onRequest(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
+    if (this.#ids.has(wireId)) return failMalformed("duplicate request id")
     const inline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (inline ? head.size : 0))
-      return malformed("body size does not match the head")
+      return failMalformed("body size does not match the head")
     let id = 0
     const respond: Respond = (answer, load) => {
       // After an interrupt, the caller may have reused `wireId` for another request.
       if (this.#ids.get(wireId) === id) this.#forget(wireId)
       return this.#replyNow(wireId, answer, load)
         ? undefined
-        : this.#reply(wireId, answer, load, id)
+        : this.#replyWithTimeout(wireId, answer, load, id)
     }
-    const open: Open = (load) => this.#open(wireId, id, load)
+    const open: Open = (load) => this.#openStream(wireId, id, load)
     const admission = this.#server.arrive(this.#caller, head, respond, open)
     if ("refusal" in admission) {
       const { refusal } = admission
       const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
       return Effect.flatMap(this.#server.load(service), (load) =>
-        this.#reply(wireId, { outcome: "refused", ...admission }, load)
+        this.#replyWithTimeout(wireId, { outcome: "refused", ...admission }, load)
       )
     }
     id = admission.id
@@ -157,22 +162,22 @@ export class ServedRequests {
   }
 
   /** Returns the buffer for the transport to read the next request chunk into. */
-  place(wireId: number, bytes: number): Uint8Array | undefined {
-    return this.#uploads.get(wireId)?.assembly.place(bytes)
+  bufferForChunk(wireId: number, bytes: number): Uint8Array | undefined {
+    return this.#uploads.get(wireId)?.assembly.bufferForChunk(bytes)
   }
 
-  #chunk(wireId: number, part: Uint8Array): FollowUp {
+  #onChunk(wireId: number, part: Uint8Array): FollowUp {
     const upload = this.#uploads.get(wireId)
     // The rest of a body whose request was already answered.
     if (upload === undefined) return
     const body = upload.assembly.add(part)
     if (body === "Incomplete") return this.#server.progress(upload.id) as undefined
-    if (body === "WrongSize") return malformed("chunk has the wrong size")
+    if (body === "WrongSize") return failMalformed("chunk has the wrong size")
     this.#uploads.delete(wireId)
     this.#server.start(upload.id, body)
   }
 
-  #interrupt(wireId: number): void {
+  #onInterrupt(wireId: number): void {
     const id = this.#ids.get(wireId)
     this.#forget(wireId)
     if (id !== undefined) this.#cancelled.push(id)
@@ -184,37 +189,40 @@ export class ServedRequests {
     this.#streams.delete(wireId)
   }
 
-  #open<E>(wireId: number, id: number, load: Wire.LoadHead): Effect.Effect<Duplex<E>> {
+  #openStream<E>(wireId: number, id: number, load: Wire.LoadHead): Effect.Effect<Duplex<E>> {
     const duplex = new Duplex<E>(this.#connection, wireId)
     if (this.#ids.get(wireId) === id) this.#streams.set(wireId, duplex)
     const reply = Wire.encodeReply(this.#heads, wireId, { outcome: "open", size: 0, load })
     return Effect.as(Effect.ignore(this.#connection.send(reply)), duplex)
   }
 
-  /** Fast path: buffers a small reply synchronously. Returns false if `#reply` must send it instead. */
+  /**
+   * Fast path: buffers a small reply synchronously. Returns false if `#replyWithTimeout` must send it
+   * instead.
+   */
   #replyNow(wireId: number, answer: Answer, load: Wire.LoadHead): boolean {
     const { offer } = this.#connection
     if (offer === undefined || answer.outcome === "refused") return false
     const { body, outcome } = answer
     if (body.length > Wire.inlineMaxBytes) return false
     const length = Wire.writeReply(this.#heads, wireId, { outcome, size: body.length, load })
-    return offer(Wire.written, length, body)
+    return offer(Wire.headBuffer, length, body)
   }
 
-  /** `id` is 0 if the server rejected the request on arrival. */
-  #reply(
+  /** Closes the connection after `replyTimeout`. `id` is 0 if the server rejected the request on arrival. */
+  #replyWithTimeout(
     wireId: number,
     answer: Answer,
     load: Wire.LoadHead,
     id = 0
   ): Effect.Effect<void, ConnectionLost> {
-    return Effect.timeoutOrElse(this.#send(wireId, answer, load, id), {
+    return Effect.timeoutOrElse(this.#sendReply(wireId, answer, load, id), {
       duration: replyTimeout,
       orElse: () => this.#connection.close
     })
   }
 
-  #send(
+  #sendReply(
     wireId: number,
     answer: Answer,
     load: Wire.LoadHead,
@@ -239,7 +247,7 @@ export class ServedRequests {
   }
 }
 
-export const malformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
+export const failMalformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
 /** A client that does not read its replies for this long is disconnected. */
 export const replyTimeout = "30 seconds"

@@ -1,4 +1,7 @@
-/** The server's codecs: decode request bodies and encode replies. There is one `BodyCodec` per `Target.mode`. */
+/**
+ * The server's codecs: decode request bodies and encode replies. There is one `BodyCodec` for each encoding
+ * that a caller can choose (`Target.mode` in `Head.ts`).
+ */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
@@ -18,6 +21,7 @@ export interface BodyCodec {
   ) => Effect.Effect<unknown, Refused>
   readonly success: (value: unknown) => Effect.Effect<Uint8Array, unknown>
   readonly failure: (error: unknown) => Effect.Effect<Uint8Array, unknown>
+  /** `input` and `output` handle the items of the service's streams, if it has any. */
   readonly input: Decoder<Refused> | undefined
   readonly output: Encoder<unknown> | undefined
 }
@@ -46,8 +50,10 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
   return (mode) => (codecs[mode] ??= typedCodec(service, mode as TypedMode))
 }
 
+/** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
 const hasMisplacedStream = (service: Service.Any): boolean => {
   const { error, input = error, output = error, payload, success } = Parts.of(service)
+  // All stream schemas share this parser function, so it identifies them.
   const { run } = Service.input(Schema.Never).ast
   let found = false
   const visit = (part: SchemaAST.AST): SchemaAST.AST => {
@@ -58,7 +64,7 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
   return found
 }
 
-const invalid = ({ _tag: service }: Service.Any, issue: string) =>
+const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
   new Refused(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
 
 const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
@@ -69,7 +75,7 @@ const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
       const decoded = decode(bytes)
       if (isDone(decoded)) return decoded
       return Effect.mapError(decoded, (error) => {
-        if (error._tag !== "ValueMismatch") return invalid(service, error.message)
+        if (error._tag !== "ValueMismatch") return invalidPayload(service, error.message)
         const { path, read: node, written: caller } = error
         return new Refused(schemaMismatch(service._tag, { path, caller, node }, started))
       })
@@ -84,8 +90,8 @@ const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
 }
 
 /**
- * The codec for raw bytes (`sendData`). Typed errors are JSON. For a stream, the service's `bytes` option
- * converts each item. With an input stream, the first parameter holds the other payload fields as JSON.
+ * The codec for raw bytes (`Client.sendData`). Typed errors are JSON. For a stream, the service's `bytes`
+ * option converts each item. With an input stream, `params[0]` holds the other payload fields as JSON.
  */
 const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
@@ -94,17 +100,20 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
   )
   const codecOf = ({ decode, encode }: JsonCodec.ServiceBytes) => ({
     decode: (body: Uint8Array, params: ReadonlyArray<string> = []) =>
-      Effect.mapError(decode(body, params), (issue) => invalid(service, issue)),
+      Effect.mapError(decode(body, params), (issue) => invalidPayload(service, issue)),
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
-  const own = codecOf(Service.optionsOf(service).bytes)
-  const rest = (input ?? output) ? codecOf(JsonCodec.fromSchemas(payload, success)) : own
+  const serviceCodec = codecOf(Service.optionsOf(service).bytes)
+  const nonStreamCodec =
+    (input ?? output) ? codecOf(JsonCodec.fromSchemas(payload, success)) : serviceCodec
   return {
-    decode: input ? (_, [fields = "{}"]) => rest.decode(utf8(fields)) : own.decode,
-    success: output ? rest.encode : own.encode,
+    decode: input
+      ? (_, [fields = "{}"]) => nonStreamCodec.decode(utf8(fields))
+      : serviceCodec.decode,
+    success: output ? nonStreamCodec.encode : serviceCodec.encode,
     failure: (error) => Effect.map(toJson(error), utf8),
-    input: input && singly(own),
-    output: output && singly(own)
+    input: input && singly(serviceCodec),
+    output: output && singly(serviceCodec)
   }
 }
 

@@ -11,14 +11,14 @@ import { type BodyCodec, Refused } from "./serverCodecs.ts"
 
 /** The node's end of a streaming call. */
 export interface Streams {
-  /** Sends the opening reply to the caller. */
+  /** Tells the caller that the handler is starting, and returns the channel for the stream's items. */
   readonly open: Effect.Effect<Duplex<Refused>>
-  /** Waits until the node drains. */
+  /** Waits until the node begins to drain. */
   readonly draining: Effect.Effect<Draining>
 }
 
 /** How long a stream may continue after a drain begins, so that short streams can finish. */
-const grace = "1 second"
+const drainGracePeriod = "1 second"
 
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
@@ -27,34 +27,37 @@ export const run = Effect.fnUntraced(function* (
     input,
     output
   }: { readonly input: BodyCodec["input"]; readonly output: Encoder<never> | undefined },
-  fields: unknown,
+  payloadWithoutStream: unknown,
   handle: (payload: unknown) => Effect.Effect<unknown, unknown>
 ) {
   const duplex = yield* open
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
-  const broken = yield* Deferred.make<never, Refused>()
-  const abort = (refused: Refused) => Effect.andThen(Deferred.fail(broken, refused), Effect.never)
+  const inputFailure = yield* Deferred.make<never, Refused>()
+  const abort = (refused: Refused) =>
+    Effect.andThen(Deferred.fail(inputFailure, refused), Effect.never)
   const incoming =
     input && duplex.read(input, 1).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
   const { field } = Parts.of(service)
   const payload =
-    field === undefined ? (incoming ?? fields) : { ...(fields as {}), [field]: incoming }
+    field === undefined
+      ? (incoming ?? payloadWithoutStream)
+      : { ...(payloadWithoutStream as {}), [field]: incoming }
 
-  const handled = Effect.gen(function* () {
+  const runHandler = Effect.gen(function* () {
     const result = yield* handle(payload)
     if (output === undefined) return result
     return yield* duplex.write(streamOf(service, result), output, (error) => new Refused(error))
   })
-  const drained = Effect.gen(function* () {
-    const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(grace)))
+  const failAfterDrain = Effect.gen(function* () {
+    const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (input !== undefined) {
       // Fail at the handler's next pull, so that the caller learns how many items were processed.
       duplex.cut(Effect.fail(refused))
-      yield* output === undefined ? Effect.never : Effect.sleep(grace)
+      yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }
     return yield* Effect.fail(refused)
   })
-  return yield* Effect.raceAllFirst([handled, drained, Deferred.await(broken)])
+  return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(inputFailure)])
 })
 
 /** As in Effect's `RpcServer`, a handler may return a stream or a queue. */

@@ -1,13 +1,14 @@
 /**
  * Admission control: decides which requests a node accepts, when each starts, and why others are rejected.
  *
- *            refused                redirected, expired, cancelled
+ *            refused                drained, expired, cancelled
  *               ^                               ^
  *   arrive -----+--> uploading --> queued ------+--> running --> finished
  *
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a lane with its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
- * Stats live here because this state machine checks that they add up (CL21).
+ * Stats live here because this state machine checks that they add up (CL21). `AdmissionState.ts` defines
+ * lanes, tickets, accounts, and `always` and `counted` services.
  *
  * **Gotchas**
  *
@@ -21,7 +22,7 @@ import {
   canStart,
   checkInvariants,
   type Lane,
-  stalled,
+  findStalledTransfers,
   type State,
   hasMemoryForBody,
   type Ticket
@@ -34,23 +35,24 @@ export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"
 /** An action for `RequestTable` to execute, in order. */
 export type Command =
   | { readonly _tag: "Start"; readonly id: number }
-  /** Interrupt the handler, then call `finished`. */
+  /** Interrupt the handler, then call `finish`. */
   | { readonly _tag: "Interrupt"; readonly id: number; readonly why: Interruption }
   /** Close this request's connection, to free the memory of all its requests. */
   | { readonly _tag: "Disconnect"; readonly id: number }
-  /** Answer a request that has not started. */
+  /** Reply with the error `why` to a request that has not started. */
   | { readonly _tag: "Answer"; readonly id: number; readonly why: "Draining" | "DeadlineExceeded" }
 
 /** Counts a request that was refused before it came to a lane: unknown service, not authorized. */
-export const refused = (state: State, why: RpcError["_tag"]): void => {
+export const recordRefusal = (state: State, why: RpcError["_tag"]): void => {
   state.counters.received++
   countRefusal(state, why)
   checkInvariants(state)
 }
 
 /**
- * Handles a request's head. If the request is accepted, reserves memory for the body; the request can start
- * after `uploaded`. A rejected request reserves nothing and runs no handler (CL9).
+ * Handles a request's head, the metadata before its body. If the request is accepted, reserves memory for the
+ * body; the request can start after `completeUpload`. A rejected request reserves nothing and runs no handler
+ * (CL9).
  */
 export const arrive = (state: State, arrival: Arrival): Decision => {
   const lane = state.lanes.get(arrival.service)
@@ -96,7 +98,7 @@ export const arrive = (state: State, arrival: Arrival): Decision => {
 export const startedMs = (state: State, id: number): number => state.tickets.get(id)!.startedMs
 
 /** Records that a request chunk was received or a reply chunk was sent. */
-export const progressed = (state: State, id: number, nowMs: number): void => {
+export const recordProgress = (state: State, id: number, nowMs: number): void => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined) return
   accountOf(state, ticket.lane, ticket.connection).progressMs = nowMs
@@ -105,9 +107,9 @@ export const progressed = (state: State, id: number, nowMs: number): void => {
 }
 
 /** Starts or queues a request whose body is complete. */
-export const uploaded = (state: State, id: number, nowMs: number): ReadonlyArray<Command> => {
+export const completeUpload = (state: State, id: number, nowMs: number): ReadonlyArray<Command> => {
   const ticket = state.tickets.get(id)
-  if (ticket === undefined || ticket.phase !== "uploading") return none
+  if (ticket === undefined || ticket.phase !== "uploading") return noCommands
   ticket.phase = "queued"
   ticket.dueMs = ticket.deadlineMs
   ticket.lane.queue.push(ticket)
@@ -121,7 +123,7 @@ export const uploaded = (state: State, id: number, nowMs: number): ReadonlyArray
  * Records that a handler ended, and starts the next request in its lane. `ok` is false if the handler crashed
  * or was interrupted.
  */
-export const finished = (
+export const finish = (
   state: State,
   id: number,
   ok: boolean,
@@ -158,30 +160,30 @@ export const finished = (
 }
 
 /** Frees a request's memory after its reply was sent or discarded. */
-export const released = (state: State, id: number): void => {
+export const release = (state: State, id: number): void => {
   const ticket = state.tickets.get(id)
   if (ticket === undefined) return
   invariant(ticket.phase === "replying", "CL10: a request holds its memory until it is answered")
-  forget(state, ticket)
+  removeTicket(state, ticket)
 }
 
 /** Cancels a request because the caller disconnected or interrupted the call. */
-export const cancelled = (state: State, id: number): ReadonlyArray<Command> => {
+export const cancel = (state: State, id: number): ReadonlyArray<Command> => {
   const ticket = state.tickets.get(id)
-  if (ticket === undefined || ticket.ending !== undefined) return none
+  if (ticket === undefined || ticket.ending !== undefined) return noCommands
   if (ticket.phase === "running") {
     ticket.ending = "cancelled"
     return [{ _tag: "Interrupt", id, why: "cancelled" }]
   }
-  if (ticket.phase === "replying") return none
-  dismiss(state, ticket, "cancelled")
+  if (ticket.phase === "replying") return noCommands
+  dequeueAndEnd(state, ticket, "cancelled")
   checkInvariants(state)
-  return none
+  return noCommands
 }
 
 /** Enforces deadlines, and disconnects stalled transfers if memory is short. */
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
-  if (nowMs < state.earliestDueMs && !state.isMemoryShort) return none
+  if (nowMs < state.earliestDueMs && !state.isMemoryShort) return noCommands
   const commands: Array<Command> = []
   let earliest = Infinity
   for (const ticket of state.tickets.values()) {
@@ -192,19 +194,20 @@ export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
       ticket.ending = "failed"
       commands.push({ _tag: "Interrupt", id: ticket.id, why: "deadline" })
     } else {
-      dismiss(state, ticket, "failed")
+      dequeueAndEnd(state, ticket, "failed")
       commands.push({ _tag: "Answer", id: ticket.id, why: "DeadlineExceeded" })
     }
   }
   if (state.isMemoryShort)
-    for (const { id } of stalled(state, nowMs)) commands.push({ _tag: "Disconnect", id })
+    for (const { id } of findStalledTransfers(state, nowMs))
+      commands.push({ _tag: "Disconnect", id })
   state.isMemoryShort = false
   state.earliestDueMs = earliest
   checkInvariants(state)
   return commands
 }
 
-/** The node is ready for requests. */
+/** Starts accepting requests. */
 export const open = (state: State): void => {
   state.mode = "ready"
 }
@@ -224,7 +227,7 @@ export const drain = (state: State): ReadonlyArray<Command> => {
       commands.push({ _tag: "Interrupt", id: ticket.id, why: "draining" })
       continue
     }
-    dismiss(state, ticket, "handedBack")
+    dequeueAndEnd(state, ticket, "handedBack")
     commands.push({ _tag: "Answer", id: ticket.id, why: "Draining" })
   }
   checkInvariants(state)
@@ -249,13 +252,13 @@ export const stop = (state: State): ReadonlyArray<Command> => {
   return commands
 }
 
-const none: ReadonlyArray<Command> = []
+const noCommands: ReadonlyArray<Command> = []
 
 const startNext = (state: State, lane: Lane, nowMs: number, commands: Array<Command>): void => {
   while (lane.queue.length > 0 && canStart(lane, lane.queue[0]!.bytes)) {
     const ticket = lane.queue.shift()!
     if (ticket.deadlineMs <= nowMs) {
-      removeWaiting(state, ticket, "failed")
+      endUnstarted(state, ticket, "failed")
       commands.push({ _tag: "Answer", id: ticket.id, why: "DeadlineExceeded" })
       continue
     }
@@ -272,24 +275,24 @@ const startNext = (state: State, lane: Lane, nowMs: number, commands: Array<Comm
   }
 }
 
-type Ended = "failed" | "cancelled" | "handedBack"
+type UnstartedOutcome = "failed" | "cancelled" | "handedBack"
 
 /** Ends a request that has not started. */
-const dismiss = (state: State, ticket: Ticket, outcome: Ended): void => {
+const dequeueAndEnd = (state: State, ticket: Ticket, outcome: UnstartedOutcome): void => {
   const at = ticket.lane.queue.indexOf(ticket)
   if (at >= 0) ticket.lane.queue.splice(at, 1)
-  removeWaiting(state, ticket, outcome)
+  endUnstarted(state, ticket, outcome)
 }
 
-const removeWaiting = (state: State, ticket: Ticket, outcome: Ended): void => {
+const endUnstarted = (state: State, ticket: Ticket, outcome: UnstartedOutcome): void => {
   if (ticket.lane.counted) {
     state.queued--
     state.counters[outcome]++
   }
-  forget(state, ticket)
+  removeTicket(state, ticket)
 }
 
-const forget = (state: State, ticket: Ticket): void => {
+const removeTicket = (state: State, ticket: Ticket): void => {
   state.tickets.delete(ticket.id)
   if (ticket.lane.counted) state.heldBytes -= ticket.bytes
   state.replyBytes -= ticket.replyBytes
@@ -331,8 +334,8 @@ export type Decision =
 const accepted: Decision = { _tag: "Accepted" }
 const retryMinMs = 50
 const retryMaxMs = 5000
-/** A fixed delay, because the end of a long poll or stream is unpredictable. */
-const retryWaitsMs = 1000
+/** Not estimated from the queue, because the end of a long poll or stream is unpredictable. */
+const longPollRetryMs = 1000
 
 /** The per-connection limits of `always` services, for clients and for nodes. */
 const clientLimits = { bytes: 4096, requests: 64 }
@@ -365,7 +368,7 @@ const decideCounted = (state: State, lane: Lane, arrival: Arrival): Decision => 
   const overloaded = (reason: Overloaded["reason"]): Decision => ({
     _tag: "Overloaded",
     reason,
-    retryAfterMs: lane.waits ? retryWaitsMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
+    retryAfterMs: lane.waits ? longPollRetryMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
   })
   const account = accountOf(state, lane, arrival.connection)
   const { bytes, requests } = account

@@ -1,10 +1,14 @@
 /**
- * The state of admission control (a lane per service, accepted requests, counters) and its memory accounting.
+ * The state of admission control (a queue per service, accepted requests, counters) and its memory accounting.
  * Only `Admission.ts` mutates the state.
  *
- * The memory for bodies and replies is shared so that a few connections cannot lock the others out (LI7). A
- * connection may use all free memory except a reserve, which is kept for connections within their fair share.
- * A reply's size is unknown until its handler ends, so replies can exceed the budget.
+ * An `always` service is served in every node state and under any load. A long poll is a request that mostly
+ * waits for an event. Both are options of `Service.make`.
+ *
+ * The memory for request bodies and replies is shared so that a few connections cannot lock the others out
+ * (LI7). A connection may use all free memory except a reserve, which is kept for connections within their
+ * fair share. A reply's size is unknown until its handler ends, so replies can exceed the budget,
+ * `heldBytesMax`.
  */
 import { invariant } from "../../invariant.ts"
 
@@ -24,7 +28,7 @@ export interface Limits {
   readonly connectionMax: number
   /**
    * Long polls and streams in flight on one connection. Default 4,096, because they cause little load and a
-   * client has one for each watch.
+   * client has one for each query that it watches.
    */
   readonly connectionWaitsMax: number
   /** Bytes that the requests of one connection may hold. Default 64 MiB, less in a small heap. */
@@ -73,7 +77,10 @@ export interface Ticket {
   /** When the upload began, or when the reply became ready to send. */
   transferMs: number
   replyBytes: number
-  /** The outcome to count. Set when the running handler is told to stop. */
+  /**
+   * The outcome to count. Set when the running handler is told to stop. `handedBack`: a drain made the caller
+   * retry on another node.
+   */
   ending: "cancelled" | "failed" | "handedBack" | undefined
 }
 
@@ -82,11 +89,11 @@ export interface Account {
   requests: number
   bytes: number
   replyBytes: number
-  /** When a chunk was last received or sent. */
+  /** When a chunk of a large body was last received or sent. */
   progressMs: number
 }
 
-/** One service on this node. */
+/** The queue, limits and counters of one service on this node. */
 export interface Lane {
   readonly service: string
   readonly concurrency: number
@@ -109,12 +116,12 @@ export interface Lane {
   runningBytes: number
   running: number
   readonly queue: Array<Ticket>
-  /** Mean handler time, a moving average over about the last 20. 0: none yet. */
+  /** Mean handler time, a moving average over about the last 20 requests. 0 before the first. */
   meanMs: number
   completed: number
 }
 
-/** The numbers that Stats reports. Invariant: CL21. */
+/** The numbers that the service `Stats` reports. `checkInvariants` verifies that they add up (CL21). */
 export interface Counters {
   received: number
   accepted: number
@@ -147,9 +154,9 @@ export interface State {
   heldBytes: number
   /** Bytes of unsent replies. They reduce the memory available to new requests. */
   replyBytes: number
-  /** A request was refused for lack of memory since the last tick. */
+  /** A request was refused for lack of memory since the last `Admission.tick`. */
   isMemoryShort: boolean
-  /** No request expires before this time, so an earlier tick can skip the scan. */
+  /** No request expires before this time, so an earlier tick can skip scanning `tickets`. */
   earliestDueMs: number
 }
 
@@ -249,13 +256,13 @@ export const updateAccount = (
   { bytes, connection, lane }: Pick<Ticket, "bytes" | "connection" | "lane">,
   sign: 1 | -1
 ): void => {
-  const name = accountKey(lane, connection)
-  const known = accounts.get(name)
+  const key = accountKey(lane, connection)
+  const known = accounts.get(key)
   const account = known ?? { ...noAccount }
   account.requests += sign
   account.bytes += sign * bytes
-  if (known === undefined) accounts.set(name, account)
-  else if (account.requests === 0) accounts.delete(name)
+  if (known === undefined) accounts.set(key, account)
+  else if (account.requests === 0) accounts.delete(key)
 }
 
 /** A numeric key avoids allocating a string for each request. */
@@ -263,25 +270,25 @@ const accountKey = ({ counted, waits }: Lane, connection: number) =>
   connection * 3 + (counted ? (waits ? 2 : 1) : 0)
 
 /** A connection's fair share, and the reserve, as fractions of `heldBytesMax`. */
-const share = 1 / 64
-const reserve = 1 / 16
+const fairShareRatio = 1 / 64
+const reserveRatio = 1 / 16
 
 /** How long a transfer may make no progress while other requests are rejected for lack of memory. */
 const stalledAfterMs = 2000
 
 const isWithinShare = ({ limits }: State, account: Account, bytes: number) =>
-  account.bytes + account.replyBytes + bytes <= share * limits.heldBytesMax
+  account.bytes + account.replyBytes + bytes <= fairShareRatio * limits.heldBytesMax
 
 export const hasMemoryForBody = (state: State, account: Account, bytes: number): boolean => {
   const { heldBytes, limits, replyBytes } = state
   const free = limits.heldBytesMax - heldBytes - bytes
   if (isWithinShare(state, account, bytes))
     return free >= 0 && replyBytes <= 2 * limits.heldBytesMax
-  return free - replyBytes >= (heldBytes === 0 ? 0 : reserve * limits.heldBytesMax)
+  return free - replyBytes >= (heldBytes === 0 ? 0 : reserveRatio * limits.heldBytesMax)
 }
 
 /**
- * Whether there is memory to buffer the reply to a retryable read. Admission alone cannot ensure this: many
+ * Whether there is memory to buffer the reply to a database read. The check on arrival cannot ensure this: many
  * reads can start before the first reply's size is known.
  */
 export const hasMemoryForReply = (state: State, id: number): boolean => {
@@ -291,7 +298,7 @@ export const hasMemoryForReply = (state: State, id: number): boolean => {
 }
 
 /** Returns one request from each connection that has stopped uploading or stopped reading replies. */
-export const stalled = (state: State, nowMs: number): Iterable<Ticket> => {
+export const findStalledTransfers = (state: State, nowMs: number): Iterable<Ticket> => {
   const found = new Map<number, Ticket>()
   for (const ticket of state.tickets.values()) {
     const { connection, lane, phase, transferMs } = ticket

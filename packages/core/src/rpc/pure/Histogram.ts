@@ -10,25 +10,25 @@ export interface Histogram {
 }
 
 const smallestMs = 0.01
-const growth = Math.log(1.1)
-const buckets = 272
+const logGrowthFactor = Math.log(1.1)
+const bucketCount = 272
 
-export const make = (): Histogram => ({ counts: new Float64Array(buckets), total: 0 })
+export const make = (): Histogram => ({ counts: new Float64Array(bucketCount), total: 0 })
 
 export const record = (self: Histogram, ms: number): void => {
-  const at = Math.ceil(Math.log(Math.max(ms, smallestMs) / smallestMs) / growth)
-  const bucket = Math.min(at, buckets - 1)
+  const at = Math.ceil(Math.log(Math.max(ms, smallestMs) / smallestMs) / logGrowthFactor)
+  const bucket = Math.min(at, bucketCount - 1)
   self.counts[bucket] = self.counts[bucket]! + 1
   self.total++
 }
 
-/** The duration that `share` (0 to 1) of the records do not exceed, in ms. 0 without records. */
-export const percentile = (self: Histogram, share: number): number => {
-  let left = Math.ceil(self.total * share)
-  if (left === 0) return 0
-  for (let bucket = 0; bucket < buckets; bucket++) {
-    left -= self.counts[bucket]!
-    if (left <= 0) return smallestMs * Math.exp(growth * bucket)
+/** The duration at `quantile` (0 to 1), in ms. Returns 0 if nothing was recorded. */
+export const percentile = (self: Histogram, quantile: number): number => {
+  let remaining = Math.ceil(self.total * quantile)
+  if (remaining === 0) return 0
+  for (let bucket = 0; bucket < bucketCount; bucket++) {
+    remaining -= self.counts[bucket]!
+    if (remaining <= 0) return smallestMs * Math.exp(logGrowthFactor * bucket)
   }
-  return smallestMs * Math.exp(growth * (buckets - 1))
+  return smallestMs * Math.exp(logGrowthFactor * (bucketCount - 1))
 }
