@@ -1,9 +1,9 @@
 /**
  * Keeps connections to the nodes of a cloud: finds them, dials them, notices when they break.
  *
- * The pool starts with the seed addresses and discovers the others from the nodes' reports. It identifies a
- * node by name, not by address, and all calls to a node share one connection. After a failed dial the address
- * is in backoff (100 ms to 5 s), and further dials fail immediately with the same error.
+ * The pool starts with the seed addresses and discovers the others from the nodes' reports (UpdateInfo). It
+ * identifies a node by name, not by address, and all calls to a node share one connection. After a failed
+ * dial the address is in backoff (100 ms to 5 s), and further dials fail immediately with the same error.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -34,6 +34,7 @@ import { NodeTable } from "./NodeTable.ts"
 export interface ConnectionPoolOptions {
   /** Addresses to begin with. One that answers is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
+  /** Sent in the handshake: the cloud's name (`cluster`), and the node's name if this process is a node. */
   readonly hello: Pick<Hello, "cluster" | "node">
 }
 
@@ -54,6 +55,7 @@ export class ConnectionPool extends Context.Service<
     readonly connected: () => ReadonlyMap<NodeId, ClientConnection>
     /** All known addresses: seeds, registered and discovered ones. */
     readonly addresses: Effect.Effect<ReadonlySet<Address.Address>>
+    /** Adds an address that the pool never forgets. */
     readonly register: (address: Address.Address) => Effect.Effect<void>
     /** The node that answered at `address`, or that advertises it. */
     readonly nodeAt: (address: string) => NodeId | undefined
@@ -93,16 +95,19 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   const book = new AddressBook(options.seeds)
   const dial = yield* makeDial(options.hello, book, nowMs)
 
-  /** Copies addresses from the NodeTable. Includes silent nodes, which may simply not be connected. */
+  /**
+   * Copies addresses from the NodeTable. Includes nodes without a recent report: they may be alive, but not
+   * connected to this process.
+   */
   const syncAddresses = Effect.map(SubscriptionRef.get(table.nodes), (nodes) => {
     const now = nowMs()
     // Oldest report first: if two nodes have used one address, the newer report wins.
     const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
     for (const { info } of views) {
       if (info.node !== options.hello.node && (book.has(info.address) || Address.is(info.address)))
-        book.reported(info.address, info.node, now)
+        book.recordAdvertised(info.address, info.node, now)
     }
-    book.forget(now)
+    book.pruneUnused(now)
   })
 
   /** Dials `entries` in order and returns the first wanted connection. A slow dial does not block the rest. */
@@ -120,9 +125,9 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
         Effect.filterOrFail(({ node }) => isWanted(node))
       )
     for (const entry of entries) {
-      const answer = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
-      if (answer._tag === "None") pending.push(entry)
-      else if (answer.value._tag === "Success") return answer.value.success
+      const result = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
+      if (result._tag === "None") pending.push(entry)
+      else if (result.value._tag === "Success") return result.value.success
     }
     if (pending.length === 0) return yield* Effect.fail(unreachable)
     return yield* Effect.mapError(Effect.raceAll(pending.map(tryDial)), () => unreachable)
@@ -131,11 +136,13 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   const another = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
     const isKnown = (node: NodeId) => exclude.has(node) || book.connections.has(node)
-    const free = book.entries.filter(
+    const unconnected = book.entries.filter(
       ({ connection, node }) => connection === undefined && (node === undefined || !isKnown(node))
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
-    const candidates = (yield* Random.shuffle(free)).toSorted((a, b) => a.failures - b.failures)
+    const candidates = (yield* Random.shuffle(unconnected)).toSorted(
+      (a, b) => a.failures - b.failures
+    )
     return yield* dialFirst(candidates, () => true)
   })
 
@@ -151,10 +158,10 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     node,
     nodeAt: (address) => book.nodeAt(address),
     addresses: Effect.map(syncAddresses, () => new Set(book.entries.map(({ address }) => address))),
-    register: (address) => Effect.sync(() => book.keep(address)),
+    register: (address) => Effect.sync(() => book.addPermanent(address)),
     heard: (node) => {
       const [advertised] = book.entriesOf(node, nowMs())
-      if (advertised !== undefined) book.heard(advertised, nowMs())
+      if (advertised !== undefined) book.resetBackoff(advertised, nowMs())
     },
     keepOnly: Effect.fnUntraced(function* (isNeeded) {
       for (const { connection, release } of book.entries)
@@ -168,10 +175,12 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
 
 /** How long a dial waits for the node's first report before it returns the connection anyway. */
 const firstReportTimeout = "5 seconds"
-/** The backoff of an address is reset only after a connection to it has lasted this long. */
+/**
+ * A connection must last this long to reset its address's backoff, so a flapping node is dialled less often.
+ */
 const stableAfter = "5 seconds"
 
-const mismatches: ReadonlySet<string> = new Set([
+const mismatchTags: ReadonlySet<string> = new Set([
   "VersionMismatch",
   "FrameTooLarge",
   "HelloRefused"
@@ -179,7 +188,7 @@ const mismatches: ReadonlySet<string> = new Set([
 
 /** Whether the server belongs to another cloud, has another key or release, or is not a Distri node. */
 const isMismatch = (why: OpenError): boolean =>
-  why._tag === "DialFailed" ? why.isMismatch === true : mismatches.has(why._tag)
+  why._tag === "DialFailed" ? why.isMismatch === true : mismatchTags.has(why._tag)
 
 /** Returns the function that connects to an address. Concurrent callers share one dial. */
 const makeDial = Effect.fnUntraced(function* (
@@ -189,7 +198,7 @@ const makeDial = Effect.fnUntraced(function* (
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
   const { selfRefused } = yield* CurrentRefusedNames
-  const isOwnName = (why: OpenError) =>
+  const refusesOwnName = (why: OpenError) =>
     why._tag === "HelloRefused" && hello.node !== undefined && why.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
@@ -198,8 +207,8 @@ const makeDial = Effect.fnUntraced(function* (
       Effect.tapError((why) =>
         Effect.suspend(() => {
           const isFirstMismatch = entry.lastError === undefined || !isMismatch(entry.lastError)
-          book.failed(entry, why, nowMs())
-          if (isOwnName(why)) selfRefused.openUnsafe()
+          book.recordFailure(entry, why, nowMs())
+          if (refusesOwnName(why)) selfRefused.openUnsafe()
           // Only nodes log the mismatch. A client gets it as the error of its calls.
           return isFirstMismatch && hello.node !== undefined && isMismatch(why)
             ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${why.message}`)
@@ -232,36 +241,44 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
   const table = yield* NodeTable
   const scope = yield* Effect.scope
 
-  const lost = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+  const onLost = (entry: Entry, connection: ClientConnection, connectionScope: Scope.Closeable) =>
     Effect.suspend(() => {
       const wasOpen = entry.connection === connection
-      book.disconnected(entry, connection, nowMs())
+      book.recordDisconnect(entry, connection, nowMs())
       const { address } = entry
       const why = new DialFailed({ address, reason: "the connection broke a moment ago" })
-      if (wasOpen) book.failed(entry, why, nowMs())
-      return Effect.andThen(table.broke(connection.node), Scope.close(child, Exit.void))
+      if (wasOpen) book.recordFailure(entry, why, nowMs())
+      return Effect.andThen(table.broke(connection.node), Scope.close(connectionScope, Exit.void))
     })
 
   /**
    * When a node shuts down, the pool stops using its connection, waits for the pending replies, and closes
    * the connection from this side. That way no request is sent on a connection that the node is closing.
    */
-  const leave = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+  const onNodeLeaving = (
+    entry: Entry,
+    connection: ClientConnection,
+    connectionScope: Scope.Closeable
+  ) =>
     Effect.suspend(() => {
       if (entry.connection !== connection) return Effect.void
       const { address } = entry
-      book.failed(entry, new DialFailed({ address, reason: "the node is shutting down" }), nowMs())
-      return release(entry, connection, child)
+      book.recordFailure(
+        entry,
+        new DialFailed({ address, reason: "the node is shutting down" }),
+        nowMs()
+      )
+      return release(entry, connection, connectionScope)
     })
 
-  const release = (entry: Entry, connection: ClientConnection, child: Scope.Closeable) =>
+  const release = (entry: Entry, connection: ClientConnection, connectionScope: Scope.Closeable) =>
     Effect.suspend(() => {
-      book.disconnected(entry, connection, nowMs())
-      const close = Effect.andThen(connection.settled, Scope.close(child, Exit.void))
+      book.recordDisconnect(entry, connection, nowMs())
+      const close = Effect.andThen(connection.settled, Scope.close(connectionScope, Exit.void))
       return Effect.asVoid(Effect.forkIn(close, scope))
     })
 
-  return { leave, lost, release }
+  return { onNodeLeaving, onLost, release }
 })
 
 const makeOpen = Effect.fnUntraced(function* (
@@ -270,22 +287,24 @@ const makeOpen = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const table = yield* NodeTable
-  /** Undefined in a client. */
+  /** Detects two processes with the same node name. Undefined in a client. */
   const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
   const transport = yield* Transport
   const refusedNames = yield* CurrentRefusedNames
   const scope = yield* Effect.scope
-  const { leave, lost, release } = yield* makeDisconnect(book, nowMs)
+  const { onNodeLeaving, onLost, release } = yield* makeDisconnect(book, nowMs)
 
   return Effect.fnUntraced(function* (entry: Entry) {
-    const child = yield* Scope.fork(scope)
+    const connectionScope = yield* Scope.fork(scope)
     const firstReport = yield* Deferred.make<void>()
     let connection: ClientConnection | undefined
     let leaving = false
     let refused: DialFailed | undefined
     const drop = Effect.suspend(() => {
       leaving = true
-      return connection === undefined ? Effect.void : leave(entry, connection, child)
+      return connection === undefined
+        ? Effect.void
+        : onNodeLeaving(entry, connection, connectionScope)
     })
     const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
       const why = names?.refuses(info)
@@ -307,27 +326,34 @@ const makeOpen = Effect.fnUntraced(function* (
     connection = yield* openConnection(entry.address, hello, onNode, table.heard).pipe(
       // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
-      Scope.provide(child),
+      Scope.provide(connectionScope),
       Effect.provideService(Transport, transport),
       Effect.provideService(CurrentRefusedNames, refusedNames),
-      Effect.onError(() => Scope.close(child, Exit.void))
+      Effect.onError(() => Scope.close(connectionScope, Exit.void))
     )
-    if (refused !== undefined) return yield* Effect.andThen(Scope.close(child, Exit.void), refused)
+    if (refused !== undefined)
+      return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), refused)
     // A node sends its own report first, so that the other node can detect a name conflict.
     if (names !== undefined) yield* Effect.ignore(connection.tell(names.self))
-    book.connected(entry, connection)
-    yield* Effect.forkIn(Effect.delay(resetBackoff(entry, connection), stableAfter), scope)
-    const watching = yield* Effect.forkIn(
-      Effect.andThen(connection.lost, lost(entry, connection, child)),
+    book.recordConnect(entry, connection)
+    yield* Effect.forkIn(
+      Effect.delay(resetFailuresIfConnected(entry, connection), stableAfter),
       scope
     )
-    entry.release = Effect.andThen(Fiber.interrupt(watching), release(entry, connection, child))
-    if (leaving) yield* leave(entry, connection, child)
+    const lossWatcher = yield* Effect.forkIn(
+      Effect.andThen(connection.lost, onLost(entry, connection, connectionScope)),
+      scope
+    )
+    entry.release = Effect.andThen(
+      Fiber.interrupt(lossWatcher),
+      release(entry, connection, connectionScope)
+    )
+    if (leaving) yield* onNodeLeaving(entry, connection, connectionScope)
     return connection
   })
 })
 
-const resetBackoff = (entry: Entry, connection: ClientConnection) =>
+const resetFailuresIfConnected = (entry: Entry, connection: ClientConnection) =>
   Effect.sync(() => {
     if (entry.connection === connection) entry.failures = 0
   })

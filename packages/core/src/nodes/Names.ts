@@ -1,9 +1,10 @@
 /**
  * Ensures that if two processes use the same node name, only one of them takes part in the cloud.
  *
- * A node sends its own report first on each connection. If the receiver is already connected to another
- * process with that name, it replies with the report of that process and closes the connection. The newcomer
- * dials the address in the report, and stops with `NameTaken` if a process with its name answers there.
+ * A node sends its own report (UpdateInfo) first on each connection. If the receiver is already connected to
+ * another process with that name, it replies with the report of that process and closes the connection. The
+ * newcomer dials the address in the report, and stops with `NameTaken` if a process with its name answers
+ * there.
  *
  * **Gotchas**: if a machine fails without closing its connections, its process keeps the name for 10 s.
  */
@@ -19,7 +20,7 @@ import { encodeNode, MalformedFrame } from "../rpc/Wire.ts"
 import * as Address from "../transport/Address.ts"
 import { type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
-import * as Rule from "./pure/Names.ts"
+import * as NameConflict from "./pure/Names.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import type { InboundConnection } from "../rpc/ServerConnection.ts"
 
@@ -39,8 +40,8 @@ export class NameTaken extends Schema.TaggedError<NameTaken>()("NameTaken", {
 }
 
 /**
- * The cloud has a node of the first release. That release treats node names as addresses, and stops when it
- * dials a name that is not an address.
+ * The cloud has a node of Distri's first release. That release treats node names as addresses, and stops when
+ * it dials a name that is not an address.
  *
  * @category errors
  * @since 0.1.0
@@ -79,7 +80,10 @@ export class Names extends Context.Service<
     readonly checkOwnName: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
     /** Fails once this node must give up its name to another process. */
     readonly taken: Effect.Effect<never, NameTaken>
-    /** Fails once this node has a name and meets a node whose release does not support names. */
+    /**
+     * Fails once this node has a name other than its address, and meets a node whose release does not support
+     * names.
+     */
     readonly notKnown: Effect.Effect<never, NamesNotKnown>
   }
 >()("@distri/core/nodes/Names") {
@@ -96,8 +100,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { self } = options
   const { nodes } = yield* NodeTable
   /** The current report of this node. */
-  const own = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
-  const { holderOf, ...holders } = yield* makeHolders(self, own)
+  const ownReport = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
+  const { holderOf, ...holders } = yield* makeHolders(self, ownReport)
   const notKnown = yield* Deferred.make<never, NamesNotKnown>()
 
   const refuses = (report: UpdateInfo) => {
@@ -117,12 +121,12 @@ const make = Effect.fnUntraced(function* (options: Options) {
     refuses,
     notKnown: Deferred.await(notKnown),
     ...holders,
-    ...(yield* makeConflictCheck(options, own))
+    ...(yield* makeConflictCheck(options, ownReport))
   })
 })
 
 /** Tracks which process holds each name, among the processes that are connected to this node. */
-const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, own: () => UpdateInfo) {
+const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: () => UpdateInfo) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const holders = new Map<
@@ -132,12 +136,13 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, own: () => Up
 
   /** If a different, live process holds the name in `report`, returns the report of that process. */
   const holderOf = (report: UpdateInfo): UpdateInfo | undefined => {
-    if (report.node === self.node) return Rule.isSame(report, self) ? undefined : own()
-    const use = holders.get(report.node)
-    if (use === undefined || Rule.isSame(report, use.report)) return undefined
-    if (Rule.isRestart(report, use.report)) return undefined
-    const heardMs = Math.max(...Array.from(use.connections, (inbound) => inbound.heardMs()))
-    return nowMs() - heardMs < Rule.silentAfterMs ? use.report : undefined
+    if (report.node === self.node)
+      return NameConflict.isSame(report, self) ? undefined : ownReport()
+    const holder = holders.get(report.node)
+    if (holder === undefined || NameConflict.isSame(report, holder.report)) return undefined
+    if (NameConflict.isRestart(report, holder.report)) return undefined
+    const heardMs = Math.max(...Array.from(holder.connections, (inbound) => inbound.heardMs()))
+    return nowMs() - heardMs < NameConflict.silentAfterMs ? holder.report : undefined
   }
 
   const use: Names["Service"]["use"] = (inbound, report) =>
@@ -149,7 +154,7 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, own: () => Up
         return Effect.andThen(inbound.connection.send(head, body), refusal)
       }
       const known = holders.get(report.node)
-      if (known !== undefined && Rule.isSame(report, known.report)) {
+      if (known !== undefined && NameConflict.isSame(report, known.report)) {
         known.connections.add(inbound)
         return Effect.void
       }
@@ -174,28 +179,28 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, own: () => Up
 const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} already uses this name`
 
 /**
- * Detects another process with this node's name. A forwarded report may describe an earlier incarnation of
+ * Detects another process with this node's name. A forwarded report may describe an earlier run of
  * this node, so it is verified by dialling the reported address.
  */
 const makeConflictCheck = Effect.fnUntraced(function* (
   { cluster, self }: Options,
-  own: () => UpdateInfo
+  ownReport: () => UpdateInfo
 ) {
   const transport = yield* Transport
   const scope = yield* Effect.scope
   const taken = yield* Deferred.make<never, NameTaken>()
   const verifying = new Set<string>()
 
-  const answered = (report: UpdateInfo): Effect.Effect<void> => {
+  const resolveConflict = (report: UpdateInfo): Effect.Effect<void> => {
     const { address, node } = report
-    return !Rule.isSame(report, self) && Rule.mustStop(own(), report)
+    return !NameConflict.isSame(report, self) && NameConflict.mustStop(ownReport(), report)
       ? Effect.asVoid(Deferred.fail(taken, new NameTaken({ name: node, address })))
       : Effect.void
   }
 
   const verify = (address: Address.Address) =>
     ClientConnection.open(address, { cluster, node: self.node }, (report, _, from) =>
-      from === self.node && report.node === from ? answered(report) : Effect.void
+      from === self.node && report.node === from ? resolveConflict(report) : Effect.void
     ).pipe(
       Effect.andThen(Effect.sleep("3 seconds")),
       Effect.scoped,
@@ -206,7 +211,7 @@ const makeConflictCheck = Effect.fnUntraced(function* (
 
   const checkOwnName: Names["Service"]["checkOwnName"] = (report, from) =>
     Effect.suspend(() => {
-      if (from === report.node) return answered(report)
+      if (from === report.node) return resolveConflict(report)
       const { address } = report
       if (address === self.address || verifying.has(address) || !Address.is(address))
         return Effect.void

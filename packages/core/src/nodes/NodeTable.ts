@@ -1,8 +1,8 @@
 /**
  * Shares what this process knows about the nodes of the cloud.
  *
- * Connections deliver the nodes' reports, a timer marks silent nodes as suspect and then down, and Placement
- * reads the result from `nodes`. The rules are in `pure/NodeTable.ts`.
+ * Connections deliver the nodes' reports (UpdateInfo), a timer marks a silent node as `suspect` after 3 s and
+ * `down` after 10 s, and Placement reads the result from `nodes`. The rules are in `pure/NodeTable.ts`.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -57,7 +57,8 @@ export class NodeTable extends Context.Service<
       const state = yield* SynchronizedRef.make(Table.initial)
       const nodes = yield* SubscriptionRef.make<ReadonlyMap<NodeId, NodeView>>(new Map())
 
-      // Reads the clock, steps and publishes under one lock; otherwise two events could be reordered.
+      // Reads the clock, applies the event and publishes under one lock; otherwise two events could be
+      // reordered.
       const dispatch = (toEvent: (nowMs: number) => Table.Event) =>
         SynchronizedRef.updateEffect(
           state,

@@ -2,13 +2,14 @@
  * The load balancer: picks the node for each request, and records the outcome for later choices.
  *
  * The algorithm is in `pure/Placement.ts`. This service supplies the clock and the node table, probes two
- * nodes if their load reports are stale, and returns a ticket for each request. To use another algorithm,
- * pass your own layer as `placement` to `Client.layer`.
+ * nodes (asks for their load) if their reports are stale, and returns a `Ticket` for each request. To use
+ * another algorithm, pass your own layer as `placement` to `Client.layer`.
  *
  * **Gotchas**
  *
- * - A ticket that is never done counts as in flight for ever. Take it in `Effect.acquireUseRelease`
- *   or inside an uninterruptible region, so that no interruption falls between `pick` and `done`.
+ * - If a ticket's `done` is never called, its request counts as in flight forever. Call `pick` in
+ *   `Effect.acquireUseRelease` or inside an uninterruptible region, so that no interruption falls between
+ *   `pick` and `done`.
  * - The clock and the random numbers come from the context in which the layer is built.
  */
 import * as Clock from "effect/Clock"
@@ -19,7 +20,7 @@ import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "./NodeTable.ts"
-import * as Rule from "./pure/Placement.ts"
+import * as Algorithm from "./pure/Placement.ts"
 import { NodeId } from "../rpc/UpdateInfo.ts"
 
 /**
@@ -28,7 +29,7 @@ import { NodeId } from "../rpc/UpdateInfo.ts"
  * @category models
  * @since 0.1.0
  */
-export type Outcome = Rule.Outcome
+export type Outcome = Algorithm.Outcome
 
 /**
  * The load that a node reports in each reply and in its answer to a probe.
@@ -36,7 +37,7 @@ export type Outcome = Rule.Outcome
  * @category models
  * @since 0.1.0
  */
-export type LoadReport = Rule.LoadReport
+export type LoadReport = Algorithm.LoadReport
 
 /**
  * One request to `node`. It counts as in flight until `done` is called; further calls of `done` do nothing.
@@ -88,8 +89,8 @@ export class Placement extends Context.Service<
      * Picks a node for one request of `service`.
      *
      * - `candidates`: the nodes with a live connection. `exclude`: those this request has tried.
-     * - `probe`: asks a node for its load, bypassing the node's admission control. At most two
-     *   run, in parallel, for at most 20 ms; a failure counts as no answer.
+     * - `probe`: asks a node for its load, bypassing the node's admission control. At most two probes run, in
+     *   parallel, for at most 20 ms; a failure counts as no answer.
      *
      * Fails with `NoNodeAvailable` if no candidate can take the request.
      */
@@ -122,49 +123,51 @@ export class Placement extends Context.Service<
       const generator = yield* Random.Random
       const random = () => generator.nextDoubleUnsafe()
       const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
-      const state = Rule.make()
+      const state = Algorithm.make()
 
-      const ticket = (service: string, node: NodeId): Ticket => {
-        const own = new DefaultTicket(state, now, service, node, now())
-        return { node, done: (outcome, report) => own.done(outcome, report) }
+      const makeTicket = (service: string, node: NodeId): Ticket => {
+        const ticket = new DefaultTicket(state, now, service, node, now())
+        return { node, done: (outcome, report) => ticket.done(outcome, report) }
       }
 
       const pick: Placement["Service"]["pick"] = Effect.fnUntraced(function* (service, options) {
         const { candidates, exclude = noNodes, probe } = options
         const views = SubscriptionRef.getUnsafe(table.nodes)
-        const choice = Rule.choose(state, {
+        const choice = Algorithm.choose(state, {
           service,
           nowMs: now(),
           random,
-          candidates: known(views, candidates),
+          candidates: viewsOf(views, candidates),
           exclude
         })
-        if (choice._tag === "Chosen") return ticket(service, choice.node)
-        if (choice._tag === "None") return yield* noNode(service, choice, views, candidates)
-        const ask = ({ info: { node } }: NodeView) =>
+        if (choice._tag === "Chosen") return makeTicket(service, choice.node)
+        if (choice._tag === "None") return yield* noNodeError(service, choice, views, candidates)
+        const probeAndRecord = ({ info: { node } }: NodeView) =>
           probe(node).pipe(
             Effect.tap((report) =>
-              Effect.sync(() => Rule.observed(state, { ...report, node, service, nowMs: now() }))
+              Effect.sync(() =>
+                Algorithm.recordLoad(state, { ...report, node, service, nowMs: now() })
+              )
             ),
             Effect.timeoutOption(choice.waitMs),
             Effect.ignoreCause
           )
-        yield* Effect.all(choice.nodes.map(ask), { concurrency: 2, discard: true })
-        const node = Rule.chooseAfterProbe(state, {
+        yield* Effect.all(choice.nodes.map(probeAndRecord), { concurrency: 2, discard: true })
+        const node = Algorithm.chooseAfterProbe(state, {
           service,
           nowMs: now(),
           random,
           nodes: choice.nodes
         })
-        return ticket(service, node)
+        return makeTicket(service, node)
       })
 
       const pickNow: Placement["Service"]["pickNow"] = (service, candidates, nowMs = now()) => {
-        const choice = Rule.choose(state, {
+        const choice = Algorithm.choose(state, {
           service,
           nowMs,
           random,
-          candidates: known(SubscriptionRef.getUnsafe(table.nodes), candidates),
+          candidates: viewsOf(SubscriptionRef.getUnsafe(table.nodes), candidates),
           exclude: noNodes
         })
         return choice._tag === "Chosen"
@@ -180,14 +183,14 @@ export class Placement extends Context.Service<
 /** A class, since nearly every request has one: a closure would take twice the memory. */
 class DefaultTicket implements Ticket {
   readonly node: NodeId
-  readonly #state: Rule.State
+  readonly #state: Algorithm.State
   readonly #now: () => number
   readonly #service: string
   readonly #startedAtMs: number
-  #records: Rule.RequestRecords | undefined
+  #records: Algorithm.RequestRecords | undefined
 
   constructor(
-    state: Rule.State,
+    state: Algorithm.State,
     now: () => number,
     service: string,
     node: NodeId,
@@ -198,10 +201,10 @@ class DefaultTicket implements Ticket {
     this.#now = now
     this.#service = service
     this.#startedAtMs = startedAtMs
-    this.#records = Rule.begin(state, node, service, startedAtMs)
+    this.#records = Algorithm.begin(state, node, service, startedAtMs)
   }
 
-  done(outcome: Rule.Outcome, report?: LoadReport): void {
+  done(outcome: Algorithm.Outcome, report?: LoadReport): void {
     const records = this.#records
     if (records === undefined) return
     this.#records = undefined
@@ -209,10 +212,10 @@ class DefaultTicket implements Ticket {
     const nowMs = this.#now()
     const tookMs = nowMs - this.#startedAtMs
     if (outcome._tag === "Answered" && report !== undefined)
-      return Rule.answered(records, node, report, nowMs, tookMs)
+      return Algorithm.recordReply(records, node, report, nowMs, tookMs)
     const service = this.#service
-    Rule.finished(this.#state, { node, service, outcome, nowMs, tookMs })
-    if (report !== undefined) Rule.observed(this.#state, { ...report, node, service, nowMs })
+    Algorithm.recordEnd(this.#state, { node, service, outcome, nowMs, tookMs })
+    if (report !== undefined) Algorithm.recordLoad(this.#state, { ...report, node, service, nowMs })
   }
 }
 
@@ -220,7 +223,7 @@ const noNodes: ReadonlySet<NodeId> = new Set()
 
 type Views = ReadonlyMap<NodeId, NodeView>
 
-const known = (
+const viewsOf = (
   views: Views,
   candidates: Pick<ReadonlyMap<NodeId, unknown>, "keys">
 ): ReadonlyArray<NodeView> => {
@@ -232,10 +235,13 @@ const known = (
   return found
 }
 
-/** Builds the error, adding the nodes that `Rule.choose` never saw: those without a connection or a report. */
-const noNode = (
+/**
+ * Builds the error, adding the nodes that `Algorithm.choose` never saw: those without a connection or a
+ * report.
+ */
+const noNodeError = (
   service: string,
-  choice: Extract<Rule.Choice, { _tag: "None" }>,
+  choice: Extract<Algorithm.Choice, { _tag: "None" }>,
   views: Views,
   candidates: ReadonlySet<NodeId>
 ): NoNodeAvailable => {

@@ -48,8 +48,8 @@ describe("equal nodes", () => {
           for (const [i, node] of ids.entries()) {
             const subject = { node, service: "Work", nowMs: 0 }
             const tookMs = firstMs[i] ?? meanMs
-            Placement.started(state, subject)
-            Placement.finished(state, { ...subject, outcome: { _tag: "Answered" }, tookMs })
+            Placement.recordStart(state, subject)
+            Placement.recordEnd(state, { ...subject, outcome: { _tag: "Answered" }, tookMs })
           }
         }
       })

@@ -83,10 +83,10 @@ export const measure = (herd: Herd): Measured => {
     const common = { node: ids[node]!, service: "Work", nowMs }
     const outcome = { _tag: failed ? "Failed" : "Answered" } as const
     queue[node]!--
-    Placement.finished(state, { ...common, outcome, tookMs: nowMs - startedAtMs })
+    Placement.recordEnd(state, { ...common, outcome, tookMs: nowMs - startedAtMs })
     if (failed) return
     if (herd.repliesTell !== false)
-      Placement.observed(state, { ...common, load: loadOf(node), meanMs })
+      Placement.recordLoad(state, { ...common, load: loadOf(node), meanMs })
   }
   const choose = (state: Placement.State) => {
     const request = { service: "Work", nowMs, random }
@@ -97,7 +97,7 @@ export const measure = (herd: Herd): Measured => {
     if (herd.probes !== false) {
       for (const { info } of choice.nodes) {
         const load = loadOf(nodeOf.get(info.node)!)
-        Placement.observed(state, { node: info.node, service: "Work", nowMs, load, meanMs })
+        Placement.recordLoad(state, { node: info.node, service: "Work", nowMs, load, meanMs })
       }
     }
     return Placement.chooseAfterProbe(state, { ...request, nodes: choice.nodes })
@@ -114,7 +114,7 @@ export const measure = (herd: Herd): Measured => {
     const router = Math.floor(random() * routers)
     const chosen = choose(states[router]!)
     const node = nodeOf.get(chosen)!
-    Placement.started(states[router]!, { node: chosen, service: "Work", nowMs })
+    Placement.recordStart(states[router]!, { node: chosen, service: "Work", nowMs })
     const failed = herd.broken?.(node, nowMs) ?? false
     const servers = freeAtMs[node]!
     const first = servers.indexOf(Math.min(...servers))

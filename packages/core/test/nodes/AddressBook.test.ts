@@ -12,10 +12,10 @@ const hourMs = 3600 * 1000
 /** `other` is connected at first. */
 const makeBook = () => {
   const book = new AddressBook([given])
-  book.reported(reported, NodeId.make("reported"), 0)
+  book.recordAdvertised(reported, NodeId.make("reported"), 0)
   const entry = book.entry(other, 0)
   const connection = { node: NodeId.make("other") } as ClientConnection
-  book.connected(entry, connection)
+  book.recordConnect(entry, connection)
   return { book, entry, connection }
 }
 
@@ -23,12 +23,12 @@ const addresses = ({ entries }: AddressBook) => entries.map(({ address }) => add
 
 it("[CL1] forgets a discovered address a day after its last use", () => {
   const { book } = makeBook()
-  book.forget(24 * hourMs)
+  book.pruneUnused(24 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
-  book.heard(book.entry(reported, 0), 24 * hourMs)
-  book.forget(48 * hourMs)
+  book.resetBackoff(book.entry(reported, 0), 24 * hourMs)
+  book.pruneUnused(48 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
-  book.forget(48 * hourMs + 1)
+  book.pruneUnused(48 * hourMs + 1)
   assert.deepStrictEqual(addresses(book), [given, other])
 })
 
@@ -37,10 +37,10 @@ it("[SE12] lists a node's advertised address first, and keeps a connected addres
   const moved = NodeId.make("moved")
   const entriesOf = (node: string) => book.entriesOf(node, 0).map(({ address }) => address)
   assert.deepStrictEqual(entriesOf(moved), [])
-  book.reported(given, moved, 0)
-  book.reported(reported, moved, 0)
+  book.recordAdvertised(given, moved, 0)
+  book.recordAdvertised(reported, moved, 0)
   assert.deepStrictEqual(entriesOf(moved), [reported, given])
-  book.reported(entry.address, moved, 0)
+  book.recordAdvertised(entry.address, moved, 0)
   assert.strictEqual(book.nodeAt(entry.address), "other")
   // A node's default name is its address.
   assert.deepStrictEqual(entriesOf("127.0.0.1:7404"), [Address.make("127.0.0.1:7404")])
@@ -48,7 +48,7 @@ it("[SE12] lists a node's advertised address first, and keeps a connected addres
 
 it("[CL1] keeps all addresses while no node is connected", () => {
   const { book, entry, connection } = makeBook()
-  book.disconnected(entry, connection, hourMs)
-  book.forget(100 * hourMs)
+  book.recordDisconnect(entry, connection, hourMs)
+  book.pruneUnused(100 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
 })

@@ -30,13 +30,13 @@ const world = (seed = 1) => {
       Placement.choose(state, { ...common, random, candidates, exclude }),
     chooseAfterProbe: (nodes: Placement.Pair) =>
       Placement.chooseAfterProbe(state, { ...common, random, nodes }),
-    start: (node: NodeId) => Placement.started(state, { ...common, node }),
+    start: (node: NodeId) => Placement.recordStart(state, { ...common, node }),
     finish: (node: NodeId, outcome: Placement.Outcome["_tag"], tookMs = 30, retryAfterMs = 500) => {
       const ended = { ...common, node, tookMs }
-      Placement.finished(state, { ...ended, outcome: { _tag: outcome, retryAfterMs } })
+      Placement.recordEnd(state, { ...ended, outcome: { _tag: outcome, retryAfterMs } })
     },
     observe: (node: NodeId, inFlight: number, meanMs = 30) =>
-      Placement.observed(state, { ...common, node, load: { inFlight, queued: 0 }, meanMs })
+      Placement.recordLoad(state, { ...common, node, load: { inFlight, queued: 0 }, meanMs })
   }
 }
 type World = ReturnType<typeof world>
@@ -313,8 +313,8 @@ describe("nodes that fail", () => {
     const state = Placement.make()
     for (let i = 0; i < 5; i++) {
       const failed = { service: "Broken", node: nodeId(0), nowMs: 0 }
-      Placement.started(state, failed)
-      Placement.finished(state, { ...failed, outcome: { _tag: "Failed" }, tookMs: 1 })
+      Placement.recordStart(state, failed)
+      Placement.recordEnd(state, { ...failed, outcome: { _tag: "Failed" }, tookMs: 1 })
     }
     const random = seeded(1)
     const seen = Array.from({ length: 50 }, () =>
@@ -383,9 +383,9 @@ it("forgets a node that got no request for ten minutes", () => {
   const state = Placement.make()
   const common = { service: "Work", node: A, nowMs: 0 }
   const busyNode = { ...common, node: B }
-  Placement.started(state, common)
-  Placement.started(state, busyNode)
-  Placement.finished(state, { ...common, outcome: { _tag: "Answered" }, tookMs: 1 })
+  Placement.recordStart(state, common)
+  Placement.recordStart(state, busyNode)
+  Placement.recordEnd(state, { ...common, outcome: { _tag: "Answered" }, tookMs: 1 })
   const random = seeded(1)
   const later = { service: "Work", nowMs: 700_000, random, candidates: [], exclude: never }
   Placement.choose(state, later)

@@ -4,8 +4,8 @@ import * as Latency from "../../src/nodes/pure/Latency.ts"
 /** Samples of [node, tookMs, nowMs], in order. */
 const after = (...samples: ReadonlyArray<readonly [string, number, number]>) => {
   const latencies = Latency.make()
-  for (const [node, tookMs, nowMs] of samples) Latency.sample(latencies, node, tookMs, nowMs)
-  return (node: string, nowMs: number) => Latency.expected(latencies, node, nowMs)
+  for (const [node, tookMs, nowMs] of samples) Latency.recordSample(latencies, node, tookMs, nowMs)
+  return (node: string, nowMs: number) => Latency.expectedMs(latencies, node, nowMs)
 }
 
 it("[CL5] a node never seen counts as the median of the others, or 100 ms", () => {

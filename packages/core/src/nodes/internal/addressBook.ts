@@ -7,16 +7,19 @@ import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
 
 export interface Entry {
   readonly address: Address
-  /** The node that answered at this address, or that advertises it. */
+  /** The node that answered at this address, or that advertises it in its UpdateInfo. */
   node: NodeId | undefined
   connection: ClientConnection | undefined
-  /** Closes `connection` once its requests are answered. The node does not count as lost. */
+  /** Closes `connection` once its requests are answered. Unlike a broken connection, this starts no backoff. */
   release?: Effect.Effect<void>
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
   failures: number
   nextDialMs: number
   lastError: OpenError | undefined
-  /** When the address was last reported or reached. `Infinity` for seeds and registered addresses. */
+  /**
+   * When the address was last reported or reached. `Infinity` for permanent addresses, such as the seeds (the
+   * initial addresses).
+   */
   usedMs: number
 }
 
@@ -32,7 +35,7 @@ export class AddressBook {
   readonly #advertised = new Map<string, Address>()
 
   constructor(seeds: ReadonlyArray<Address>) {
-    for (const seed of seeds) this.keep(seed)
+    for (const seed of seeds) this.addPermanent(seed)
   }
 
   get entries(): ReadonlyArray<Entry> {
@@ -44,7 +47,7 @@ export class AddressBook {
     return this.#connections
   }
 
-  /** Much cheaper than parsing `address` again. */
+  /** A known address is valid, so callers can use this to avoid parsing `address` again. */
   has(address: string): address is Address {
     return this.#entries.has(address as Address)
   }
@@ -54,7 +57,7 @@ export class AddressBook {
   }
 
   /** Adds an address that is never forgotten. */
-  keep(address: Address): void {
+  addPermanent(address: Address): void {
     this.entry(address, Infinity).usedMs = Infinity
   }
 
@@ -62,7 +65,7 @@ export class AddressBook {
    * Records that `node` advertises `address`. If the address is connected, its entry keeps the connected
    * node.
    */
-  reported(address: Address, node: NodeId, nowMs: number): void {
+  recordAdvertised(address: Address, node: NodeId, nowMs: number): void {
     const entry = this.entry(address, nowMs)
     if (entry.connection === undefined) entry.node = node
     this.#advertised.set(node, address)
@@ -86,7 +89,7 @@ export class AddressBook {
    * Removes addresses that were unused for a day. While no node is connected, keeps them all: any of them may
    * be the only way back to the cloud.
    */
-  forget(nowMs: number): void {
+  pruneUnused(nowMs: number): void {
     if (this.#connections.size === 0) return
     for (const [address, { dialing, connection, usedMs }] of this.#entries) {
       const isIdle = connection === undefined && dialing === undefined
@@ -114,29 +117,29 @@ export class AddressBook {
     return entry
   }
 
-  connected(entry: Entry, connection: ClientConnection): void {
+  recordConnect(entry: Entry, connection: ClientConnection): void {
     entry.node = connection.node
     entry.connection = connection
     entry.lastError = undefined
     this.#connections.set(connection.node, connection)
   }
 
-  disconnected(entry: Entry, connection: ClientConnection, nowMs: number): void {
+  recordDisconnect(entry: Entry, connection: ClientConnection, nowMs: number): void {
     this.#touch(entry, nowMs)
     if (entry.connection === connection) entry.connection = undefined
     if (this.#connections.get(connection.node) === connection)
       this.#connections.delete(connection.node)
   }
 
-  /** Resets the backoff, because the node at this address is known to be alive. */
-  heard(entry: Entry, nowMs: number): void {
+  /** Call it when the node at this address is known to be alive. */
+  resetBackoff(entry: Entry, nowMs: number): void {
     this.#touch(entry, nowMs)
     entry.failures = 0
     entry.nextDialMs = 0
   }
 
   /** Records a failure and starts an exponential backoff. */
-  failed(entry: Entry, lastError: OpenError, nowMs: number): void {
+  recordFailure(entry: Entry, lastError: OpenError, nowMs: number): void {
     entry.lastError = lastError
     entry.nextDialMs = nowMs + Math.min(backoffMinMs * 2 ** entry.failures, backoffMaxMs)
     entry.failures++

@@ -7,16 +7,16 @@
  *
  * **Gotchas**
  *
- * The median is recomputed about ten times a second, so it may be slightly stale. Modelled on tower's
- * PeakEwma, which does not decay towards the other nodes.
+ * The median is recomputed about ten times a second, so it may be slightly stale. Modelled on PeakEwma in the
+ * Rust library tower, which does not decay towards the other nodes.
  */
 const decayMs = 10_000
-/** At high request rates, samples decay over this many answers per node instead of over `decayMs`. */
-const decayAnswers = 100
+/** At high request rates, a sample decays over this many later samples per node instead of over `decayMs`. */
+const decaySamples = 100
 /** The estimate while no node has a sample. */
 const unknownMs = 100
 const sortEveryMs = 100
-/** The score multiplies load by latency, so a latency of zero would hide the load. */
+/** Placement's score multiplies load by latency, so a latency of zero would hide the load. */
 const sampleMinMs = 0.01
 /** An estimate is capped at this multiple of the other nodes' median. */
 const peakRatioMax = 10
@@ -24,8 +24,9 @@ const peakRatioMax = 10
 interface Entry {
   valueMs: number
   atMs: number
-  /** `answers` of the service when this was sampled. */
-  atAnswer: number
+  /** `sampleCount` of the service when this was sampled. */
+  atSample: number
+  /** The entry's index in `sorted`, or -1 before the next sort. */
   rank: number
 }
 
@@ -36,7 +37,7 @@ interface Entry {
  */
 export interface Latencies {
   readonly entries: Map<string, Entry>
-  answers: number
+  sampleCount: number
   sorted: ReadonlyArray<number>
   sortedAtMs: number
 }
@@ -44,17 +45,17 @@ export interface Latencies {
 /** @category constructors */
 export const make = (): Latencies => ({
   entries: new Map(),
-  answers: 0,
+  sampleCount: 0,
   sorted: [],
   sortedAtMs: Number.NEGATIVE_INFINITY
 })
 
 /** The current latency estimate for `node`, in ms. */
-export const expected = (latencies: Latencies, node: string, nowMs: number): number =>
+export const expectedMs = (latencies: Latencies, node: string, nowMs: number): number =>
   estimate(latencies, latencies.entries.get(node), nowMs)
 
-/** Counts an answer that took `elapsedMs`. */
-export const sample = (
+/** Records a request that took `elapsedMs`. */
+export const recordSample = (
   latencies: Latencies,
   node: string,
   elapsedMs: number,
@@ -62,16 +63,16 @@ export const sample = (
 ): void => {
   const tookMs = Math.max(elapsedMs, sampleMinMs)
   const entry = latencies.entries.get(node)
-  const atAnswer = ++latencies.answers
+  const atSample = ++latencies.sampleCount
   if (entry === undefined) {
-    latencies.entries.set(node, { valueMs: tookMs, atMs: nowMs, atAnswer, rank: -1 })
+    latencies.entries.set(node, { valueMs: tookMs, atMs: nowMs, atSample, rank: -1 })
     return
   }
   const current = estimate(latencies, entry, nowMs)
-  const between = tookMs + (entry.valueMs - tookMs) * remaining(latencies, entry, nowMs)
-  entry.valueMs = tookMs >= current ? tookMs : Math.min(current, between)
+  const averageMs = tookMs + (entry.valueMs - tookMs) * remainingWeight(latencies, entry, nowMs)
+  entry.valueMs = tookMs >= current ? tookMs : Math.min(current, averageMs)
   entry.atMs = nowMs
-  entry.atAnswer = atAnswer
+  entry.atSample = atSample
 }
 
 /** Drops what is known about `node`. */
@@ -81,32 +82,34 @@ export const forget = (latencies: Latencies, node: string): void => {
 }
 
 /** The remaining weight of a sample: 1 at first, decaying towards 0. */
-const remaining = ({ answers, entries }: Latencies, entry: Entry, nowMs: number) =>
+const remainingWeight = ({ sampleCount, entries }: Latencies, entry: Entry, nowMs: number) =>
   Math.exp(
     -Math.max(
       (nowMs - entry.atMs) / decayMs,
-      (answers - entry.atAnswer) / (decayAnswers * entries.size)
+      (sampleCount - entry.atSample) / (decaySamples * entries.size)
     )
   )
 
 const estimate = (latencies: Latencies, entry: Entry | undefined, nowMs: number): number => {
-  sort(latencies, nowMs)
-  const others = medianOfOthers(latencies, entry)
-  return entry === undefined ? (others ?? unknownMs) : decayed(latencies, entry, others, nowMs)
+  sortIfStale(latencies, nowMs)
+  const othersMedianMs = medianOfOthers(latencies, entry)
+  return entry === undefined
+    ? (othersMedianMs ?? unknownMs)
+    : decayTowardsMedian(latencies, entry, othersMedianMs, nowMs)
 }
 
-const decayed = (
+const decayTowardsMedian = (
   latencies: Latencies,
   entry: Entry,
-  others: number | undefined,
+  othersMedianMs: number | undefined,
   nowMs: number
 ): number => {
-  if (others === undefined) return entry.valueMs
-  const valueMs = Math.min(entry.valueMs, peakRatioMax * others)
-  return others + (valueMs - others) * remaining(latencies, entry, nowMs)
+  if (othersMedianMs === undefined) return entry.valueMs
+  const valueMs = Math.min(entry.valueMs, peakRatioMax * othersMedianMs)
+  return othersMedianMs + (valueMs - othersMedianMs) * remainingWeight(latencies, entry, nowMs)
 }
 
-/** The lower median: of two others the faster one counts. */
+/** The median estimate of all nodes except `entry`. Of two middle values, takes the lower. */
 const medianOfOthers = ({ sorted }: Latencies, entry: Entry | undefined): number | undefined => {
   if (entry === undefined) return sorted[(sorted.length - 1) >> 1]
   const middle = (sorted.length - 2) >> 1
@@ -114,12 +117,12 @@ const medianOfOthers = ({ sorted }: Latencies, entry: Entry | undefined): number
 }
 
 /** Sorts the decayed estimates, not the raw samples, so that old samples do not skew the median. */
-const sort = (latencies: Latencies, nowMs: number): void => {
+const sortIfStale = (latencies: Latencies, nowMs: number): void => {
   const { entries, sorted, sortedAtMs } = latencies
   if (sorted.length === entries.size && nowMs - sortedAtMs < sortEveryMs) return
   const byValue = Array.from(entries.values(), (entry) => {
-    const others = entry.rank < 0 ? undefined : medianOfOthers(latencies, entry)
-    return { entry, valueMs: decayed(latencies, entry, others, nowMs) }
+    const othersMedianMs = entry.rank < 0 ? undefined : medianOfOthers(latencies, entry)
+    return { entry, valueMs: decayTowardsMedian(latencies, entry, othersMedianMs, nowMs) }
   }).toSorted((a, b) => a.valueMs - b.valueMs)
   for (const [rank, { entry }] of byValue.entries()) entry.rank = rank
   latencies.sorted = byValue.map(({ valueMs }) => valueMs)

@@ -4,14 +4,15 @@ import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 /** A process that is silent for this long loses its name. */
 export const silentAfterMs = 10_000
 
+/** `incarnation` is the start time of the process. */
 type Process = Pick<UpdateInfo, "address" | "incarnation" | "state">
 
 export const isSame = (one: Process, other: Process): boolean =>
   one.incarnation === other.incarnation && one.address === other.address
 
 /** Two processes cannot listen at one address, so a higher incarnation at the same address is a restart. */
-export const isRestart = (one: Process, before: Process): boolean =>
-  one.address === before.address && one.incarnation > before.incarnation
+export const isRestart = (one: Process, previous: Process): boolean =>
+  one.address === previous.address && one.incarnation > previous.incarnation
 
 const stoppingStates: ReadonlySet<string> = new Set(["draining", "stopped", "failed"])
 

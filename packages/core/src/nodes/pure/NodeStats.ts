@@ -6,8 +6,9 @@
  *
  * **Gotchas**
  *
- * - This is the hot path: plain calls on mutable state.
- * - A node that fails or is full in one service may be fine in another, so services are tracked separately.
+ * - The functions mutate the state in place, because they run for every request.
+ * - A node that fails or is overloaded in one service may be fine in another, so services are tracked
+ *   separately.
  */
 import type { LoadInfo, NodeId, ServiceInfo } from "../../rpc/UpdateInfo.ts"
 import * as Latency from "./Latency.ts"
@@ -16,7 +17,7 @@ import * as Outlier from "./Outlier.ts"
 
 /** A load report is stale once it is older than this multiple of the service's mean handler time. */
 const staleAfterMeans = 5
-/** A failure counts as at least this slow, or the node that fails fast looks fastest. */
+/** A failure counts as at least this slow, or else a node that fails quickly would look fastest. */
 const failureMs = 1_000
 const overloadedMaxMs = 30_000
 const pruneEveryMs = 60_000
@@ -27,7 +28,7 @@ const pruneAfterMs = 600_000
  *
  * - `Answered`: a result or a typed error of the service.
  * - `Failed`: a defect, a timeout or a broken connection.
- * - `Overloaded`: the node had no room; it is left out for `retryAfterMs`, at most 30 s.
+ * - `Overloaded`: the node had no room; placement skips it for `retryAfterMs`, at most 30 s.
  * - `Refused`: rejected before it started, or cancelled by the caller. No latency is recorded.
  *
  * @category models
@@ -39,8 +40,8 @@ export type Outcome =
   | { readonly _tag: "Refused" }
 
 /**
- * The load that a node reports in every reply and probe response. `meanMs`: the mean handler time of the
- * service, or 0 if unknown.
+ * The load that a node reports in every reply, and in response to a probe (a request for its load). `meanMs`:
+ * the mean handler time of the service, or 0 if unknown.
  *
  * @category models
  */
@@ -51,9 +52,9 @@ export interface LoadReport {
 
 export interface NodeLoad {
   /** This client's requests in flight at the node. */
-  own: number
+  ownInFlight: number
   /** Requests running or queued at the node, as reported at `reportedAtMs`. */
-  work: number
+  reportedRequests: number
   reportedAtMs: number
   usedAtMs: number
 }
@@ -79,7 +80,7 @@ export interface State {
 }
 
 /** The node, service and time of a request or load report. */
-interface Subject {
+interface Observation {
   readonly node: NodeId
   readonly service: string
   readonly nowMs: number
@@ -95,50 +96,53 @@ export interface RequestRecords {
   readonly latencies: Latency.Latencies
 }
 
-/** Like `started`, but returns the records that `answered` needs. End with `answered` or `finished`. */
+/**
+ * Like `recordStart`, but returns the records that `recordReply` needs. End with `recordReply` or
+ * `recordEnd`.
+ */
 export const begin = (
   state: State,
   node: NodeId,
   service: string,
   nowMs: number
 ): RequestRecords => {
-  const nodeLoad = loadOf(state, node)
-  nodeLoad.own++
+  const nodeLoad = ensureLoad(state, node)
+  nodeLoad.ownInFlight++
   nodeLoad.usedAtMs = nowMs
-  const { latencies, nodes } = serviceOf(state, service)
+  const { latencies, nodes } = ensureService(state, service)
   const stats = ensureStats({ latencies, nodes }, node)
-  Outlier.started(stats.outlier, nowMs)
+  Outlier.recordStart(stats.outlier, nowMs)
   return { nodeLoad, stats, latencies }
 }
 
-/** The fast path for a reply with a load report: does the work of `finished` and `observed`. */
-export const answered = (
+/** The fast path for a reply with a load report: does the work of `recordEnd` and `recordLoad`. */
+export const recordReply = (
   { latencies, nodeLoad, stats }: RequestRecords,
   node: NodeId,
   { load, meanMs }: LoadReport,
   nowMs: number,
   tookMs: number
 ): void => {
-  nodeLoad.own--
-  nodeLoad.work = load.inFlight + load.queued
+  nodeLoad.ownInFlight--
+  nodeLoad.reportedRequests = load.inFlight + load.queued
   nodeLoad.reportedAtMs = nowMs
-  Outlier.answered(stats.outlier)
-  Latency.sample(latencies, node, tookMs, nowMs)
+  Outlier.recordSuccess(stats.outlier)
+  Latency.recordSample(latencies, node, tookMs, nowMs)
   if (meanMs === 0) return
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
 }
 
-/** Counts a request to `node` as in flight, until `finished` is called. */
-export const started = (state: State, { node, nowMs, service }: Subject): void => {
-  const nodeLoad = loadOf(state, node)
-  nodeLoad.own++
+/** Counts a request to `node` as in flight, until `recordEnd` is called. */
+export const recordStart = (state: State, { node, nowMs, service }: Observation): void => {
+  const nodeLoad = ensureLoad(state, node)
+  nodeLoad.ownInFlight++
   nodeLoad.usedAtMs = nowMs
-  Outlier.started(ensureStats(serviceOf(state, service), node).outlier, nowMs)
+  Outlier.recordStart(ensureStats(ensureService(state, service), node).outlier, nowMs)
 }
 
 /** Records that a request ended after `tookMs`. */
-export const finished = (
+export const recordEnd = (
   state: State,
   {
     node,
@@ -146,48 +150,49 @@ export const finished = (
     outcome,
     service,
     tookMs
-  }: Subject & {
+  }: Observation & {
     readonly outcome: Outcome
     readonly tookMs: number
   }
 ): void => {
-  loadOf(state, node).own--
-  const { latencies, nodes } = serviceOf(state, service)
+  ensureLoad(state, node).ownInFlight--
+  const { latencies, nodes } = ensureService(state, service)
   const stats = ensureStats({ latencies, nodes }, node)
   switch (outcome._tag) {
     case "Answered":
-      Outlier.answered(stats.outlier)
-      return Latency.sample(latencies, node, tookMs, nowMs)
+      Outlier.recordSuccess(stats.outlier)
+      return Latency.recordSample(latencies, node, tookMs, nowMs)
     case "Failed":
-      Outlier.failed(stats.outlier, nowMs)
-      return Latency.sample(latencies, node, Math.max(tookMs, failureMs), nowMs)
+      Outlier.recordFailure(stats.outlier, nowMs)
+      return Latency.recordSample(latencies, node, Math.max(tookMs, failureMs), nowMs)
     case "Overloaded":
       stats.overloadedUntilMs = nowMs + Math.min(outcome.retryAfterMs, overloadedMaxMs)
-      return Outlier.undecided(stats.outlier, nowMs)
+      return Outlier.recordInconclusive(stats.outlier, nowMs)
     case "Refused":
-      return Outlier.undecided(stats.outlier, nowMs)
+      return Outlier.recordInconclusive(stats.outlier, nowMs)
   }
 }
 
 /** Records the load that `node` reported in a reply or a probe response. */
-export const observed = (
+export const recordLoad = (
   state: State,
-  { load, meanMs, node, nowMs, service }: Subject & LoadReport
+  { load, meanMs, node, nowMs, service }: Observation & LoadReport
 ): void => {
-  const nodeLoad = loadOf(state, node)
-  nodeLoad.work = load.inFlight + load.queued
+  const nodeLoad = ensureLoad(state, node)
+  nodeLoad.reportedRequests = load.inFlight + load.queued
   nodeLoad.reportedAtMs = nowMs
   if (meanMs === 0) return
-  const stats = ensureStats(serviceOf(state, service), node)
+  const stats = ensureStats(ensureService(state, service), node)
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
 }
 
 /** This client's requests in flight at `node`. */
-export const own = (state: State, node: NodeId): number => state.loads.get(node)?.own ?? 0
+export const ownInFlight = (state: State, node: NodeId): number =>
+  state.loads.get(node)?.ownInFlight ?? 0
 
 /** Requests running or queued at the node, from its latest report. Undefined if that report is stale. */
-export const work = (
+export const reportedRequests = (
   state: State,
   view: NodeView,
   service: string,
@@ -199,7 +204,7 @@ export const work = (
   const ageMs = nowMs - (isReplyNewer ? nodeLoad.reportedAtMs : heardAtMs)
   const mean = meanMs(state, view, service)
   if (ageMs > staleAfterMs || (mean > 0 && ageMs > staleAfterMeans * mean)) return undefined
-  return isReplyNewer ? nodeLoad.work : info.load.inFlight + info.load.queued
+  return isReplyNewer ? nodeLoad.reportedRequests : info.load.inFlight + info.load.queued
 }
 
 /** Mean handler time of the service at the node, from its latest report; 0 if unknown. */
@@ -213,7 +218,7 @@ export const meanMs = (state: State, { heardAtMs, info }: NodeView, service: str
 /** The expected latency of the service at the node, in ms. Meaningful only for comparing nodes. */
 export const latencyMs = (state: State, node: NodeId, service: string, nowMs: number): number => {
   const latencies = state.services.get(service)?.latencies
-  return latencies === undefined ? 1 : Latency.expected(latencies, node, nowMs)
+  return latencies === undefined ? 1 : Latency.expectedMs(latencies, node, nowMs)
 }
 
 export const statsOf = (state: State, node: NodeId, service: string): ServiceStats | undefined =>
@@ -224,22 +229,22 @@ export const offered = (
   services: ReadonlyArray<ServiceInfo>,
   name: string
 ): ServiceInfo | undefined => {
-  let byName = index.get(services)
+  let byName = servicesByName.get(services)
   if (byName === undefined) {
     byName = new Map(services.map((service) => [service.name, service]))
-    index.set(services, byName)
+    servicesByName.set(services, byName)
   }
   return byName.get(name)
 }
 
-const index = new WeakMap<ReadonlyArray<ServiceInfo>, ReadonlyMap<string, ServiceInfo>>()
+const servicesByName = new WeakMap<ReadonlyArray<ServiceInfo>, ReadonlyMap<string, ServiceInfo>>()
 
 /** Forgets nodes that got no request for ten minutes, so that departed nodes do not accumulate. */
 export const prune = (state: State, nowMs: number): void => {
   if (nowMs - state.prunedAtMs < pruneEveryMs) return
   state.prunedAtMs = nowMs
   for (const [node, nodeLoad] of state.loads) {
-    if (nodeLoad.own > 0 || nowMs - nodeLoad.usedAtMs < pruneAfterMs) continue
+    if (nodeLoad.ownInFlight > 0 || nowMs - nodeLoad.usedAtMs < pruneAfterMs) continue
     state.loads.delete(node)
     for (const [service, { latencies, nodes }] of state.services) {
       nodes.delete(node)
@@ -249,12 +254,12 @@ export const prune = (state: State, nowMs: number): void => {
   }
 }
 
-const loadOf = (state: State, node: NodeId): NodeLoad => {
+const ensureLoad = (state: State, node: NodeId): NodeLoad => {
   let nodeLoad = state.loads.get(node)
   if (nodeLoad === undefined) {
     nodeLoad = {
-      own: 0,
-      work: 0,
+      ownInFlight: 0,
+      reportedRequests: 0,
       reportedAtMs: Number.NEGATIVE_INFINITY,
       usedAtMs: state.prunedAtMs
     }
@@ -263,7 +268,7 @@ const loadOf = (state: State, node: NodeId): NodeLoad => {
   return nodeLoad
 }
 
-const serviceOf = (state: State, service: string): ServiceEntry => {
+const ensureService = (state: State, service: string): ServiceEntry => {
   let stats = state.services.get(service)
   if (stats === undefined) {
     stats = { latencies: Latency.make(), nodes: new Map() }

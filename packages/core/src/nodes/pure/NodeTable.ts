@@ -1,8 +1,9 @@
 /**
- * Keeps the newest report of each node, and derives the node's status from the age of that report.
+ * Keeps the newest report (UpdateInfo) of each node, and derives the node's status from the age of that report.
  *
- * Reports are ordered by (incarnation, seq); each restart of a node is a new incarnation. The age of a report
- * is the time since its arrival, by the receiver's monotonic clock, plus its age when it was forwarded.
+ * Reports are ordered by (incarnation, seq); each restart of a node is a new incarnation, identified by its
+ * start time, and `seq` numbers the reports within it. The age of a report is the time since its arrival, by
+ * the receiver's monotonic clock, plus its age when it was forwarded.
  *
  * ```
  *   up ──3 s silent, or own connection broke──> suspect ──10 s silent──> down ──10 min──> forgotten
@@ -39,8 +40,8 @@ const nodesMax = 1_024
 export type Status = "up" | "suspect" | "down"
 
 /**
- * What is known about one node. `heardAtMs`: monotonic time of the report, its age subtracted.
- * `collections`: the newest that any report of this incarnation carried.
+ * What is known about one node. `heardAtMs`: the monotonic time of its last heartbeat, or of the report's
+ * arrival minus the report's age. `collections`: the newest list that any report of this incarnation carried.
  *
  * @category models
  */
@@ -76,7 +77,7 @@ export interface Command {
 interface Entry extends NodeView {
   /** The seq of the report that brought `collections`; -1 before the first. */
   readonly collectionsSeq: number
-  /** Invariant: at most nowMs. The connection counts as broken until a report made after it. */
+  /** When this process's connection to the node last broke. The node is not `up` until `heardAtMs` is later. */
   readonly brokeAtMs: number
 }
 
@@ -135,25 +136,27 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   const { info, nowMs } = event
   // The age comes from the network, so it may be negative or NaN.
   const heardAtMs = nowMs - (event.ageMs > 0 ? event.ageMs : 0)
-  const former = state.nodes.get(info.node)
-  if (former === undefined) {
+  const previous = state.nodes.get(info.node)
+  if (previous === undefined) {
     if (state.nodes.size >= nodesMax) return { ...state, nowMs }
-    return withEntry(state, nowMs, fresh(info, heardAtMs, Number.NEGATIVE_INFINITY))
+    return withEntry(state, nowMs, makeEntry(info, heardAtMs, Number.NEGATIVE_INFINITY))
   }
-  if (info.incarnation === former.info.incarnation) {
-    const entry = info.seq > former.info.seq ? { ...former, info, heardAtMs } : former
+  if (info.incarnation === previous.info.incarnation) {
+    const entry = info.seq > previous.info.seq ? { ...previous, info, heardAtMs } : previous
     return withEntry(state, nowMs, withCollections(entry, info))
   }
   // If a clock was set back, the running process has the lower incarnation. Other nodes forward reports of
   // both incarnations, so the winner must not depend on arrival order, or the two would alternate forever.
-  const isLater = info.incarnation > former.info.incarnation
-  const [higher, lower] = isLater ? [heardAtMs, former.heardAtMs] : [former.heardAtMs, heardAtMs]
-  const isHigherStale = nowMs - higher >= staleAfterMs && lower > higher
+  const isLater = info.incarnation > previous.info.incarnation
+  const [higherHeardMs, lowerHeardMs] = isLater
+    ? [heardAtMs, previous.heardAtMs]
+    : [previous.heardAtMs, heardAtMs]
+  const isHigherStale = nowMs - higherHeardMs >= staleAfterMs && lowerHeardMs > higherHeardMs
   if (isLater === isHigherStale) return { ...state, nowMs }
-  return withEntry(state, nowMs, fresh(info, heardAtMs, former.brokeAtMs))
+  return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.brokeAtMs))
 }
 
-const fresh = (info: UpdateInfo, heardAtMs: number, brokeAtMs: number): Entry =>
+const makeEntry = (info: UpdateInfo, heardAtMs: number, brokeAtMs: number): Entry =>
   withCollections(
     { info, heardAtMs, brokeAtMs, collections: [], collectionsSeq: -1, status: "up" },
     info
@@ -216,12 +219,12 @@ const checkInvariants = (before: State, after: State): void => {
     invariant(entry.heardAtMs <= after.nowMs, "CL3: no report is from the future")
     invariant(
       old === undefined ||
-        !older(entry.info, old.info) ||
+        !isOlder(entry.info, old.info) ||
         after.nowMs - old.heardAtMs >= staleAfterMs,
       "CL3: an older report never replaces a newer one that is not stale"
     )
   }
 }
 
-const older = (a: UpdateInfo, b: UpdateInfo): boolean =>
+const isOlder = (a: UpdateInfo, b: UpdateInfo): boolean =>
   a.incarnation === b.incarnation ? a.seq < b.seq : a.incarnation < b.incarnation

@@ -1,10 +1,10 @@
 /**
- * Outlier detection: ejects a node that keeps failing from placement, and later tests it with one request.
+ * Outlier detection: ejects a node that keeps failing from placement, and later tests it with one request,
+ * the trial.
  *
- * ```
- *   in ──5 failures in a row──> out (1 s, doubling to 30 s) ──time──> due ──request──> on trial
- *    ^                           ^                                                       │
- *    └── an answer               └──────────────────────────────────── a failure ────────┘
+ * ```  healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> on trial
+ *    ^                                ^                                                           │
+ *    └── a success, in any state      └──────────────────────────────────────── a failure ────────┘
  * ```
  */
 const failuresMax = 5
@@ -14,7 +14,7 @@ const ejectionMaxMs = 30_000
 /** @category models */
 export interface Outlier {
   failuresInARow: number
-  /** The number of ejections since the node's last answer. 0: the node is not ejected. */
+  /** The number of ejections since the node's last successful request. 0: the node is healthy. */
   ejections: number
   /** When the ejection ends, or when a trial without a result times out. */
   untilMs: number
@@ -33,23 +33,23 @@ export const isEjected = (outlier: Outlier, nowMs: number): boolean =>
   outlier.ejections > 0 && nowMs < outlier.untilMs
 
 /** Whether the ejection has ended, so that the next request is a trial. */
-export const isDue = (outlier: Outlier, nowMs: number): boolean =>
+export const isDueForTrial = (outlier: Outlier, nowMs: number): boolean =>
   outlier.ejections > 0 && nowMs >= outlier.untilMs
 
-export const started = (outlier: Outlier, nowMs: number): void => {
-  if (!isDue(outlier, nowMs)) return
+export const recordStart = (outlier: Outlier, nowMs: number): void => {
+  if (!isDueForTrial(outlier, nowMs)) return
   outlier.onTrial = true
   outlier.untilMs = nowMs + ejectionMaxMs
 }
 
-export const answered = (outlier: Outlier): void => {
+export const recordSuccess = (outlier: Outlier): void => {
   outlier.failuresInARow = 0
   outlier.ejections = 0
   outlier.onTrial = false
 }
 
 /** Failures of requests sent before an ejection do not extend it: they belong to the same incident. */
-export const failed = (outlier: Outlier, nowMs: number): void => {
+export const recordFailure = (outlier: Outlier, nowMs: number): void => {
   outlier.failuresInARow++
   if (outlier.failuresInARow < failuresMax) return
   if (outlier.ejections > 0 && !outlier.onTrial && isEjected(outlier, nowMs)) return
@@ -60,7 +60,7 @@ export const failed = (outlier: Outlier, nowMs: number): void => {
 }
 
 /** The request was rejected or cancelled. If the node was on trial, the next request is a new trial. */
-export const undecided = (outlier: Outlier, nowMs: number): void => {
+export const recordInconclusive = (outlier: Outlier, nowMs: number): void => {
   if (!outlier.onTrial) return
   outlier.onTrial = false
   outlier.untilMs = nowMs

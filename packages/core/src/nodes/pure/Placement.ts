@@ -1,17 +1,18 @@
 /**
- * Chooses the node for a request: draws two at random, weighted by capacity, and takes the lower score.
+ * Chooses the node for a request: draws two at random, weighted by capacity (by default a node's core count),
+ * and takes the lower score.
  *
  * If every client picked the least loaded node from the same reports, all would overload that node. Two
  * random candidates spread the requests. A client also counts its own requests in flight, which no report
- * shows yet. A report that is stale relative to the service's mean time misleads, so both candidates are then
- * probed.
+ * shows yet. A report that is several times older than the service's mean handler time misleads, so both
+ * candidates are then probed: asked for their current load.
  *
  * `score = expected latency x (reported in flight + queued + own in flight + 1) / capacity`
  *
  * **Gotchas**
  *
- * Capacity weighs twice, in the draw and in the score: drawn evenly, a large node could never get
- * more than 2/N of the requests.
+ * Capacity counts twice, in the draw and in the score. With a uniform draw among N nodes, a large node could
+ * never get more than 2/N of the requests.
  *
  * Sources: Mitzenmacher, "The power of two choices", "How useful is old information?".
  */
@@ -20,7 +21,7 @@ import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-export { answered, begin, finished, make, observed, started } from "./NodeStats.ts"
+export { recordReply, begin, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
 export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
 
 /** For a service faster than this, a probe costs more time than it saves. */
@@ -37,7 +38,7 @@ export interface Tried {
 }
 
 /**
- * - `Probe`: probe both nodes for at most `waitMs`, pass the replies to `observed`, then call
+ * - `Probe`: probe both nodes for at most `waitMs`, pass the replies to `recordLoad`, then call
  *   `chooseAfterProbe`.
  * - `None`: `retryAfterMs` is the time until the first overloaded node has room, if there is such a node.
  *
@@ -65,22 +66,24 @@ interface ChoiceRequest extends Request {
   readonly exclude: ReadonlySet<NodeId>
 }
 
-/** Chooses a node. The request counts as in flight only after `begin` or `started`. */
+/** Chooses a node. The request counts as in flight only after `begin` or `recordStart`. */
 export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { nowMs, random, service } = request
   NodeStats.prune(state, nowMs)
-  const usable = usableOf(state, request)
-  if (usable.length === 0) return none(state, request)
+  const usable = usableCandidates(state, request)
+  if (usable.length === 0) return explainNoChoice(state, request)
   if (usable.length === 1) return { _tag: "Chosen", node: usable[0]!.info.node }
 
   const { due, eligible } = withoutOutliers(state, request, usable)
   if (due !== undefined) return { _tag: "Chosen", node: due.info.node }
   if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
-  const a = draw(eligible, random)
-  const nodes: Pair = [a, draw(eligible, random, a)]
+  const a = drawByCapacity(eligible, random)
+  const nodes: Pair = [a, drawByCapacity(eligible, random, a)]
   const meanMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))
-  const known = nodes.every((view) => NodeStats.work(state, view, service, nowMs) !== undefined)
-  if (!known && meanMs >= probeFromMeanMs) {
+  const hasFreshLoads = nodes.every(
+    (view) => NodeStats.reportedRequests(state, view, service, nowMs) !== undefined
+  )
+  if (!hasFreshLoads && meanMs >= probeFromMeanMs) {
     return { _tag: "Probe", nodes, waitMs: Math.min(meanMs / 2, probeMaxMs) }
   }
   return { _tag: "Chosen", node: chooseAfterProbe(state, { service, nowMs, random, nodes }) }
@@ -94,26 +97,33 @@ export const chooseAfterProbe = (
   state: NodeStats.State,
   { nodes: [a, b], nowMs, random, service }: Request & { readonly nodes: Pair }
 ): NodeId => {
-  const workA = NodeStats.work(state, a, service, nowMs)
-  const workB = NodeStats.work(state, b, service, nowMs)
+  const workA = NodeStats.reportedRequests(state, a, service, nowMs)
+  const workB = NodeStats.reportedRequests(state, b, service, nowMs)
   const bothReported = workA !== undefined && workB !== undefined
   const score = ({ info: { capacity, node } }: NodeView, work: number) =>
-    (NodeStats.latencyMs(state, node, service, nowMs) * (work + NodeStats.own(state, node) + 1)) /
+    (NodeStats.latencyMs(state, node, service, nowMs) *
+      (work + NodeStats.ownInFlight(state, node) + 1)) /
     capacity
   const difference = score(a, bothReported ? workA : 0) - score(b, bothReported ? workB : 0)
   return difference < 0 || (difference === 0 && random() < 0.5) ? a.info.node : b.info.node
 }
 
-/** The candidates that can take the request; suspect ones only if none is up. Usually copies nothing. */
-const usableOf = (state: NodeStats.State, request: ChoiceRequest): ReadonlyArray<NodeView> => {
+/**
+ * The candidates that can take the request; `suspect` ones (recently silent or disconnected) only if none is
+ * `up`. Returns the same array if all are usable.
+ */
+const usableCandidates = (
+  state: NodeStats.State,
+  request: ChoiceRequest
+): ReadonlyArray<NodeView> => {
   const { candidates } = request
   let usable = 0
   for (const view of candidates)
     if (view.status === "up" && skipReason(state, request, view) === undefined) usable++
   if (usable === candidates.length) return candidates
-  const fit = candidates.filter((view) => skipReason(state, request, view) === undefined)
-  const up = fit.filter((view) => view.status === "up")
-  return up.length > 0 ? up : fit
+  const notSkipped = candidates.filter((view) => skipReason(state, request, view) === undefined)
+  const up = notSkipped.filter((view) => view.status === "up")
+  return up.length > 0 ? up : notSkipped
 }
 
 type SkipReason = "excluded" | "state" | "down" | "service" | "full"
@@ -131,7 +141,10 @@ const skipReason = (
   return stats !== undefined && nowMs < stats.overloadedUntilMs ? "full" : undefined
 }
 
-/** Ejects nodes that keep failing, but never more than half. `due`: a node that gets this request as a trial. */
+/**
+ * Leaves out nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `due`: a node
+ * whose ejection has ended, and which gets this request as a test.
+ */
 const withoutOutliers = (
   state: NodeStats.State,
   { nowMs, service }: Request,
@@ -149,12 +162,12 @@ const withoutOutliers = (
       .slice(0, Math.floor(usable.length / 2))
   )
   return {
-    due: failing.find((view) => Outlier.isDue(outlierOf(view)!, nowMs)),
+    due: failing.find((view) => Outlier.isDueForTrial(outlierOf(view)!, nowMs)),
     eligible: usable.filter((view) => !ejected.has(view))
   }
 }
 
-const draw = (
+const drawByCapacity = (
   views: ReadonlyArray<NodeView>,
   random: () => number,
   except?: NodeView
@@ -167,7 +180,7 @@ const draw = (
 
 const mean = (values: ReadonlyArray<number>) => values.reduce((a, b) => a + b, 0) / values.length
 
-const none = (state: NodeStats.State, request: ChoiceRequest): Choice => {
+const explainNoChoice = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { candidates, nowMs, service } = request
   const freeInMs = ({ info }: NodeView) =>
     (NodeStats.statsOf(state, info.node, service)?.overloadedUntilMs ?? nowMs) - nowMs
