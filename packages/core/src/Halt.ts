@@ -27,10 +27,10 @@ export class Halt extends Context.Service<
   static readonly layer = Layer.effect(
     Halt,
     Effect.gen(function* () {
-      const first = yield* Deferred.make<never>()
+      const firstDefect = yield* Deferred.make<never>()
       return Halt.of({
-        guard: Effect.tapDefect((defect) => Deferred.die(first, defect)),
-        stopped: Deferred.await(first)
+        guard: Effect.tapDefect((defect) => Deferred.die(firstDefect, defect)),
+        stopped: Deferred.await(firstDefect)
       })
     })
   )

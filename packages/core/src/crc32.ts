@@ -1,7 +1,7 @@
 /**
- * CRC-32 of the ISO-HDLC kind, as PNG, gzip and Ethernet use it.
+ * CRC-32 in the ISO-HDLC variant, which PNG, gzip and Ethernet use.
  *
- * It detects accidental corruption of a header. It does not protect against tampering.
+ * It detects accidental corruption. It does not protect against tampering.
  */
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let remainder = byte

@@ -8,28 +8,28 @@ const mebibyte = 1024 * 1024
 const programBytes = 32 * mebibyte
 
 export const memoryShares = (heapBytes = Infinity) => {
-  const share = (parts: number, mebibytesMax = Infinity) =>
-    Math.min(Math.ceil(heapBytes / parts / mebibyte), mebibytesMax) * mebibyte
+  const heapDividedBy = (divisor: number, mebibytesMax = Infinity) =>
+    Math.min(Math.ceil(heapBytes / divisor / mebibyte), mebibytesMax) * mebibyte
   return {
     /**
-     * Less than half, because a node that installs a snapshot keeps its old state until the new one is
-     * complete.
+     * The database's state. Less than half of the heap, because a node that installs a snapshot from the
+     * leader keeps its old state until the new one is complete.
      */
-    database: Math.max(0.4 * (heapBytes - programBytes), share(16)),
-    /** The change history for watches. */
-    changes: share(32),
-    /** Replaced documents that cursors still read. */
-    cursors: share(16, 128),
-    /** Results that sessions have not acknowledged. */
-    results: share(16, 64),
+    database: Math.max(0.4 * (heapBytes - programBytes), heapDividedBy(16)),
+    /** Recent changes to documents, from which a watch (a change stream) can resume. */
+    changes: heapDividedBy(32),
+    /** Old revisions of documents that cursors still read. */
+    cursors: heapDividedBy(16, 128),
+    /** Results of writes, kept for retries until the writer acknowledges them. */
+    results: heapDividedBy(16, 64),
     /** Request bodies that one database service processes at once. Decoding can make them fifty times larger. */
-    decoding: share(256),
+    decoding: heapDividedBy(256),
     /**
-     * Retained log entries, and the size of one segment on disk. With less, a follower would need a snapshot
-     * after a short pause.
+     * The default for both the retained Raft log and one log file on disk. The second term raises it in a
+     * small heap: with a shorter log, a follower would need a snapshot after a short pause.
      */
-    log: Math.max(share(16, 64), share(8, 16)),
-    /** Bodies of requests and answers. Outside the heap. */
-    bodies: share(4, 256)
+    log: Math.max(heapDividedBy(16, 64), heapDividedBy(8, 16)),
+    /** Bodies of requests and replies. They live outside the heap, but their budget scales with it. */
+    bodies: heapDividedBy(4, 256)
   }
 }

@@ -4,12 +4,12 @@ import * as Option from "effect/Option"
 
 /** Converts a duration option to milliseconds. Throws if JavaScript code passes an invalid value. */
 export const millisOf = (duration: Duration.Input): number => {
-  const found = Duration.fromInput(duration)
-  if (Option.isNone(found) || Number.isNaN(duration)) {
+  const parsed = Duration.fromInput(duration)
+  if (Option.isNone(parsed) || Number.isNaN(duration)) {
     const given = typeof duration === "string" ? `"${duration}"` : String(duration)
     throw new TypeError(
       `${given} is not a duration; write it like "3 seconds" or "500 millis", or as a number of milliseconds`
     )
   }
-  return Duration.toMillis(found.value)
+  return Duration.toMillis(parsed.value)
 }

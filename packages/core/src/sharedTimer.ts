@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 /** The tick interval, which is also how late a waiter can wake. */
 const tickMs = 500
 /** Every waiter's due time is checked again after at most this many ticks. */
-const ticksMax = 5
+const recheckTicksMax = 5
 
 interface Waiter {
   readonly dueAtMs: () => number
@@ -20,12 +20,12 @@ interface Waiter {
 
 class Timer {
   size = 0
-  /** A ring with one slot per tick. The slot of the last tick is empty. */
-  readonly #slots = Array.from({ length: ticksMax + 1 }, () => new Set<Waiter>())
-  #last = 0
+  /** A ring with one slot per tick. The slot at `#currentSlot` has just been processed, and is empty. */
+  readonly #slots = Array.from({ length: recheckTicksMax + 1 }, () => new Set<Waiter>())
+  #currentSlot = 0
 
   add(waiter: Waiter, ticks: number): void {
-    waiter.slot = this.#slots[(this.#last + ticks) % this.#slots.length]!
+    waiter.slot = this.#slots[(this.#currentSlot + ticks) % this.#slots.length]!
     waiter.slot.add(waiter)
     this.size++
   }
@@ -35,12 +35,12 @@ class Timer {
   }
 
   tick(nowMs: number): void {
-    this.#last = (this.#last + 1) % this.#slots.length
-    for (const waiter of this.#slots[this.#last]!) {
+    this.#currentSlot = (this.#currentSlot + 1) % this.#slots.length
+    for (const waiter of this.#slots[this.#currentSlot]!) {
       this.delete(waiter)
       const ticks = Math.ceil((waiter.dueAtMs() - nowMs) / tickMs)
       if (ticks <= 0) waiter.wake()
-      else this.add(waiter, Math.min(ticks, ticksMax))
+      else this.add(waiter, Math.min(ticks, recheckTicksMax))
     }
   }
 }
@@ -52,7 +52,7 @@ const timers = new WeakMap<Clock.Clock, Timer>()
 
 /**
  * Completes up to 500 ms after the monotonic time `dueAtMs()`. The due time may move later at any time. It
- * may move earlier only if at least 2.5 s remain.
+ * may move earlier only if at least 2.5 s remain, because the timer may not call `dueAtMs` again for that long.
  */
 export const until = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>
