@@ -2,7 +2,8 @@
  * Outlier detection: ejects a node that keeps failing from placement, and later tests it with one request,
  * the trial.
  *
- * ```  healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> on trial
+ * ```
+ *   healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> on trial
  *    ^                                ^                                                           │
  *    └── a success, in any state      └──────────────────────────────────────── a failure ────────┘
  * ```

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Decoder, type Encoder, singly } from "../Duplex.ts"
-import { bodiesOf, isDone, type TypedMode, type Unreadable } from "../codec/bodies.ts"
+import { bodiesOf, isDone, type TypedMode, type DecodeError } from "../codec/bodies.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as Parts from "../codec/Parts.ts"
@@ -70,7 +70,7 @@ const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
 const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
   const { failure, input, output, payload, success } = bodiesOf[mode](service)
   const withRpcErrors =
-    <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, Unreadable>, started: boolean) =>
+    <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, DecodeError>, started: boolean) =>
     (bytes: Uint8Array) => {
       const decoded = decode(bytes)
       if (isDone(decoded)) return decoded
