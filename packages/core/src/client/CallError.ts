@@ -71,6 +71,8 @@ export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceErr
 }
 
 /**
+ * The errors of a call, by whether its handler ran:
+ *
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
  * - Ran and failed: `ServiceFailed`, `ServiceError`.
@@ -102,7 +104,8 @@ export type CallError =
  *   (`Lost`), or no item was sent or received within the timeout (`Idle`).
  * - `received`: the number of items that the caller received.
  * - `taken`: the number of input items that the handler consumed; an item counts once the handler asks for
- *   more. The handler may have seen later items, and if it buffers, it may not have stored all of these.
+ *   more. The handler may have seen later items, and if it buffers, it may not have stored all the counted
+ *   ones.
  *
  * @category errors
  * @since 0.1.0
@@ -125,5 +128,10 @@ export class StreamBroken extends Schema.TaggedError<StreamBroken>()("StreamBrok
   }
 }
 
-/** An item that is invalid or too large ends a stream that has started. @category models */
+/**
+ * The errors of a streaming call. Here a `CallError` may also arrive after the handler has started, if an
+ * item is invalid or too large.
+ *
+ * @category models
+ */
 export type StreamError = CallError | StreamBroken

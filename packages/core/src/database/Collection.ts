@@ -46,8 +46,8 @@ export type Storable =
   | { readonly [field: string]: Storable | undefined }
 
 /**
- * The schema of a collection's documents. It must not require services. `_id` may have a brand and checks,
- * but no transformation.
+ * The schema of a collection's documents. It must not require Effect services. `_id` may have a brand and
+ * checks, but no transformation.
  *
  * @category models
  * @since 0.1.0
@@ -78,11 +78,14 @@ export interface Options<S extends DocumentSchema> {
   readonly document: S & NeverUndefined<S["Encoded"]>
   /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
-  /** A date field. A document expires when the replicated log's time reaches that date. */
+  /**
+   * A date field. A document expires when the log's time, which comes from the leader's clock, reaches that
+   * date.
+   */
   readonly expires?: PathTo<S["Encoded"], Date | null>
   /** Default: no limit but the database's own. */
   readonly documentsMax?: number
-  /** Counts documents and index entries in their canonical encoding. Default: only the database's limit. */
+  /** The most bytes of encoded documents and index entries. Default: only the database's limit. */
   readonly bytesMax?: number
 }
 
@@ -157,7 +160,7 @@ export const over = <S extends DocumentSchema, E>(
 }
 
 /**
- * Documents for property tests, all of which can be stored.
+ * Generates documents for property tests, all of which can be stored.
  *
  * @category constructors
  * @since 0.1.0
@@ -175,8 +178,11 @@ export const arbitrary = <S extends DocumentSchema>(
     const encoded = Option.filter(encode(document), isStorable)
     if (Option.isSome(encoded)) return Result.succeed(document)
     // Small generated documents have an empty _id. Give them a valid one instead of discarding them.
-    const named = Option.map(encode(document), (fields) => ({ ...fields, _id }))
-    return Result.fromOption(Option.flatMap(Option.filter(named, isStorable), decode), constVoid)
+    const withValidId = Option.map(encode(document), (fields) => ({ ...fields, _id }))
+    return Result.fromOption(
+      Option.flatMap(Option.filter(withValidId, isStorable), decode),
+      constVoid
+    )
   })
 }
 
@@ -184,11 +190,13 @@ const isStorable = ({ _id, ...fields }: { readonly _id: string }) =>
   Canonical.isId(_id) && Canonical.of(fields)._tag === "Canonical"
 
 // `undefined` is not stored, so a required field with that value would be missing when read back.
-type NeverUndefined<E> = [Undefinable<E>] extends [never]
+type NeverUndefined<E> = [RequiredKeysWithUndefined<E>] extends [never]
   ? unknown
-  : { readonly "use Schema.optional, since undefined cannot be stored": Undefinable<E> }
+  : {
+      readonly "use Schema.optional, since undefined cannot be stored": RequiredKeysWithUndefined<E>
+    }
 
-type Undefinable<E> = E extends unknown
+type RequiredKeysWithUndefined<E> = E extends unknown
   ? {
       [K in keyof E]-?: undefined extends E[K] ? ({} extends Pick<E, K> ? never : K) : never
     }[keyof E]

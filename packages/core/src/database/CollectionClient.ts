@@ -76,13 +76,16 @@ export interface Changes<Encoded> {
 
 /** @category models @since 0.1.0 */
 export interface IfRevision {
-  /** Fails with `RevisionMismatch` unless the document still has this revision. Default: no check. */
+  /**
+   * Fails with `RevisionMismatch` unless the document still has this revision, the log index of its last
+   * change. Default: no check.
+   */
   readonly ifRev?: LogIndex | undefined
 }
 
 /** @category models @since 0.1.0 */
 export interface UpdateOptions extends IfRevision {
-  /** Adds the document if there is none. Default: `DocumentNotFound`. */
+  /** Adds the document if there is none. By default, the update then fails with `DocumentNotFound`. */
   readonly upsert?: boolean | undefined
 }
 
@@ -97,7 +100,8 @@ export interface DeleteAllOptions {
  *
  * - `skip`: leaves it out, and logs a warning that names it.
  * - a function: leaves it out, and runs the function's effect instead of the warning.
- * - `fail`: fails with `DocumentDecodeError`. For a caller that acts on the absence of a document.
+ * - `fail`: fails with `DocumentDecodeError`. Use it if a skipped document must not be mistaken for a missing
+ *   one.
  *
  * @category models
  */
@@ -108,7 +112,7 @@ export type OnUndecodable =
 
 /** @category models */
 export interface DecodedPage<D> extends Page<D> {
-  /** The documents of this page that do not fit the schema; absent if all do. They count towards `limit`. */
+  /** The documents of this page that do not fit the schema; absent if all fit. They count towards `limit`. */
   readonly undecodable?: ReadonlyArray<DocumentDecodeError>
 }
 
@@ -123,8 +127,8 @@ export interface WatchOptions<Encoded> extends Decoding {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
   /**
-   * `start`: the documents as they are, then `ready`, then changes, without a gap. `now` (default):
-   * changes from here on. A token: changes after it.
+   * `start`: the documents as they are, then a `ready` event, then changes, without a gap. `now` (default):
+   * `ready`, then changes. The `token` of an event: the changes after that event.
    */
   readonly from?: "start" | "now" | ResumeToken | undefined
 }
@@ -186,7 +190,8 @@ export interface Operations<S extends DocumentSchema> {
  *
  * **Gotchas**
  *
- * A `Date` or `Uint8Array` in a document may be shared with this node's replica. Do not mutate it.
+ * A `Date` or `Uint8Array` in a document may be shared with this node's copy of the database. Do not mutate
+ * it.
  *
  * @category models
  * @since 0.1.0
@@ -202,7 +207,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
    */
   readonly create: Effect.Effect<void, WriteError | E>
 
-  /** Deletes the collection with all documents. `CollectionNotFound` if there is none. */
+  /** Deletes the collection with all documents. Fails with `CollectionNotFound` if it does not exist. */
   readonly drop: Effect.Effect<Written, WriteError | E>
 
   /**
@@ -283,8 +288,8 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
    *
    * If a nested object becomes empty, the stored document is read first to preserve that object's
    * undeclared fields. If the schema has an object where another type is stored, the first update is
-   * rejected and a second one replaces the whole value, under the key `<idempotencyKey>/whole` if a key was
-   * given.
+   * rejected and a second one replaces the whole value, under the idempotency key `<idempotencyKey>/whole` if
+   * a key was given.
    *
    * For read-modify-write, use `ifRev`, or a concurrent change may be lost.
    */
@@ -293,7 +298,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
     options?: UpdateOptions & WriteOptions
   ) => Effect.Effect<Written, WriteError | E>
 
-  /** `DocumentNotFound` if there is none. */
+  /** Fails with `DocumentNotFound` if the document does not exist. */
   readonly delete: (
     id: S["Type"]["_id"],
     options?: IfRevision & WriteOptions
@@ -309,9 +314,9 @@ export interface CollectionClient<S extends DocumentSchema, E = never> {
    * Streams the collection's changes in log order. Ends only by failing.
    *
    * An event whose document does not fit the schema is skipped (see `onUndecodable`), so the consumer keeps
-   * its previous version of that document. A `left` event is still delivered, without `after`.
-   * `DocumentDecodeError.resume` resumes after the bad event; it is absent for `initial` events, which have
-   * no tokens. A `before` that does not fit is omitted.
+   * its previous version of that document. A `left` event (the document no longer matches the filter) is
+   * still delivered, without `after`. `DocumentDecodeError.resume` resumes after the bad event; it is absent
+   * for `initial` events, which have no tokens. A `before` that does not fit is omitted.
    */
   readonly watch: (
     options?: WatchOptions<S["Encoded"]>

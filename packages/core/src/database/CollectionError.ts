@@ -32,8 +32,8 @@ export class DocumentDecodeError extends Schema.TaggedError<DocumentDecodeError>
 }
 
 /**
- * `addAll` failed part-way. Exactly the first `added` documents are stored. If `reason` is `Ambiguous`, the
- * next batch of up to 100 may be stored too.
+ * `addAll` failed part-way. Exactly the first `added` documents are stored. If `reason` is `Ambiguous`
+ * (outcome unknown), the next batch of up to 100 documents may be stored too.
  *
  * `position`: the zero-based index of the rejected document, if a document caused the failure.
  *

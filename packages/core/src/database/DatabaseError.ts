@@ -25,8 +25,8 @@ export class DatabaseFull extends Schema.TaggedError<DatabaseFull>()("DatabaseFu
 }
 
 /**
- * The snapshot of a cursor is gone: its node stopped, or the cursor was idle for 60 s, or it was evicted to
- * make room. Restart the read.
+ * The snapshot of a cursor (the version that all its pages read) is gone: the node that kept it stopped, or
+ * the cursor was idle for 60 s, or it was evicted to make room. Restart the read.
  *
  * @category errors
  * @since 0.1.0
@@ -38,7 +38,7 @@ export class CursorExpired extends Schema.TaggedError<CursorExpired>()("CursorEx
 }
 
 /**
- * A snapshot cursor belongs to the node at `home`: ask that one.
+ * A snapshot cursor belongs to the node at the address `home`. Send the read to that node.
  *
  * @category errors
  * @since 0.1.0
@@ -52,8 +52,8 @@ export class CursorElsewhere extends Schema.TaggedError<CursorElsewhere>()("Curs
 }
 
 /**
- * The changes after the token are no longer buffered: this node's buffer starts at version `oldest`. Watch
- * from the start.
+ * The changes after a watch's `ResumeToken` are no longer buffered: this node's buffer starts at version
+ * `oldest`. Watch from the start.
  *
  * @category errors
  * @since 0.1.0
@@ -66,7 +66,12 @@ export class ResumeExpired extends Schema.TaggedError<ResumeExpired>()("ResumeEx
   }
 }
 
-/** The token is malformed, or belongs to another cloud or collection. @category errors @since 0.1.0 */
+/**
+ * The `ResumeToken` is malformed, or belongs to another cloud or collection.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class ResumeInvalid extends Schema.TaggedError<ResumeInvalid>()("ResumeInvalid", {}) {
   override get message() {
     return "the token does not belong to this collection of this cloud; watch from the start"
@@ -74,8 +79,8 @@ export class ResumeInvalid extends Schema.TaggedError<ResumeInvalid>()("ResumeIn
 }
 
 /**
- * The watcher fell behind, and changes that it had not read were evicted from the buffer. `resume` is its
- * last position; another node may still have those changes.
+ * The watcher fell behind, and changes that it had not read were evicted from the buffer. `resume` is the
+ * token of its last position; another node may still have those changes.
  *
  * @category errors
  * @since 0.1.0

@@ -37,29 +37,34 @@ import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 import { Watch } from "./WatchService.ts"
 
-/** A command has at most 900 KiB, so decoding a larger body would waste CPU time. */
+/** A command (a write, as the log stores it) has at most 900 KiB, so a larger body is not decoded. */
 const bodyBytesMax = 1024 * 1024
 
-/** Commands of one `ExecuteAll`. */
+/** The most commands in one `ExecuteAll`. */
 const commandsMax = 1024
 
-/** Documents of one `GetDocuments`. */
+/** The most ids in one `GetDocuments`. */
 const idsMax = 1024
 
-const write = { error: WriteError, access: "database", repeat: "keyed", bodyBytesMax } as const
-const read = {
+const writeOptions = {
+  error: WriteError,
+  access: "database",
+  repeat: "keyed",
+  bodyBytesMax
+} as const
+const readOptions = {
   error: ReadError,
   access: "database",
   repeat: "read",
-  // Without a leader, most running reads only wait for one, and under a low limit the other reads would
+  // Without a leader, most running reads only wait for one, and under a low concurrency the other reads would
   // queue behind them. Real overload still shows as event loop delay.
   concurrency: 1000,
   bodyBytesMax
 } as const
 
-const { _tag: _, ...creation } = Create.fields
-const InCollection = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
-const Matching = Schema.Struct({
+const { _tag: _, ...createFields } = Create.fields
+const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
+const DeleteRequest = Schema.Struct({
   collection: Schema.String,
   filter: FilterSchema,
   limit: Schema.optionalKey(Schema.Natural)
@@ -69,7 +74,7 @@ const consistencyFields = {
   /** Milliseconds. */
   maxLag: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
 }
-const Paged = Schema.Struct({
+const PageRequest = Schema.Struct({
   query: Query,
   limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax }))),
   cursor: Schema.optionalKey(Schema.String),
@@ -90,15 +95,15 @@ const ChangedMany = Schema.Struct({ modified: Schema.Natural, version: LogIndex 
  * @since 0.1.0
  */
 export class CreateCollection extends Service.make("CreateCollection", {
-  ...write,
-  payload: Schema.Struct(creation),
+  ...writeOptions,
+  payload: Schema.Struct(createFields),
   success: Changed,
   bytes: { decode: JsonApi.decodeCreate }
 }) {}
 
 /** Byte level: data is the name, bare or as JSON. @category protocols @since 0.1.0 */
 export class DeleteCollection extends Service.make("DeleteCollection", {
-  ...write,
+  ...writeOptions,
   payload: Schema.Struct({ collection: Schema.String }),
   success: Changed,
   bytes: { decode: JsonApi.decodeName }
@@ -111,8 +116,8 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
  * @since 0.1.0
  */
 export class AddDocument extends Service.make("AddDocument", {
-  ...write,
-  payload: packed(InCollection),
+  ...writeOptions,
+  payload: packed(DocumentRequest),
   success: ChangedOne,
   bytes: { decode: JsonApi.inCollection("document") }
 }) {}
@@ -124,8 +129,8 @@ export class AddDocument extends Service.make("AddDocument", {
  * @since 0.1.0
  */
 export class UpdateDocument extends Service.make("UpdateDocument", {
-  ...write,
-  payload: packed(InCollection),
+  ...writeOptions,
+  payload: packed(DocumentRequest),
   success: ChangedOne,
   bytes: { decode: JsonApi.inCollection("document") }
 }) {}
@@ -137,15 +142,15 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
  * @since 0.1.0
  */
 export class DeleteDocument extends Service.make("DeleteDocument", {
-  ...write,
-  payload: packed(Matching),
+  ...writeOptions,
+  payload: packed(DeleteRequest),
   success: ChangedMany,
   bytes: { decode: JsonApi.inCollection("filter") }
 }) {}
 
 /** Opens a session of numbered writes. @category protocols @since 0.1.0 */
 export class OpenSession extends Service.make("OpenSession", {
-  ...write,
+  ...writeOptions,
   success: Schema.String
 }) {}
 
@@ -156,7 +161,7 @@ export class OpenSession extends Service.make("OpenSession", {
  * @since 0.1.0
  */
 export class Execute extends Service.make("Execute", {
-  ...write,
+  ...writeOptions,
   payload: packed(Schema.Struct({ operation: UserOperation })),
   success: Written,
   bytes: { decode: JsonApi.decodeExecute }
@@ -171,7 +176,7 @@ export class Execute extends Service.make("Execute", {
  * @since 0.1.0
  */
 export class ExecuteAll extends Service.make("ExecuteAll", {
-  ...write,
+  ...writeOptions,
   payload: Schema.Struct({
     commands: Schema.Array(Schema.Uint8Array).check(Schema.isMaxLength(commandsMax))
   }),
@@ -187,8 +192,8 @@ export class ExecuteAll extends Service.make("ExecuteAll", {
  * @since 0.1.0
  */
 export class ReadCollection extends Service.make("ReadCollection", {
-  ...read,
-  payload: packed(Paged),
+  ...readOptions,
+  payload: packed(PageRequest),
   success: packed(
     Schema.Struct({
       found: Schema.Array(Found),
@@ -218,7 +223,7 @@ export const knowsCollections = (
  * @since 0.1.0
  */
 export class GetDocument extends Service.make("GetDocument", {
-  ...read,
+  ...readOptions,
   payload: Schema.Struct({ collection: Schema.String, id: Schema.String, ...consistencyFields }),
   success: packed(Schema.Struct({ found: Schema.optionalKey(Found) })),
   bytes: { decode: JsonApi.decodeGet, encode: JsonApi.encodeFound }
@@ -232,8 +237,8 @@ export class GetDocument extends Service.make("GetDocument", {
  * @since 0.1.0
  */
 export class GetDocuments extends Service.make("distri/GetDocuments", {
-  // The prefix keeps a newly added built-in service from colliding with a user's service of the same name.
-  ...read,
+  // The prefix `distri/` keeps a newly added built-in service from colliding with a user's service.
+  ...readOptions,
   payload: Schema.Struct({
     collection: Schema.String,
     ids: Schema.Array(Schema.String).check(Schema.isMaxLength(idsMax)),
@@ -244,7 +249,7 @@ export class GetDocuments extends Service.make("distri/GetDocuments", {
 
 /** How many documents match. @category protocols @since 0.1.0 */
 export class CountDocuments extends Service.make("CountDocuments", {
-  ...read,
+  ...readOptions,
   payload: packed(
     Schema.Struct({
       collection: Schema.String,
@@ -255,9 +260,9 @@ export class CountDocuments extends Service.make("CountDocuments", {
   success: Schema.Natural
 }) {}
 
-/** How a query is answered, and what it costs. @category protocols @since 0.1.0 */
+/** Reports the plan of a query and its cost. @category protocols @since 0.1.0 */
 export class ExplainQuery extends Service.make("ExplainQuery", {
-  ...read,
+  ...readOptions,
   payload: packed(Schema.Struct({ query: Query, ...consistencyFields })),
   success: Explained
 }) {}
@@ -268,7 +273,7 @@ export class ExplainQuery extends Service.make("ExplainQuery", {
  * @category protocols
  */
 export class DescribeCollection extends Service.make("distri/DescribeCollection", {
-  ...read,
+  ...readOptions,
   payload: Schema.Struct({ collection: Schema.String }),
   success: Schema.UndefinedOr(Description),
   error: DescribeError,
@@ -309,20 +314,20 @@ export class DatabaseServices extends RpcGroup.make(
           timeout: yield* timeLeft
         }).pipe(
           Effect.tapErrorTag("Unavailable", redirectUnavailable),
-          // Without a key, another node could not deduplicate the retry.
+          // Without an idempotency key, another node could not deduplicate the retry.
           Effect.tapErrorTag("Ambiguous", () =>
             idempotencyKey === undefined ? Effect.void : redirectAmbiguous
           )
         )
       })
-      const changedOne = (operation: Operation) =>
+      const executeForId = (operation: Operation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
       return DatabaseServices.of({
         CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
-        AddDocument: (payload) => changedOne({ _tag: "AddDocument", ...payload }),
+        AddDocument: (payload) => executeForId({ _tag: "AddDocument", ...payload }),
         UpdateDocument: ({ collection, document }) =>
-          changedOne(JsonApi.replacement(collection, document)),
+          executeForId(JsonApi.replacement(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: () =>
           Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (args) => openSession(...args)).pipe(
@@ -333,13 +338,13 @@ export class DatabaseServices extends RpcGroup.make(
         ExecuteAll: Effect.fnUntraced(
           function* ({ commands }) {
             const results = yield* executeAll(commands, yield* timeLeft)
-            const answers = results.map(Result.merge)
-            const unavailable = answers.find((answer) => answer._tag === "Unavailable")
-            // Redirecting is safe: the next node deduplicates the writes that took effect here.
-            const started = answers.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
+            const outcomes = results.map(Result.merge)
+            const unavailable = outcomes.find((outcome) => outcome._tag === "Unavailable")
+            // A redirect makes the client retry on another node, which deduplicates the writes that ran here.
+            const started = outcomes.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
             if (unavailable !== undefined) yield* redirectUnavailable(unavailable, started)
-            if (answers.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
-            return answers
+            if (outcomes.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
+            return outcomes
           },
           Effect.tapErrorTag("Unavailable", redirectUnavailable)
         ),
@@ -347,8 +352,8 @@ export class DatabaseServices extends RpcGroup.make(
           serveRead((wait) => documents.read(query, { ...options, ...wait })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
-          const now = request && getNow?.(collection, id, options, request)
-          if (now !== undefined) return Effect.mapEager(now, toFound)
+          const immediate = request && getNow?.(collection, id, options, request)
+          if (immediate !== undefined) return Effect.mapEager(immediate, toFound)
           return Effect.map(
             serveRead((wait) => documents.get(collection, id, { ...options, ...wait })),
             toFound
@@ -368,12 +373,12 @@ export class DatabaseServices extends RpcGroup.make(
   )
 }
 
-/** The idempotency key as the caller sent it. Retries reuse it, and `OpenSession` uses it as the id. */
+/** The idempotency key without the server's per-caller prefix. `OpenSession` uses it as the session id. */
 const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
 )
 
-const writes: ReadonlySet<string> = new Set(
+const writeServices: ReadonlySet<string> = new Set(
   [
     CreateCollection,
     DeleteCollection,
@@ -387,7 +392,7 @@ const writes: ReadonlySet<string> = new Set(
 )
 
 /** Whether the service of that name writes into the database, and does nothing else. */
-export const isWrite = (service: string): boolean => writes.has(service)
+export const isWrite = (service: string): boolean => writeServices.has(service)
 
 const toFound = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}

@@ -1,8 +1,8 @@
 /**
  * The untyped interface of the database: reads, writes and watches.
  *
- * `Database.documents` implements it on a node's own replica, `Client.documents` by calling a node.
- * `Collection.over` builds a typed collection on either.
+ * `Database.documents` implements it on a node's own copy of the database, `Client.documents` by calling a
+ * node. `Collection.over` builds a typed collection on either.
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ import type { DescribeError, ReadError, WatchError, WriteError } from "./Databas
  *
  * - `linearizable`: sees every write that was acknowledged before the read began. Contacts the leader, so
  *   it fails without one.
- * - `session`: sees what this caller wrote and read before.
+ * - `session`: sees what this caller wrote and read before. Unrelated to write sessions.
  * - `bounded`: sees every write that was acknowledged more than `maxLag` before the read began. The node
  *   contacts the leader once per `maxLag`, for all readers together.
  * - `local`: sees whatever the node has applied.
@@ -70,7 +70,7 @@ export interface ReadOptions {
 export interface PageOptions extends ReadOptions {
   /** Default 100, at most 1,000. A page also ends at 768 KiB, so that it fits into a message. */
   readonly limit?: number | undefined
-  /** `next` of the page before, for the same query. */
+  /** The `next` field of the previous page, for the same query. */
   readonly cursor?: string | undefined
   /**
    * `live` (default): each page is as new as it can be, from any node. `snapshot`: all pages show
@@ -133,7 +133,7 @@ export type ChangeEvent<D = Fields> =
       readonly token: ResumeToken
     }
 
-/** The indexes, expiry and limits that a collection has. @category models */
+/** The indexes, expiry and limits of a collection; see `Collection.Options`. @category models */
 export const Description = Schema.Struct({
   indexes: Schema.Array(IndexSchema),
   expires: Schema.optionalKey(Schema.String),
@@ -160,7 +160,7 @@ export interface WatchSpec {
  * @since 0.1.0
  */
 export interface Documents<E = never> {
-  /** Writes, and succeeds once it took effect. */
+  /** Executes a write, and succeeds once the write has taken effect. */
   readonly execute: (
     operation: UserOperation,
     options?: WriteOptions
@@ -185,7 +185,7 @@ export interface Documents<E = never> {
   /** Reports the plan of a query and its cost. */
   readonly explain: (query: Query, options?: ReadOptions) => Effect.Effect<Explained, ReadError | E>
 
-  /** Returns a collection's definition. Absent or `undefined` if the nodes' release lacks this call. */
+  /** Returns a collection's definition. The result is `undefined` if the nodes' release lacks this call. */
   readonly describe?: (
     collection: string,
     options?: Pick<ReadOptions, "timeout">

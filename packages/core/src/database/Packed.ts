@@ -11,7 +11,8 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 
 /**
- * Wraps `schema` so that it encodes to packed bytes. The encoded type of `schema` must be storable.
+ * Wraps `schema` so that it encodes to packed bytes. The encoded type of `schema` may contain only JSON
+ * values, dates and bytes.
  *
  * @category schemas
  * @since 0.1.0
@@ -46,7 +47,7 @@ const depthMax = 128
 
 /**
  * Describes the first part of `value` that would not survive encoding, if any. Properties that are
- * `undefined` are dropped on purpose.
+ * `undefined` are not an issue: encoding omits them, as JSON does.
  */
 const encodingIssue = (value: unknown, depth: number): string | undefined => {
   switch (typeof value) {

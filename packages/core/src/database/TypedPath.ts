@@ -5,10 +5,13 @@
  * includes the position, as in `lines.0.amount`. Four levels are typed; to change a deeper field, set its
  * parent object. Inside a record of objects any path compiles, because the keys are arbitrary; such values
  * are only validated at run time.
+ *
+ * In all types here, `E` is the encoded (stored) type of a document, or of a part of it.
  */
 
 type Leaf = null | undefined | boolean | number | string | Date | Uint8Array
 
+/** `Decrement[N]` is `N - 1`. */
 type Decrement = [never, 0, 1, 2, 3]
 
 /**
@@ -77,6 +80,7 @@ export type SetOf<E> = ByPath<{
  */
 export type IncOf<E> = ByPath<{ [P in PathTo<E, number>]: number }>
 
+/** Makes every path of `Values` optional. */
 type ByPath<Values> = {
   readonly [P in keyof Values & string as IsPattern<P> extends true ? never : P]?: Values[P]
 } & {
@@ -93,10 +97,13 @@ type Child<E, Name extends string> =
       ? Item
       : never
     : string extends keyof E
-      ? Entry<E[keyof E]>
+      ? RecordValue<E[keyof E]>
       : Name extends keyof E
         ? E[Name]
         : never
 
-/** The value type of a record. For objects it is `any`, because a path may end at any depth inside them. */
-type Entry<Item> = [Item] extends [Leaf] ? Item | undefined : any
+/**
+ * The value type of a record. If the values are objects or arrays, it is `any`, because a path may end at any
+ * depth inside them.
+ */
+type RecordValue<Item> = [Item] extends [Leaf] ? Item | undefined : any

@@ -22,8 +22,9 @@ export const waitMaxMs = 20_000
 /**
  * A poll request.
  *
- * - `after`: a token, or the version returned by a read of this collection. Default: from now on. `log`
- *   identifies the log that the version refers to; default: the log that the caller saw last.
+ * - `after`: the `token` of a reply or an event, or the version returned by a read of this collection.
+ *   Default: from now on. `log` identifies the log that the version refers to, since a cloud that lost its
+ *   data starts a new log; default: the log that the caller saw last.
  * - `limit`: events per reply, default and at most 1,000. A reply also ends at about 768 KiB.
  * - `waitMs`: how long to wait for a change, at most 20 s. Default 0.
  *
@@ -45,7 +46,7 @@ export const WatchPoll = Schema.Struct({
 /** @category models */
 export type WatchPoll = typeof WatchPoll.Type
 
-/** See `ChangeEvent`. @category schemas @since 0.1.0 */
+/** See `ChangeEvent` in `Documents.ts`. @category schemas @since 0.1.0 */
 export const WatchedChange = Schema.Struct({
   kind: Schema.Literals(["entered", "changed", "left"]),
   cause: Schema.Literals(["added", "updated", "deleted", "expired"]),
@@ -61,7 +62,7 @@ export type WatchedChange = typeof WatchedChange.Type
 /**
  * The reply to a poll.
  *
- * - `node`: the node that replied. The next poll may wait there.
+ * - `node`: the address of the node that replied. The client may send its next poll there.
  * - `start`: the position at which the poll began.
  * - `token`: the position after the last change examined. It advances even if no change matched.
  *

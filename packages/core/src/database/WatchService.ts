@@ -10,7 +10,10 @@ import * as Service from "../rpc/Service.ts"
 
 const decodePoll = Schema.decodeUnknownEffect(WatchPoll)
 
-const fromBytes = Effect.fnUntraced(function* (data: Uint8Array, params: ReadonlyArray<string>) {
+const decodeUntypedPoll = Effect.fnUntraced(function* (
+  data: Uint8Array,
+  params: ReadonlyArray<string>
+) {
   const [collection = "", after = "", limit = "", waitMs = ""] = params
   const filter = data.length === 0 ? {} : yield* JsonApi.inCollection("filter")(data, params)
   return yield* decodePoll({
@@ -22,17 +25,18 @@ const fromBytes = Effect.fnUntraced(function* (data: Uint8Array, params: Readonl
   }).pipe(Effect.mapError(({ message }) => message))
 })
 
-const toBytes = ({ events, token }: WatchReply) =>
+const encodeUntypedReply = ({ events, token }: WatchReply) =>
   Effect.sync(() =>
     new TextEncoder().encode(JSON.stringify({ events: Json.toJson(events as never), token }))
   )
 
 /**
- * Returns a collection's changes after a position. Poll again with the `token` of the reply.
+ * Returns a collection's changes after the position `WatchPoll.after`. Poll again with the `token` of the
+ * reply.
  *
- * When called by name with bytes: data is a filter or empty; parameters are the collection, a token or the
- * version of a read (default: from now on), a limit, and the wait in ms. `""` selects a parameter's
- * default. The reply has `events` and `token`.
+ * When called with `sendDataWithParams`: data is a filter or empty; parameters are the collection, a token or
+ * the version of a read (default: from now on), the most events per reply, and the wait in ms. `""` selects a
+ * parameter's default. The reply has `events` and `token`.
  *
  * @category protocols
  * @since 0.1.0
@@ -44,8 +48,9 @@ export class Watch extends Service.make("Watch", {
   access: "database",
   repeat: "read",
   concurrency: 10_000,
+  // A long poll mostly waits, so it does not count as load.
   waits: true,
-  // A filter has at most 16 KiB.
+  // The largest part of a poll is its filter, which has at most 16 KiB.
   bodyBytesMax: 64 * 1024,
-  bytes: { decode: fromBytes, encode: toBytes }
+  bytes: { decode: decodeUntypedPoll, encode: encodeUntypedReply }
 }) {}

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { difference, namesOf, schemaAt } from "../../src/database/internal/schemaFields.ts"
+import { difference, declaredFieldsOf, schemaAt } from "../../src/database/internal/schemaFields.ts"
 import type { Fields } from "@distri/store/value/Value"
 
 interface Tree {
@@ -80,12 +80,12 @@ it.each<[Fields, Fields, ReadonlyArray<string>]>([
     []
   ]
 ])("replacing with %j lists the paths to set and unset", (fields, set, unset) => {
-  const names = namesOf(Nested.ast)!
+  const names = declaredFieldsOf(Nested.ast)!
   assert.deepInclude(difference(names, { _id: "a", ...fields }), { set, unset })
 })
 
 it("an emptied object is set as a whole, unless it has undeclared stored fields", () => {
-  const names = namesOf(Nested.ast)!
+  const names = declaredFieldsOf(Nested.ast)!
   const fields = { loose: {}, maybe: null }
   const gone = ["inner", "constructor"]
   for (const stored of [undefined, {}, { loose: "text" }, { loose: { c: 1 } }]) {
@@ -102,7 +102,7 @@ it("an emptied object is set as a whole, unless it has undeclared stored fields"
 
 it("an object that is replaced as a whole is set at its own path", () => {
   const fields = { inner: { a: 1 }, loose: { c: 2 }, maybe: null }
-  assert.deepStrictEqual(difference(namesOf(Nested.ast)!, fields, { whole: ["inner"] }), {
+  assert.deepStrictEqual(difference(declaredFieldsOf(Nested.ast)!, fields, { whole: ["inner"] }), {
     set: { inner: { a: 1 }, "loose.c": 2, maybe: null },
     unset: ["constructor"],
     inside: ["loose"],
@@ -112,11 +112,15 @@ it("an object that is replaced as a whole is set at its own path", () => {
 
 it("a schema that allows any field has no undeclared fields to keep", () => {
   const rest = [Schema.Record(Schema.String, Schema.Number)] as const
-  assert.isUndefined(namesOf(Schema.StructWithRest(Schema.Struct({ a: Schema.Number }), rest).ast))
+  assert.isUndefined(
+    declaredFieldsOf(Schema.StructWithRest(Schema.Struct({ a: Schema.Number }), rest).ast)
+  )
 })
 
 it("field names with a dot are not treated as paths", () => {
-  assert.isUndefined(namesOf(Schema.Struct({ _id: Schema.String, "a.b": Schema.String }).ast))
+  assert.isUndefined(
+    declaredFieldsOf(Schema.Struct({ _id: Schema.String, "a.b": Schema.String }).ast)
+  )
 })
 
 it("a union declares the fields of all its members", () => {
@@ -127,7 +131,7 @@ it("a union declares the fields of all its members", () => {
     }),
     Schema.Struct({ b: Schema.Number, both: Schema.Struct({ z: Schema.Number }) })
   ])
-  assert.deepInclude(difference(namesOf(union.ast)!, { a: 1, both: { x: 1, z: 2 } }), {
+  assert.deepInclude(difference(declaredFieldsOf(union.ast)!, { a: 1, both: { x: 1, z: 2 } }), {
     set: { a: 1, both: { x: 1, z: 2 } },
     unset: ["b"]
   })

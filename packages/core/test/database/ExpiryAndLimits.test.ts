@@ -9,7 +9,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
-import { due } from "../../src/database/internal/expiry.ts"
+import { dueOperations } from "../../src/database/internal/expiry.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { follower, writer } from "./nodes.ts"
 
@@ -108,7 +108,7 @@ it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
     operation: { _tag: "CreateCollection", collection: "a" }
   })
   const dueAt = (nowMs: number) =>
-    due(state, nowMs, (ms) => (ms > nowMs ? undefined : LogTime.make(nowMs - ms)))
+    dueOperations(state, nowMs, (ms) => (ms > nowMs ? undefined : LogTime.make(nowMs - ms)))
   assert.deepStrictEqual(dueAt(hour - 1), [])
   const [first] = dueAt(hour)
   assert.deepInclude(first, { _tag: "ExpireSessions", sessionsBefore: LogTime.make(0) })

@@ -8,7 +8,7 @@
  * ```
  *
  * The steps are synchronous method calls, so a call that only waits for its reply needs no extra fiber. Slow
- * steps (a probe, a dial, a backoff) run in a fiber of their own.
+ * steps (a load probe, a dial, a backoff) run in a fiber of their own.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -59,7 +59,7 @@ export interface CallPlan {
 
 /** If the client has never reached a node, a call gives up after this long, even before its deadline. */
 const unreachableMaxMs = 5000
-/** Extra wait after the deadline for the node's own timeout reply, which reports whether the handler started. */
+/** Extra wait after the deadline for the node's timeout reply, which says whether the handler started. */
 const replyGraceMs = 100
 
 export class Call<A, E> implements Request, Expirable {
@@ -74,11 +74,13 @@ export class Call<A, E> implements Request, Expirable {
   readonly #decodeReply: DecodeReply<A, E>
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
   #retry: RetryPolicy.State
+  /** The encoded request, as it was last sent. */
   #form: Form
   /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
+  /** Placement counts the attempt as in flight until `ticket.done` is called. */
   #ticket: Ticket | undefined
-  #id = 0
+  #requestId = 0
   /** False while the request is still queued in the connection. */
   #isSent = false
   /** The slow step in progress, if any. */
@@ -115,10 +117,10 @@ export class Call<A, E> implements Request, Expirable {
     const { budget, deadlines, selector } = this.#shared
     const { node, service, startMs } = this.#plan
     if (this.deadlineMs <= startMs) return this.#end(Effect.fail(this.#deadlineExceeded()))
-    RetryBudget.called(budget, startMs)
+    RetryBudget.recordCall(budget, startMs)
     deadlines.add(this)
     if (node !== undefined)
-      return this.#await(selector.connectTo(service, node), (selection) => this.#attempt(selection))
+      return this.#fork(selector.connectTo(service, node), (selection) => this.#attempt(selection))
     const selection = selector.selectNow(service, startMs)
     if (selection === undefined) this.#selectNode()
     else this.#attempt(selection)
@@ -134,11 +136,11 @@ export class Call<A, E> implements Request, Expirable {
   #selectNode(): void {
     const { selector } = this.#shared
     const selection = selector.select(this.#plan.service, this.#retry.exclude)
-    this.#await(selection, (selection) => this.#attempt(selection))
+    this.#fork(selection, (selection) => this.#attempt(selection))
   }
 
   /** Forks `effect` and passes its value to `next`. A failure retries or ends the call. */
-  #await<B>(effect: Effect.Effect<B, AttemptFailed | CallError>, next: (value: B) => void): void {
+  #fork<B>(effect: Effect.Effect<B, AttemptFailed | CallError>, next: (value: B) => void): void {
     const fiber = Effect.runForkWith(this.#context)(effect)
     this.#fiber = fiber
     fiber.addObserver((exit) => {
@@ -156,8 +158,9 @@ export class Call<A, E> implements Request, Expirable {
     if (this.#isDone) return ticket?.done({ _tag: "Refused" })
     this.#ticket = ticket
     const { form, payload, typed } = this.#plan.call
+    // `form` has the compact encoding. A node that does not take it needs the payload encoded again.
     if (typed === undefined || typed.takesCompact(to)) return this.#send(to, form)
-    this.#await(Effect.result(typed.encode(payload, to)), (encoded) => {
+    this.#fork(Effect.result(typed.encode(payload, to)), (encoded) => {
       if (this.#isDone) return
       if (encoded._tag === "Success") this.#send(to, encoded.success)
       else this.#endAttempt(fromRejection(to.node, this.#identity(), encoded.failure))
@@ -171,13 +174,13 @@ export class Call<A, E> implements Request, Expirable {
     this.#isSent = false
     const id = to.send(this)
     if (id === undefined) this.failed(new RequestLost({ node: to.node, started: false }))
-    else this.#id = id
+    else this.#requestId = id
   }
 
   // The `Request` interface, which ClientConnection calls.
 
   get canRetryElsewhere(): (() => boolean) | undefined {
-    // If no other node can serve the call, wait for this one to resume.
+    // If no other node can serve the call, keep waiting for the current node even if it is silent.
     return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
       ? this.#shared.selector.hasChoice
       : undefined
@@ -199,22 +202,23 @@ export class Call<A, E> implements Request, Expirable {
   answered(reply: Reply): void {
     const shared = this.#shared
     const { load, refusal } = reply.head
-    if (refusal !== undefined && !this.#isDone) return this.#rejected(reply, refusal)
+    if (refusal !== undefined && !this.#isDone) return this.#onRejection(reply, refusal)
     if (load.version !== shared.seen.version || load.log !== shared.seen.log)
       shared.seen = SeenVersion.update(shared.seen, load, shared.nowMs())
     // A stream gets a second reply when it ends. The first reply has already completed this call.
     if (this.#isDone) return
     this.#ticket?.done(
-      answered,
+      answeredOutcome,
       load.meanMs === undefined ? undefined : { load, meanMs: load.meanMs }
     )
     this.#connection = undefined
     this.#end(this.#decode(reply))
   }
 
-  #rejected(reply: Reply, refusal: RpcError): void {
+  #onRejection(reply: Reply, refusal: RpcError): void {
     const to = this.#connection!
     this.#connection = undefined
+    // If the rejection shows that the node needs another encoding, resend to the same node.
     if (this.#plan.call.typed?.learn(to, this.#form, reply) === true)
       this.#attempt({ to, ticket: this.#ticket })
     else this.#endAttempt(fromRejection(to.node, this.#identity(), refusal))
@@ -222,7 +226,7 @@ export class Call<A, E> implements Request, Expirable {
 
   failed({ started }: RequestLost): void {
     const to = this.#connection!
-    to.cancel(this.#id)
+    to.cancel(this.#requestId)
     this.#endAttempt(fromLostConnection(to.node, this.#identity(), started))
   }
 
@@ -243,7 +247,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#resume(Effect.fail(error))
   }
 
-  /** Reports the outcome to Placement. A plain error is final: it ends the call without a retry. */
+  /** Reports the outcome to Placement. An `RpcError` is final: it ends the call without a retry. */
   #endAttempt(failure: NodeFailure | RpcError): void {
     const ticket = this.#ticket
     this.#connection = undefined
@@ -277,16 +281,18 @@ export class Call<A, E> implements Request, Expirable {
       case "GiveUp":
         return this.#end(Effect.fail(this.#unknownOutcome ?? this.#lastError ?? error))
       case "Ambiguous":
-        return this.#end(Effect.fail(this.#lostTwice(lostNode) ?? this.#unknownOutcome ?? error))
+        return this.#end(
+          Effect.fail(this.#secondLossError(lostNode) ?? this.#unknownOutcome ?? error)
+        )
       case "Wait":
-        return this.#await(Effect.sleep(decision.ms), () => this.#isDone || this.#selectNode())
+        return this.#fork(Effect.sleep(decision.ms), () => this.#isDone || this.#selectNode())
       case "TryAnotherNode":
         return this.#selectNode()
     }
   }
 
   /** If `node` is the second node lost during this call, returns an error that names both. */
-  #lostTwice(node: NodeId | undefined): CallError | undefined {
+  #secondLossError(node: NodeId | undefined): CallError | undefined {
     const before = this.#firstLostNode
     return before !== undefined && node !== undefined && before !== node
       ? new UnknownOutcome({ ...this.#identity(), node, before })
@@ -294,7 +300,7 @@ export class Call<A, E> implements Request, Expirable {
   }
 
   #cancelAttempt(): void {
-    this.#connection?.cancel(this.#id)
+    this.#connection?.cancel(this.#requestId)
     this.#connection = undefined
     this.#ticket?.done({ _tag: "Refused" })
     this.#fiber?.interruptUnsafe()
@@ -331,7 +337,7 @@ export class Call<A, E> implements Request, Expirable {
   }
 }
 
-const answered = { _tag: "Answered" } as const
+const answeredOutcome = { _tag: "Answered" } as const
 
 export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
   readonly node: NodeId | undefined

@@ -1,21 +1,24 @@
-/** Decides when the read and write batchers flush, and cancels a request once all its operations are cancelled. */
+/**
+ * Decides when `readBatcher.ts` and `writeBatcher.ts` send their pending operations (flush), and cancels a
+ * request once all its operations are cancelled.
+ */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 
 /** One read or write. Several may share a request. */
-export interface Operation<Answer> {
+export interface Operation<Result> {
   /** Delivers the result to the caller. Undefined once the operation is cancelled. */
-  answer: ((answer: Answer) => void) | undefined
+  onResult: ((result: Result) => void) | undefined
   /** Interrupts the request that carries this operation, if all of its operations are cancelled. */
   cancelRequest: (() => void) | undefined
 }
 
-export const isAwaited = ({ answer }: Operation<never>): boolean => answer !== undefined
+export const isAwaited = ({ onResult }: Operation<never>): boolean => onResult !== undefined
 
 export const cancel = (operation: Operation<never>): Effect.Effect<void> =>
   Effect.sync(() => {
-    operation.answer = undefined
+    operation.onResult = undefined
     operation.cancelRequest?.()
   })
 
@@ -37,15 +40,15 @@ export class BatchScheduler {
   }
 
   /** Call this for the first operation of a tick. `defer` runs a task at the end of the tick. */
-  begin(defer: (task: () => void) => void): void {
+  scheduleFlush(defer: (task: () => void) => void): void {
     if (!this.#flushImmediately) defer(this.#flush)
   }
 
-  /** Tracks the `request` that carries `operations`, and calls `answer` when it ends. */
+  /** Tracks the `request` that carries `operations`, and calls `onExit` when it ends. */
   track<A, E>(
     request: Fiber.Fiber<A, E>,
     operations: ReadonlyArray<Operation<never>>,
-    answer: (exit: Exit.Exit<A, E>) => void
+    onExit: (exit: Exit.Exit<A, E>) => void
   ): void {
     const cancelRequest = () => {
       if (!operations.some(isAwaited)) request.interruptUnsafe()
@@ -59,7 +62,7 @@ export class BatchScheduler {
       this.#requests.delete(request)
       const isAlone = this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
       this.#flushImmediately = isAlone && isAsync
-      answer(exit)
+      onExit(exit)
       if (!this.#flushImmediately) return
       this.#flushImmediately = false
       this.#flush()

@@ -1,4 +1,8 @@
-/** Implements the untyped calls of `Client` (`sendData` and its variants): a service name and raw bytes. */
+/**
+ * Implements the untyped calls of `Client` (`sendData` and its variants): a service name and raw bytes.
+ *
+ * `call.ts` runs each call, and describes `form` (the encoded request) and `unknownOutcome`.
+ */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -37,10 +41,12 @@ export const make = (runCall: RunCall): Calls => {
           `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
       if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
-      const { codecs, target: plain } = cachedForm(service)
+      const { codecs, target: plainTarget } = cachedForm(service)
+      // An untyped call has no schema to fingerprint, so it sends its flow: the directions in which it
+      // streams.
       const target: Form["target"] =
         params.length === 0 && flow === undefined
-          ? plain
+          ? plainTarget
           : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
       // Streams, watches and stats requests do not count towards a node's load. The client does not have the
       // definitions of other services, so it assumes that they count.
@@ -52,28 +58,33 @@ export const make = (runCall: RunCall): Calls => {
         decodeReply
       )
     })
-  const streamed = (returnsStream: boolean, [data, service, params, options]: CallArguments) => {
+  const makeStreamingCall = (
+    returnsStream: boolean,
+    [data, service, params, options]: CallArguments
+  ) => {
     const input = Stream.isStream(data) ? data : undefined
-    const first: CallArguments = [input ? new Uint8Array() : data, service, params, options]
+    const openingArgs: CallArguments = [input ? new Uint8Array() : data, service, params, options]
     const flow = flowOf(input !== undefined, returnsStream)
-    return Effect.succeed<Streaming.Streamed>({
+    return Effect.succeed<Streaming.StreamingCall>({
       input,
       timeout: options?.timeout,
-      open: (opened) => send(first, (_, form) => Effect.succeed(form), flow, opened)
+      open: (opened) => send(openingArgs, (_, form) => Effect.succeed(form), flow, opened)
     })
   }
   const sendDataWithParams = (...args: CallArguments) =>
-    Stream.isStream(args[0]) ? Streaming.result(streamed(false, args)) : send(args, resultOf)
+    Stream.isStream(args[0])
+      ? Streaming.result(makeStreamingCall(false, args))
+      : send(args, decodeResult)
   return {
     sendDataWithParams,
     sendData: (data: unknown, service: string, options?: CallOptions) =>
       sendDataWithParams(data, service, [], options),
     streamData: (data, service, options) =>
-      Streaming.items(streamed(true, [data, service, options?.params ?? [], options]))
+      Streaming.items(makeStreamingCall(true, [data, service, options?.params ?? [], options]))
   } as Calls
 }
 
-const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
+const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)
   const error = parseJson(reply.body)
   const outcome = resolveUnknownOutcome(target.service, unknownOutcome, error)
@@ -116,8 +127,8 @@ const isBytes = (data: unknown): data is Uint8Array =>
   data instanceof Uint8Array || Object.prototype.toString.call(data) === "[object Uint8Array]"
 
 /**
- * JavaScript callers can pass any value. Without this error, a string would be sent as zero bytes of the same
- * length.
+ * JavaScript callers can pass any value. Without this error, a string would be sent as one NUL byte per
+ * character.
  */
 const notBytesError = (service: string, data: unknown) => {
   const advice =

@@ -1,4 +1,8 @@
-/** Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas. */
+/**
+ * Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas.
+ *
+ * `call.ts` runs each call, and describes `form` (the encoded request) and `unknownOutcome`.
+ */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Request } from "../../rpc/ClientConnection.ts"
@@ -29,10 +33,13 @@ export const make = (runCall: RunCall): Calls => {
     const form = typed.encode(payload)
     return isDone(form) ? run(form.value) : Effect.flatMap(form, run)
   }
-  const streamed = (method: "stream" | "upload", [service, payload, options]: CallArguments) =>
+  const makeStreamingCall = (
+    method: "stream" | "upload",
+    [service, payload, options]: CallArguments
+  ) =>
     Effect.map(
       Streaming.split(method, service, payload),
-      ({ fields, input }): Streaming.Streamed => ({
+      ({ fields, input }): Streaming.StreamingCall => ({
         input,
         timeout: options?.timeout,
         open: (opened) =>
@@ -41,22 +48,22 @@ export const make = (runCall: RunCall): Calls => {
           )
       })
     )
-  const upload = (...args: CallArguments) => Streaming.result(streamed("upload", args))
+  const upload = (...args: CallArguments) => Streaming.result(makeStreamingCall("upload", args))
   return {
     call: (...args: CallArguments) =>
       Effect.withFiber(({ context }) =>
         ServiceCodec.of(args[0]).flow === undefined
-          ? send(context, args, resultOf)
+          ? send(context, args, decodeResult)
           : upload(...args)
       ),
     callDetailed: (...args: CallArguments) =>
-      Effect.withFiber(({ context }) => send(context, args, withUnknownOutcome)),
-    stream: (...args: CallArguments) => Streaming.items(streamed("stream", args)),
+      Effect.withFiber(({ context }) => send(context, args, decodeDetailed)),
+    stream: (...args: CallArguments) => Streaming.items(makeStreamingCall("stream", args)),
     upload
   } as Calls
 }
 
-const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
+const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   const decoded = codecs.decode(reply)
   return unknownOutcome === undefined
     ? decoded
@@ -65,5 +72,5 @@ const resultOf: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unkn
       )
 }
 
-const withUnknownOutcome: DecodeReply<unknown, unknown> = (reply, form, unknownOutcome) =>
-  Effect.map(resultOf(reply, form, unknownOutcome), (value) => ({ value, unknownOutcome }))
+const decodeDetailed: DecodeReply<unknown, unknown> = (reply, form, unknownOutcome) =>
+  Effect.map(decodeResult(reply, form, unknownOutcome), (value) => ({ value, unknownOutcome }))

@@ -33,10 +33,16 @@ import { makeNodeSelector } from "./nodeSelector.ts"
 const defaultTimeoutMs = 30_000
 const timeoutMaxMs = 600_000
 
-/** What to send. `form` is the encoded request, with the codecs for its reply. */
+/**
+ * What to send. `form` is the encoded request, with the codecs for its reply. `rpc/ClientConnection.ts`
+ * describes `isLoad` and `opened`.
+ */
 export interface CallSpec extends Pick<Request, "isLoad" | "opened"> {
   readonly form: Form
-  /** Whether the service is safe to retry. Absent in a call by name, which uses what the nodes report. */
+  /**
+   * Whether the service is safe to retry. Absent in an untyped call (`sendData`), which uses what the nodes
+   * report.
+   */
   readonly repeat?: Repeat | undefined
   /** Encodes `payload` again for a node that needs a different encoding. */
   readonly typed?: Typed
@@ -88,7 +94,7 @@ export const makeRunCall = Effect.gen(function* () {
   }
   // A random prefix per client plus a counter is as unique as a random key per call.
   const keyPrefix = yield* random.uuidV7()
-  let lastKey = 0
+  let keyCounter = 0
 
   const reportedRepeat = (service: string) => repeatOf(SubscriptionRef.getUnsafe(nodes), service)
   /** Connects to a node if none is connected: its first report lists the services that it offers. */
@@ -113,7 +119,7 @@ export const makeRunCall = Effect.gen(function* () {
         call: spec,
         idempotencyKey:
           idempotencyKey ??
-          (repeat === "keyed" ? `${keyPrefix}-${(++lastKey).toString(36)}` : undefined),
+          (repeat === "keyed" ? `${keyPrefix}-${(++keyCounter).toString(36)}` : undefined),
         node,
         startMs,
         deadlineMs: Math.min(startMs + timeoutMs, deadlineMs)
@@ -132,8 +138,9 @@ export const makeRunCall = Effect.gen(function* () {
     const timeoutMs =
       timeout === undefined ? defaultTimeoutMs : Math.min(millisOf(timeout), timeoutMaxMs)
     const { service } = form.target
-    const known = call.repeat ?? reportedRepeat(service)
-    if (known !== undefined) return begin(context, call, options, known, startMs, timeoutMs, decode)
+    const repeat = call.repeat ?? reportedRepeat(service)
+    if (repeat !== undefined)
+      return begin(context, call, options, repeat, startMs, timeoutMs, decode)
     return Effect.flatMap(Effect.timeoutOption(ensureConnection, timeoutMs), () =>
       begin(context, call, options, reportedRepeat(service) ?? "once", startMs, timeoutMs, decode)
     )
@@ -152,7 +159,10 @@ const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat
   return undefined
 }
 
-/** Rejects a request head that exceeds the protocol's limits, without contacting a node. */
+/**
+ * Rejects a request whose head (service name, idempotency key and parameters) exceeds the protocol's limits,
+ * without contacting a node.
+ */
 const checkHead = (
   { target: { params = [], service } }: Form,
   key: string | undefined
@@ -195,7 +205,7 @@ export const resolveUnknownOutcome = <E>(
 
 export interface Expirable {
   readonly deadlineMs: number
-  /** The position in the timer's array, or -1 if not scheduled. */
+  /** The position in the `entries` of `makeDeadlines`, or -1 if not scheduled. */
   timerIndex: number
   expire(): void
 }

@@ -24,7 +24,9 @@ export interface Selection {
 }
 
 export interface NodeSelector {
-  /** The fast path. Returns `undefined` if the choice needs a probe or a dial. */
+  /**
+   * The fast path. Returns `undefined` if the choice needs a probe (asking a node for its load) or a dial.
+   */
   readonly selectNow: (service: string, nowMs: number) => Selection | undefined
   /** Probes and dials as needed. Fails if no node outside `exclude` can take the request now. */
   readonly select: (
@@ -106,7 +108,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   ): Effect.Effect<Selection, CallError> =>
     Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.to), {
       onSuccess: (to) => ({ to, ticket: undefined }),
-      onFailure: (why) => unreachable(service, [{ address, why }])
+      onFailure: (why) => combineDialErrors(service, [{ address, why }])
     })
 
   return {
@@ -146,8 +148,9 @@ const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
 }
 
 /**
- * Finds a connected node that lists only the services that this client may call, and does not list `service`.
- * The request is sent there anyway: the node's rejection gives the reason, which saves dialling other nodes.
+ * Finds a connected node that lists only the services that this client may call (`tellsPart`), and does not
+ * list `service`. The request is sent there anyway: the node's rejection gives the reason, which saves
+ * dialling other nodes.
  */
 const nodeHidingServices = (
   service: string,
@@ -176,7 +179,8 @@ const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => 
 
 /**
  * Builds the failure for a call that found no node, from Placement's reasons and the failed dials. The
- * failure is permanent if the reachable nodes lack the service, have another version, or reject this client.
+ * failure is permanent if the reachable nodes lack the service, have another protocol version, or reject this
+ * client.
  */
 const explainNoNode = (
   { retryAfterMs, service, tried }: NoNodeAvailable,
@@ -190,7 +194,7 @@ const explainNoNode = (
   if (offered.length > 0 && !offered.includes(service)) {
     return noNodeAvailable(new ServiceNotFound({ service, offered }), { permanent: true })
   }
-  const error = unreachable(service, failedDials)
+  const error = combineDialErrors(service, failedDials)
   if (candidates.size === 0 && error._tag !== "CloudUnreachable")
     return noNodeAvailable(error, { permanent: true })
   // For a node that was dialled, report the dial error instead of Placement's "is not connected".
@@ -212,12 +216,14 @@ const noNodeAvailable = (
 
 /**
  * Combines failed dials into one error: `NotAuthorized` if the running nodes reject this client,
- * `VersionMismatch` if all have another version, and otherwise `CloudUnreachable` with each dial error.
+ * `VersionMismatch` if all have another protocol version, and otherwise `CloudUnreachable` with each dial
+ * error.
  */
-const unreachable = (
+const combineDialErrors = (
   service: string,
   failedDials: ReadonlyArray<Unreachable>
 ): CloudUnreachable | NotAuthorized | VersionMismatch => {
+  // `HelloRefused`: the node rejected the handshake. `passes`: that rejection is temporary.
   const refused = failedDials.find(
     ({ why }) => why._tag === "HelloRefused" && why.passes !== true
   )?.why

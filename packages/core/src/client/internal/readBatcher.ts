@@ -19,15 +19,15 @@ import type { CallError } from "../CallError.ts"
 import type { Call } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/** A node looks up this many documents in less than a millisecond. */
+/** The most reads per request. A node looks up this many documents in less than a millisecond. */
 const batchMax = 64
 /** If no node offers `GetDocuments`, batching is turned off for this long. */
 const oneByOneMs = 60_000
 
 type Failure = ReadError | CallError
-type Answer = Exit.Exit<Option.Option<Found>, Failure>
+type ReadExit = Exit.Exit<Option.Option<Found>, Failure>
 
-interface Read extends Operation<Answer> {
+interface Read extends Operation<ReadExit> {
   readonly id: string
 }
 
@@ -40,24 +40,24 @@ interface Batch {
   /** If the reads were started inside a handler, the deadline of the request being handled. */
   readonly deadlineMs: number
   /** When the reads' own timeout expires. */
-  readonly untilMs: number
+  readonly timeoutAtMs: number
   readonly reads: Array<Read>
 }
 
 /** `Documents.get` of a client. */
 export const make = (call: Call, nowMs: () => number): Documents<CallError>["get"] => {
-  const reads = new Reads(call, nowMs)
+  const reads = new ReadQueue(call, nowMs)
   return (collection, id, options = noOptions) =>
     Effect.withFiber((fiber) =>
       Effect.callback((resume) => {
-        const read: Read = { id, answer: resume, cancelRequest: undefined }
+        const read: Read = { id, onResult: resume, cancelRequest: undefined }
         reads.begin(fiber, collection, options, read)
         return cancel(read)
       })
     )
 }
 
-class Reads {
+class ReadQueue {
   readonly #call: Call
   readonly #nowMs: () => number
   /** The batches of the current tick, not sent yet. */
@@ -83,19 +83,19 @@ class Reads {
   ): void {
     const { deadlineMs } = fiber.getRef(CurrentRequest)
     const last = this.#open.get(collection)
-    const joins =
+    const canJoin =
       last !== undefined &&
       last.reads.length < batchMax &&
       last.deadlineMs === deadlineMs &&
       last.options.consistency === options.consistency &&
       last.options.maxLag === options.maxLag &&
       last.options.timeout === options.timeout
-    if (joins) return void last.reads.push(read)
+    if (canJoin) return void last.reads.push(read)
     const { context, currentDispatcher } = fiber
     if (this.#pending.length === 0)
-      this.#scheduler.begin((task) => currentDispatcher.scheduleTask(task, 0))
-    const untilMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
-    const batch = { collection, options, context, deadlineMs, untilMs, reads: [read] }
+      this.#scheduler.scheduleFlush((task) => currentDispatcher.scheduleTask(task, 0))
+    const timeoutAtMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
+    const batch = { collection, options, context, deadlineMs, timeoutAtMs, reads: [read] }
     this.#pending.push(batch)
     this.#open.set(collection, batch)
   }
@@ -120,25 +120,25 @@ class Reads {
 
   #request(batch: Batch, reads: ReadonlyArray<Read>): void {
     const request = Effect.runForkWith(batch.context)(this.#fetch(batch, reads))
-    this.#scheduler.track(request, reads, (exit) => this.#answer(batch, reads, exit))
+    this.#scheduler.track(request, reads, (exit) => this.#deliverResults(batch, reads, exit))
   }
 
   #fetch(
-    { collection, options, untilMs }: Batch,
+    { collection, options, timeoutAtMs }: Batch,
     reads: ReadonlyArray<Read>
   ): Effect.Effect<ReadonlyArray<Found | null>, Failure> {
-    const fresh = freshness(options)
-    const timeout = untilMs - this.#nowMs()
+    const consistencyFields = encodeConsistency(options)
+    const timeout = timeoutAtMs - this.#nowMs()
     const ids = reads.map(({ id }) => id)
     return ids.length > 1
-      ? this.#call(GetDocuments, { collection, ids, ...fresh }, { timeout })
+      ? this.#call(GetDocuments, { collection, ids, ...consistencyFields }, { timeout })
       : Effect.map(
-          this.#call(GetDocument, { collection, id: ids[0]!, ...fresh }, { timeout }),
+          this.#call(GetDocument, { collection, id: ids[0]!, ...consistencyFields }, { timeout }),
           ({ found = null }) => [found]
         )
   }
 
-  #answer(
+  #deliverResults(
     batch: Batch,
     reads: ReadonlyArray<Read>,
     exit: Exit.Exit<ReadonlyArray<Found | null>, Failure>
@@ -146,14 +146,14 @@ class Reads {
     if (Exit.isSuccess(exit)) {
       const all = exit.value
       for (const [at, found] of all.entries())
-        reads[at]?.answer?.(Exit.succeed(Option.fromNullOr(found)))
+        reads[at]?.onResult?.(Exit.succeed(Option.fromNullOr(found)))
       // If the documents did not all fit into one reply, request the rest.
       const rest = reads.slice(all.length)
       return all.length > 0 ? this.#send(batch, rest) : this.#sendEach(batch, rest)
     }
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))
     const isBatchOnly = reads.length > 1 && error !== undefined && batchOnlyErrors.has(error._tag)
-    if (!isBatchOnly) for (const read of reads) read.answer?.(Exit.failCause(exit.cause))
+    if (!isBatchOnly) for (const read of reads) read.onResult?.(Exit.failCause(exit.cause))
     else {
       if (error._tag === "ServiceNotFound") this.#oneByOneUntilMs = this.#nowMs() + oneByOneMs
       this.#sendEach(batch, reads.filter(isAwaited))
@@ -174,7 +174,7 @@ const batchOnlyErrors: ReadonlySet<string> = new Set([
 ])
 
 /** The consistency options in wire format: `maxLag` in milliseconds, and undefined fields omitted. */
-export const freshness = ({ consistency, maxLag }: ReadOptions) => ({
+export const encodeConsistency = ({ consistency, maxLag }: ReadOptions) => ({
   ...(consistency !== undefined && { consistency }),
   ...(maxLag !== undefined && { maxLag: millisOf(maxLag) })
 })

@@ -42,7 +42,7 @@ export type Call = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallError>
 
 /** If an earlier attempt of the call may have run, `unknownOutcome` is the error of that attempt. */
-export interface Answered<S extends Service.Any> {
+export interface DetailedReply<S extends Service.Any> {
   readonly value: Service.Success<S>
   readonly unknownOutcome: CallError | undefined
 }
@@ -52,7 +52,7 @@ export type CallDetailed = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>,
   options?: CallOptions
-) => Effect.Effect<Answered<S>, Service.Error<S> | CallError>
+) => Effect.Effect<DetailedReply<S>, Service.Error<S> | CallError>
 
 export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
   const clock = yield* Clock.Clock
@@ -62,24 +62,28 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     read: (query, { consistency, cursor, limit, maxLag, mode, timeout } = {}) => {
       const payload = {
         query,
-        ...ReadBatcher.freshness({ consistency, maxLag }),
-        ...definedFields({ cursor, limit: limit && Math.min(limit, pageMax), mode })
+        ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
+        ...omitUndefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       } as Service.Payload<typeof ReadCollection>
       const readAt = (options: CallOptions) => call(ReadCollection, payload, options)
       const read = readAt(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
-          readAtOwner(home, readAt, callOptions(timeout))
+          readAtHome(home, readAt, callOptions(timeout))
         )
       )
       return withValidFilter(query.filter, read)
     },
     get: ReadBatcher.make(call, nowMs),
-    count: (collection, filter, { timeout, ...fresh } = {}) =>
+    count: (collection, filter, { timeout, ...readOptions } = {}) =>
       withValidFilter(
         filter,
         call(
           CountDocuments,
-          { collection, ...ReadBatcher.freshness(fresh), ...definedFields({ filter }) },
+          {
+            collection,
+            ...ReadBatcher.encodeConsistency(readOptions),
+            ...omitUndefined({ filter })
+          },
           callOptions(timeout)
         )
       ),
@@ -87,10 +91,14 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
-    explain: (query, { timeout, ...fresh } = {}) =>
+    explain: (query, { timeout, ...readOptions } = {}) =>
       withValidFilter(
         query.filter,
-        call(ExplainQuery, { query, ...ReadBatcher.freshness(fresh) }, callOptions(timeout))
+        call(
+          ExplainQuery,
+          { query, ...ReadBatcher.encodeConsistency(readOptions) },
+          callOptions(timeout)
+        )
       )
   }
   return documents
@@ -98,7 +106,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
 /**
  * Builds `Documents.execute`. A write without an idempotency key gets a sequence number in the client's write
- * session, so that the database can deduplicate retries.
+ * session, so that the database can deduplicate retries. A ticket holds the session and that number.
  */
 const makeExecute = Effect.fnUntraced(function* (
   call: Call,
@@ -110,17 +118,22 @@ const makeExecute = Effect.fnUntraced(function* (
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
-  const leftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
+  const timeLeftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
     Math.min(millisOf(timeout), deadlineMs - nowMs())
 
-  // The ticket's name is the idempotency key, so an `UnknownOutcome` gives the caller a key to retry with.
-  const inSession = (
+  // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
+  // with.
+  const writeInSession = (
     operation: UserOperation,
     ticket: WriteSession.Ticket,
     timeout: Duration.Input
   ) =>
     Effect.flatMap(CurrentRequest, (request) =>
-      write(WriteSession.keyOf(ticket), encoded(operation, ticket), leftMs(timeout, request))
+      write(
+        WriteSession.keyOf(ticket),
+        encodeCommand(operation, ticket),
+        timeLeftMs(timeout, request)
+      )
     )
 
   /** The fast path: if the session has a ticket available, queues the write without waiting. */
@@ -132,17 +145,22 @@ const makeExecute = Effect.fnUntraced(function* (
       return Effect.callback((resume) => {
         const ticket = session.take()
         if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
-        const ms = leftMs(timeout, request)
+        const ms = timeLeftMs(timeout, request)
         const untilMs = nowMs() + ms
-        const ended = (exit: WriteBatcher.Answer) =>
+        const onResult = (exit: WriteBatcher.WriteExit) =>
           resume(
-            session.ended(ticket, exit)
+            session.release(ticket, exit)
               ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
               : exit
           )
-        const cancel = write.begin(WriteSession.keyOf(ticket), encoded(prepared, ticket), ms, ended)
+        const cancel = write.begin(
+          WriteSession.keyOf(ticket),
+          encodeCommand(prepared, ticket),
+          ms,
+          onResult
+        )
         return Effect.suspend(() => {
-          session.ended(ticket, Exit.interrupt())
+          session.release(ticket, Exit.interrupt())
           return cancel
         })
       })
@@ -159,12 +177,12 @@ const makeExecute = Effect.fnUntraced(function* (
       return yield* session(timeout, (ticket, left) =>
         ticket === undefined
           ? call(Execute, { operation: prepared }, { timeout: left })
-          : inSession(prepared, ticket, left)
+          : writeInSession(prepared, ticket, left)
       )
     const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
       ? call(Execute, { operation: prepared }, { timeout, idempotencyKey })
-      : inSession(prepared, ticket, timeout)
+      : writeInSession(prepared, ticket, timeout)
   })
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
@@ -178,13 +196,15 @@ const makeExecute = Effect.fnUntraced(function* (
 })
 
 /** The command as the log will hold it. */
-const encoded = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>
+const encodeCommand = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>
   CommandCodec.encode({ language, sender: { _tag: "Session", session, seq, ack }, operation })
 
-/** Made once, as every write uses it. */
+/** A `Duration`, so that the fast path does not parse a string for every write. */
 const defaultTimeout = Duration.seconds(10)
 
-/** Rejects an invalid filter before it is sent: JSON might drop the part that is wrong. */
+/**
+ * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
+ */
 const withValidFilter = <A, E>(
   filter: unknown,
   read: Effect.Effect<A, E>
@@ -198,10 +218,10 @@ const withValidFilter = <A, E>(
 const toRefusal = Schema.decodeSync(Refusal)
 
 /**
- * Reads from `home`, the only node that holds the cursor's snapshot. If that node is gone, the cursor
- * expires.
+ * Reads from `home`, the only node that holds the version that a cursor of `mode: "snapshot"` reads. If that
+ * node is gone, the cursor expires.
  */
-const readAtOwner = <A>(
+const readAtHome = <A>(
   home: string,
   read: (options: CallOptions) => Effect.Effect<A, ReadError | CallError>,
   options: CallOptions
@@ -212,19 +232,19 @@ const readAtOwner = <A>(
     : read({ ...options, node: address.success }).pipe(
         // Perhaps only the connection was lost, and a read can be repeated safely.
         Effect.retry({ times: 1, while: ({ _tag }) => _tag === "UnknownOutcome" }),
-        Effect.catchTag(ownerGoneErrors, () => Effect.fail(new CursorExpired()))
+        Effect.catchTag(homeGoneErrors, () => Effect.fail(new CursorExpired()))
       )
 }
 
 /** The node does not run, is stopping, has restarted, or was lost during the read. */
-const ownerGoneErrors = ["CloudUnreachable", "Draining", "NotReady", "UnknownOutcome"] as const
+const homeGoneErrors = ["CloudUnreachable", "Draining", "NotReady", "UnknownOutcome"] as const
 
 const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({ timeout })
 
 type DefinedFields<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
 
 /** The fields that have a value: on the wire, absent and `undefined` differ. */
-const definedFields = <T extends object>(fields: T): DefinedFields<T> =>
+const omitUndefined = <T extends object>(fields: T): DefinedFields<T> =>
   Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined)
   ) as DefinedFields<T>

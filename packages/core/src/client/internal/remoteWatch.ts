@@ -1,6 +1,6 @@
 /**
- * Implements `Documents.watch` for a client by long polling. Each poll carries a resume token, so any node
- * can serve it, and a watch survives the loss of a node.
+ * Implements `Documents.watch` for a client by long polling. Each poll carries a resume token (the position
+ * after the last change that was read), so any node can serve it, and a watch survives the loss of a node.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -22,10 +22,11 @@ type Failure = WatchError | CallError
 
 /**
  * - `pinnedNode`: the node to long-poll. It is cleared after a failure or an empty long poll. Placement then
- *   chooses again, so that watches spread to new nodes over time.
+ *   chooses again, so that watches spread to new nodes over time. Without a pinned node, a poll does not wait
+ *   for changes.
  * - `failures`: the number of consecutive failed polls, on any node.
  */
-interface Position {
+interface PollState {
   readonly after: WatchPoll["after"]
   readonly pinnedNode: Address.Address | undefined
   readonly failures: number
@@ -41,16 +42,14 @@ export const watch = (
 
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
     const initialToken = typeof after === "string" ? after : undefined
-    const start: Position = { after, pinnedNode: undefined, failures: 0 }
-    return Stream.paginate(
-      { ...start, ready: initialToken !== undefined },
-      ({ ready, ...position }) =>
-        Effect.map(pollOnce(spec, position, initialToken), ([{ events, start }, moved]) => {
-          const emitted: ReadonlyArray<ChangeEvent> = ready
-            ? events
-            : [{ kind: "ready", token: start }, ...events]
-          return [emitted, Option.some({ ...moved, ready: true })] as const
-        })
+    const start: PollState = { after, pinnedNode: undefined, failures: 0 }
+    return Stream.paginate({ ...start, ready: initialToken !== undefined }, ({ ready, ...state }) =>
+      Effect.map(pollOnce(spec, state, initialToken), ([{ events, start }, nextState]) => {
+        const emitted: ReadonlyArray<ChangeEvent> = ready
+          ? events
+          : [{ kind: "ready", token: start }, ...events]
+        return [emitted, Option.some({ ...nextState, ready: true })] as const
+      })
     )
   }
 
@@ -63,7 +62,10 @@ export const watch = (
   }
 }
 
-/** Builds the function that polls until a node replies, and returns the reply with the next position. */
+/**
+ * Builds the function that polls until a node replies, and returns the reply with the state for the next
+ * poll.
+ */
 const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
   /** After one node could not serve a poll, tries each ready node in turn. */
   const tryOtherNodes = Effect.fnUntraced(function* (
@@ -71,54 +73,55 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
     failure: ResumeExpired | Unavailable,
     initialToken: string | undefined
   ): Effect.fn.Return<WatchReply, Failure> {
-    let why = failure
+    let bestFailure = failure
     for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
       const node = Address.parse(info.address)
       if (status === "down" || info.state !== "ready" || node._tag === "Failure") continue
       const options = { node: node.success, timeout: fallbackTimeout } as const
-      const answer = yield* Effect.result(call(Watch, poll, options))
-      if (answer._tag === "Success") return answer.success
-      if (answer.failure._tag === "ResumeExpired") why = older(why, answer.failure)
-      else if (permanentErrors.has(answer.failure._tag)) return yield* Effect.fail(answer.failure)
+      const result = yield* Effect.result(call(Watch, poll, options))
+      if (result._tag === "Success") return result.success
+      if (result.failure._tag === "ResumeExpired")
+        bestFailure = withOldestChanges(bestFailure, result.failure)
+      else if (permanentErrors.has(result.failure._tag)) return yield* Effect.fail(result.failure)
     }
     const { after } = poll
     // If the watch has advanced past its initial token, the token expired because the consumer fell behind.
     const fellBehind =
-      why._tag === "ResumeExpired" && typeof after === "string" && after !== initialToken
-    return yield* fellBehind ? new SlowConsumer({ resume: after }) : why
+      bestFailure._tag === "ResumeExpired" && typeof after === "string" && after !== initialToken
+    return yield* fellBehind ? new SlowConsumer({ resume: after }) : bestFailure
   })
 
   return Effect.fnUntraced(function* (
     { collection, filter }: WatchSpec,
-    { after, ...position }: Position,
+    { after, ...state }: PollState,
     initialToken: string | undefined
-  ): Effect.fn.Return<readonly [WatchReply, Position], Failure> {
+  ): Effect.fn.Return<readonly [WatchReply, PollState], Failure> {
     const poll: WatchPoll = {
       collection,
       ...(filter !== undefined && { filter }),
       ...(after !== undefined && { after })
     }
-    let { failures, pinnedNode } = position
+    let { failures, pinnedNode } = state
     for (;;) {
       const request: Effect.Effect<WatchReply, Failure> =
         pinnedNode === undefined
           ? call(Watch, poll)
           : call(Watch, { ...poll, waitMs: waitMaxMs }, { ...longPollOptions, node: pinnedNode })
-      const answer = yield* Effect.result(
+      const result = yield* Effect.result(
         Effect.catchTag(request, ["ResumeExpired", "Unavailable"], (failure) =>
           tryOtherNodes(poll, failure, initialToken)
         )
       )
-      if (answer._tag === "Success") {
-        const { events, node, token } = answer.success
+      if (result._tag === "Success") {
+        const { events, node, token } = result.success
         const idle = pinnedNode !== undefined && events.length === 0
         if (pinnedNode !== undefined || events.length > 0) failures = 0
         return [
-          answer.success,
+          result.success,
           { after: token, pinnedNode: idle ? undefined : addressOf(node), failures }
         ]
       }
-      const { failure } = answer
+      const { failure } = result
       // Without `pinnedNode`, the call has already been retried on other nodes.
       const isExhausted =
         failure._tag === "Unavailable" ? failures >= failuresMax : pinnedNode === undefined
@@ -150,7 +153,7 @@ const permanentErrors: ReadonlySet<string> = new Set<WatchError["_tag"]>([
   "CollectionDropped"
 ])
 
-const older = (a: ResumeExpired | Unavailable, b: ResumeExpired) =>
+const withOldestChanges = (a: ResumeExpired | Unavailable, b: ResumeExpired) =>
   a._tag === "ResumeExpired" && a.oldest <= b.oldest ? a : b
 
 const addressOf = (node: string) => {

@@ -20,7 +20,7 @@ import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { StreamBroken } from "../CallError.ts"
 import type { Form } from "../../rpc/codec/ServiceCodec.ts"
 
-export interface Streamed {
+export interface StreamingCall {
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (opened: (stream: OpenStream) => void) => Effect.Effect<Form, unknown, Scope.Scope>
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
@@ -29,33 +29,39 @@ export interface Streamed {
 }
 
 /** The items of a service that returns a stream. */
-export const items = (call: Effect.Effect<Streamed, unknown>) =>
-  Stream.unwrap(Effect.map(Effect.flatMap(call, begin), ({ items }) => items))
+export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
+  Stream.unwrap(Effect.map(Effect.flatMap(call, openStream), ({ items }) => items))
 
 /** The result of a service that only takes a stream. */
-export const result = (call: Effect.Effect<Streamed, unknown>) =>
-  Effect.flatMap(call, begin).pipe(
+export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
+  Effect.flatMap(call, openStream).pipe(
     Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
     Effect.scoped
   )
 
-const begin = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds" }: Streamed) {
+const openStream = Effect.fnUntraced(function* ({
+  input,
+  open,
+  timeout = "30 seconds"
+}: StreamingCall) {
   const idleMs = millisOf(timeout)
   let opened: OpenStream | undefined
   yield* Effect.addFinalizer(() => Effect.sync(() => opened?.cancel()))
   const { codecs, target } = yield* open((stream) => (opened = stream))
+  // `duplex` carries the items in both directions. `last` is the node's final reply, or `undefined` if the
+  // connection is lost.
   const { cancel, duplex, last, node } = opened!
-  const broken = (reason: StreamBroken["reason"]) =>
+  const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
       const { confirmed: taken, received } = duplex
       return new StreamBroken({ service: target.service, node, reason, received, taken })
     })
   const outcomeOf = (reply: Reply | undefined) => {
-    if (reply === undefined) return broken("Lost")
+    if (reply === undefined) return failBroken("Lost")
     const { refusal } = reply.head
     if (refusal === undefined) return codecs.decode(reply)
     const isRedirect = refusal._tag === "Draining" || refusal._tag === "NotReady"
-    return isRedirect ? broken("Draining") : Effect.fail(refusal)
+    return isRedirect ? failBroken("Draining") : Effect.fail(refusal)
   }
   const result = yield* Effect.cached(Effect.flatMap(Deferred.await(last), outcomeOf))
 
@@ -76,13 +82,18 @@ const begin = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds"
     }),
     Effect.forkScoped
   )
-  const limit = Effect.timeoutOrElse({ duration: idleMs, orElse: () => broken("Idle") })
-  return { items: duplex.read(codecs.output ?? noItems, Infinity, limit), result }
+  const withIdleTimeout = Effect.timeoutOrElse({
+    duration: idleMs,
+    orElse: () => failBroken("Idle")
+  })
+  return { items: duplex.read(codecs.output ?? noItems, Infinity, withIdleTimeout), result }
 })
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
 
-/** The method of a client or a peer that calls a service with this flow. */
+/**
+ * The method of a client or a peer that calls a service with this flow: the directions in which it streams.
+ */
 const methodFor = (flow: Parts.Flow | undefined) =>
   flow === undefined ? "call" : flow === "a stream in" ? "upload" : "stream"
 

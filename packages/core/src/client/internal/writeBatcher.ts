@@ -15,12 +15,18 @@ import { ExecuteAll } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import { resolveUnknownOutcome } from "./call.ts"
-import type { Answered, CallDetailed } from "./remoteDocuments.ts"
+import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/** A larger burst is split into several requests, which the node can process as a pipeline. */
+/**
+ * The most writes per request. A larger burst is split into several requests, which the node can process as a
+ * pipeline.
+ */
 const batchMax = 32
-/** This many bytes fit into the request's own frame. A larger write is sent alone. */
+/**
+ * Below 64 KiB, above which a request must wait for the node's permission to send its body. A larger write is
+ * sent alone.
+ */
 const batchMaxBytes = 60 * 1024
 /** Writes share a batch only if their timeouts differ by at most 100 ms and 5%. The shortest timeout applies. */
 const timeoutToleranceMs = 100
@@ -28,16 +34,16 @@ const timeoutToleranceRatio = 0.05
 
 type Failure = WriteError | CallError
 
-export type Answer = Exit.Exit<Written, Failure>
+export type WriteExit = Exit.Exit<Written, Failure>
 
 export interface WriteBatcher {
-  /** Sends one write, encoded as a command, and waits for its result. */
+  /** Sends one write, encoded as the log stores it (`command`), and waits for its result. */
   (key: string, command: Uint8Array, timeoutMs: number): Effect.Effect<Written, Failure>
   /** The callback form, for the hot path. Returns an effect that cancels the write. */
-  readonly begin: Writes["begin"]
+  readonly begin: WriteQueue["begin"]
 }
 
-interface Write extends Operation<Answer> {
+interface Write extends Operation<WriteExit> {
   /** The idempotency key with which the caller can retry the write. */
   readonly key: string
   readonly command: Uint8Array
@@ -47,7 +53,7 @@ interface Write extends Operation<Answer> {
 /** When the scope closes, all unfinished writes fail. */
 export const make = Effect.fnUntraced(function* (call: CallDetailed) {
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
-  const writes = new Writes(call, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
+  const writes = new WriteQueue(call, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
     dispatcher.scheduleTask(task, 0)
   )
   yield* Effect.addFinalizer(() => writes.close)
@@ -61,7 +67,7 @@ export const make = Effect.fnUntraced(function* (call: CallDetailed) {
 
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
-class Writes {
+class WriteQueue {
   readonly #call: CallDetailed
   readonly #fork: Fork
   readonly #defer: (task: () => void) => void
@@ -82,22 +88,22 @@ class Writes {
     key: string,
     command: Uint8Array,
     timeoutMs: number,
-    answer: (answer: Answer) => void
+    onResult: (exit: WriteExit) => void
   ): Effect.Effect<void> {
     if (this.#isClosed) {
-      answer(closed)
+      onResult(clientClosedExit)
       return Effect.void
     }
-    const write: Write = { key, command, timeoutMs, answer, cancelRequest: undefined }
+    const write: Write = { key, command, timeoutMs, onResult, cancelRequest: undefined }
     this.#pending.push(write)
-    if (this.#pending.length === 1) this.#scheduler.begin(this.#defer)
+    if (this.#pending.length === 1) this.#scheduler.scheduleFlush(this.#defer)
     return cancel(write)
   }
 
   /** Fails the pending writes and interrupts the requests in flight. Completes once every write has a result. */
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosed = true
-    for (const { answer } of this.#pending) answer?.(closed)
+    for (const { onResult } of this.#pending) onResult?.(clientClosedExit)
     this.#pending = []
     return this.#scheduler.interruptAll
   })
@@ -113,7 +119,7 @@ class Writes {
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
     const request = this.#fork(this.#call(ExecuteAll, { commands }, { timeout }))
     this.#scheduler.track(request, writes, (exit) => {
-      for (const [at, write] of writes.entries()) write.answer?.(answerOf(exit, at, write))
+      for (const [at, write] of writes.entries()) write.onResult?.(resultOfWrite(exit, at, write))
     })
   }
 }
@@ -145,29 +151,29 @@ const isSimilarTimeout = (one: number, other: number): boolean =>
   Math.abs(one - other) <=
   Math.min(timeoutToleranceMs, timeoutToleranceRatio * Math.max(one, other))
 
-const answerOf = (
-  exit: Exit.Exit<Answered<typeof ExecuteAll>, Failure>,
+const resultOfWrite = (
+  exit: Exit.Exit<DetailedReply<typeof ExecuteAll>, Failure>,
   at: number,
   { key }: Write
-): Answer => {
+): WriteExit => {
   if (Exit.isSuccess(exit)) {
     const { unknownOutcome, value } = exit.value
     const outcome = value[at]
     if (outcome?._tag === "Written") return Exit.succeed(outcome)
     return outcome === undefined
-      ? unknown(key, "a node that returned too few results")
+      ? failUnknownOutcome(key, "a node that returned too few results")
       : Exit.fail(withKey(resolveUnknownOutcome(service, unknownOutcome, outcome), key))
   }
   const { cause } = exit
-  if (Cause.hasInterruptsOnly(cause)) return unknown(key, "this client")
+  if (Cause.hasInterruptsOnly(cause)) return failUnknownOutcome(key, "this client")
   return Exit.failCause(Cause.map(cause, (error) => withKey(error, key)))
 }
 
-const unknown = (idempotencyKey: string, node: string) =>
+const failUnknownOutcome = (idempotencyKey: string, node: string) =>
   Exit.fail(new UnknownOutcome({ service, node, idempotencyKey }))
 
 /** The result of a write that was not sent because the client has closed. */
-const closed = Exit.fail(new CloudUnreachable({ service, tried: [] }))
+const clientClosedExit = Exit.fail(new CloudUnreachable({ service, tried: [] }))
 
 /** Puts the idempotency key of one write into an error of its batch. */
 const withKey = (error: Failure, key: string): Failure => {

@@ -1,29 +1,30 @@
 /**
- * Limits retries to 10% of the calls of the last 10 seconds, plus a reserve of 10 (CL14).
+ * Limits retries to 10% of the calls of the last 10 seconds, plus a reserve of 10 retries (CL14).
  *
  * Without a budget, clients of a slow cloud send everything twice, and make it slower.
  */
 export interface RetryBudget {
-  /** Calls of each of the last 10 seconds, by second modulo 10. */
+  /** The number of calls in each of the last 10 seconds, indexed by second modulo 10. */
   readonly calls: Float64Array
+  /** The latest second that the window has advanced to. */
   second: number
   /** Recent retries. The count decays by a tenth each second. */
   spent: number
 }
 
-const seconds = 10
-const share = 0.1
+const windowSeconds = 10
+const retryRatio = 0.1
 const reserveMax = 10
 
 export const make = (): RetryBudget => ({
-  calls: new Float64Array(seconds),
+  calls: new Float64Array(windowSeconds),
   second: 0,
   spent: 0
 })
 
-export const called = (budget: RetryBudget, nowMs: number): void => {
+export const recordCall = (budget: RetryBudget, nowMs: number): void => {
   advance(budget, nowMs)
-  const at = budget.second % seconds
+  const at = budget.second % windowSeconds
   budget.calls[at] = budget.calls[at]! + 1
 }
 
@@ -31,7 +32,7 @@ export const called = (budget: RetryBudget, nowMs: number): void => {
 export const spend = (budget: RetryBudget, nowMs: number): boolean => {
   advance(budget, nowMs)
   const calls = budget.calls.reduce((sum, count) => sum + count, 0)
-  if (budget.spent >= calls * share + reserveMax) return false
+  if (budget.spent >= calls * retryRatio + reserveMax) return false
   budget.spent++
   return true
 }
@@ -39,8 +40,8 @@ export const spend = (budget: RetryBudget, nowMs: number): boolean => {
 const advance = (budget: RetryBudget, nowMs: number): void => {
   const second = Math.floor(nowMs / 1000)
   if (second <= budget.second) return
-  const passed = Math.min(second - budget.second, seconds)
-  for (let i = 1; i <= passed; i++) budget.calls[(budget.second + i) % seconds] = 0
-  budget.spent *= 1 - passed / seconds
+  const elapsedSeconds = Math.min(second - budget.second, windowSeconds)
+  for (let i = 1; i <= elapsedSeconds; i++) budget.calls[(budget.second + i) % windowSeconds] = 0
+  budget.spent *= 1 - elapsedSeconds / windowSeconds
   budget.second = second
 }

@@ -1,17 +1,17 @@
 /**
  * Decides what a call does after a failed attempt: try another node, wait, or give up.
  *
- * If the request certainly did not start, the call tries another node at once, at no cost to the retry
- * budget. If the request may have started, the call is retried only if its service is safe to repeat, and
- * each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling a
- * call, no third node is tried: the handler may be crashing them.
+ * If the request certainly did not start, the call tries another node at once, at no cost to the retry budget
+ * (`RetryBudget.ts`). If the request may have started, the call is retried only if its service is safe to
+ * repeat, and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while
+ * handling a call, no third node is tried: the handler may be crashing them.
  *
  * Pure: time and randomness arrive as numbers.
  */
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Repeat } from "../../rpc/Access.ts"
 
-/** How an attempt at a node failed. These are Placement's outcomes, with the details that retries need. */
+/** How an attempt at a node failed. The call also reports this to `Placement`. */
 export type NodeOutcome =
   /**
    * - `NotSent`: the connection was lost before the request was sent.
@@ -21,7 +21,10 @@ export type NodeOutcome =
   | { readonly _tag: "Failed"; readonly reason: "NotSent" | "NodeLost" | "Aborted" }
   /** The node was full and did not start the request. */
   | { readonly _tag: "Overloaded"; readonly retryAfterMs: number }
-  /** The node did not start the request. `permanent`: it lacks the service, or has another version. */
+  /**
+   * The node did not start the request. `permanent`: it lacks the service, or has an incompatible definition
+   * of it.
+   */
   | { readonly _tag: "Refused"; readonly permanent: boolean }
 
 export type Outcome =
@@ -37,7 +40,7 @@ export type Outcome =
     }
 
 export type Decision =
-  /** Try another node at once, not one of `exclude`. */
+  /** Try another node at once, not one in `State.exclude`. */
   | { readonly _tag: "TryAnotherNode" }
   /** Wait, then try any node again. */
   | { readonly _tag: "Wait"; readonly ms: number }
@@ -47,11 +50,13 @@ export type Decision =
   | { readonly _tag: "Ambiguous" }
 
 export interface State {
+  /** Whether the service is safe to repeat. All values but `once` are. */
   readonly repeat: Repeat
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
   /** Nodes that can never serve this call. */
   readonly incompatible: ReadonlySet<NodeId>
+  /** The number of `Wait` decisions so far, which sets the backoff. */
   readonly waits: number
   /** The number of retries after an attempt that may have started. */
   readonly resends: number
@@ -64,7 +69,10 @@ export interface State {
 
 const noNodes: ReadonlySet<NodeId> = new Set()
 
-/** `isDatabase`: the database's services are trusted not to crash a node, so lost nodes are not limited. */
+/**
+ * `isDatabase`: the database's services are trusted not to crash a node, so such a call is retried however
+ * many nodes are lost.
+ */
 export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => ({
   repeat,
   lossesMax: isDatabase ? Infinity : 2,
@@ -78,8 +86,8 @@ export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => (
 
 /**
  * Whether the next attempt is abandoned if its node sends nothing for 3 s (CL26). A call does this at most
- * once. After 3 s a silent node is suspect, so a retry goes to a silent node only if there is no other, and
- * then it is better to wait.
+ * once. After 3 s a silent node is marked as suspect and placement avoids it, so a retry goes to a silent
+ * node only if there is no other, and then it is better to wait.
  */
 export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0
@@ -105,7 +113,7 @@ export const step = (
   const tryAnother: Decision = { _tag: "TryAnotherNode" }
   switch (outcome._tag) {
     case "Overloaded": {
-      const retryAfterMs = sooner(state.retryAfterMs, outcome.retryAfterMs)
+      const retryAfterMs = shorterDelay(state.retryAfterMs, outcome.retryAfterMs)
       return [{ ...state, exclude, retryAfterMs }, tryAnother]
     }
     case "Refused": {
@@ -120,8 +128,8 @@ export const step = (
       if (state.repeat === "once" || losses >= state.lossesMax)
         return [state, { _tag: "Ambiguous" }]
       const next = { ...state, exclude, resends: state.resends + 1, losses }
-      const free = state.resends === 0
-      return [next, free || context.spend() ? tryAnother : { _tag: "Ambiguous" }]
+      const isFirstResend = state.resends === 0
+      return [next, isFirstResend || context.spend() ? tryAnother : { _tag: "Ambiguous" }]
     }
     case "NoNodeAvailable": {
       // If every rejection was permanent, waiting cannot help.
@@ -129,7 +137,7 @@ export const step = (
         state.incompatible.size > 0 && state.incompatible.size === state.exclude.size
       const isPermanent = allIncompatible || outcome.permanent
       const ms = waitMs(
-        { ...state, retryAfterMs: sooner(state.retryAfterMs, outcome.retryAfterMs ?? 0) },
+        { ...state, retryAfterMs: shorterDelay(state.retryAfterMs, outcome.retryAfterMs ?? 0) },
         context.random
       )
       if (isPermanent || ms >= context.remainingMs) return [state, { _tag: "GiveUp" }]
@@ -145,7 +153,7 @@ export const step = (
 }
 
 /** The shorter of two delays, where 0 means "not set". */
-const sooner = (one: number, other: number): number =>
+const shorterDelay = (one: number, other: number): number =>
   one === 0 || other === 0 ? one + other : Math.min(one, other)
 
 /** The delay that a node asked for plus up to 50% jitter, or else exponential backoff with full jitter. */

@@ -8,7 +8,7 @@
  * @since 0.1.0
  */
 export interface SeenVersion {
-  /** The id of the replicated log that `version` belongs to. */
+  /** The id of the replicated log that `version` belongs to. A cloud that lost its data starts a new log. */
   readonly log: string
   readonly version: number
   /** The log that the client tracked before `log`, and when it switched. */
@@ -44,5 +44,5 @@ export const update = (
   return { log, version, previousLog: seen.log, switchedAtMs: nowMs }
 }
 
-/** Longer than a follower needs to contact the leader and learn of a new log. */
+/** Longer than a node needs to contact the leader and learn of a new log. */
 const switchBackAfterMs = 60_000

@@ -1,4 +1,4 @@
-/** Adds any number of documents, in batches that each fit into a command. */
+/** Adds any number of documents, in batches that each fit into one log entry. */
 import * as Effect from "effect/Effect"
 import type { AddDocument } from "@distri/store/command/Command"
 import { batchMax, documentMaxBytes } from "@distri/store/command/Limits"
@@ -11,23 +11,24 @@ type Add = typeof AddDocument.Type
 
 export const addAll = Effect.fnUntraced(function* <E, D>(
   execute: Documents<E>["execute"],
-  operation: (document: D) => Effect.Effect<Add, InvalidDocument>,
+  toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
   documents: Iterable<D>,
   options: WriteOptions = {}
 ): Effect.fn.Return<number, AddAllFailed<E>> {
   const { idempotencyKey: key } = options
-  const all = yield* toBatches(operation, documents)
-  // Check the longest batch key first, so that the call does not fail on it after adding some batches.
-  if (key !== undefined && all.length > 0 && !Canonical.isId(keyOf(key, all.length - 1)))
-    return yield* new AddAllFailed<E>({ added: 0, reason: keyTooLong(all.length) })
+  const batches = yield* toBatches(toOperation, documents)
+  // Check the longest idempotency key of a batch first, so that the call does not fail on it after adding
+  // some batches.
+  if (key !== undefined && batches.length > 0 && !Canonical.isId(batchKey(key, batches.length - 1)))
+    return yield* new AddAllFailed<E>({ added: 0, reason: keyTooLongError(batches.length) })
   let added = 0
-  for (const [number, operations] of all.entries()) {
+  for (const [number, operations] of batches.entries()) {
     // Batching is deterministic, so a retry sends the same batch under the same key.
     const batchOptions =
-      key === undefined ? options : { ...options, idempotencyKey: keyOf(key, number) }
+      key === undefined ? options : { ...options, idempotencyKey: batchKey(key, number) }
     yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (reason) =>
       reason instanceof BatchRefused
-        ? refused(added, added + reason.position, reason.reason)
+        ? documentError(added, added + reason.position, reason.reason)
         : new AddAllFailed<E>({ added, reason })
     )
     added += operations.length
@@ -35,45 +36,47 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
   return added
 })
 
-const keyOf = (key: string, number: number) => `${key}/${number}`
+const batchKey = (key: string, number: number) => `${key}/${number}`
 
-const keyTooLong = (count: number) =>
+const keyTooLongError = (count: number) =>
   new InvalidCommand({
     path: "idempotencyKey",
     issue: `with "/${count - 1}", for the last of ${count} batches, the key must be a string of at most 128 bytes`
   })
 
 const toBatches = Effect.fnUntraced(function* <D>(
-  operation: (document: D) => Effect.Effect<Add, InvalidDocument>,
+  toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
   documents: Iterable<D>
 ) {
-  const all: Array<Array<Add>> = []
-  let last: Array<Add> = []
+  const batches: Array<Array<Add>> = []
+  let batch: Array<Add> = []
   let bytes = 0
   let position = 0
   for (const document of documents) {
     const at = position
-    const add = yield* Effect.mapError(operation(document), (reason) => refused(0, at, reason))
+    const add = yield* Effect.mapError(toOperation(document), (reason) =>
+      documentError(0, at, reason)
+    )
     const canonical = Canonical.of(add.document)
     if (canonical._tag === "Issue") {
       const { issue, path } = canonical
-      return yield* refused(0, at, new InvalidDocument({ path, issue }))
+      return yield* documentError(0, at, new InvalidDocument({ path, issue }))
     }
     if (
-      last.length === 0 ||
-      last.length === batchMax ||
+      batch.length === 0 ||
+      batch.length === batchMax ||
       bytes + canonical.bytes > documentMaxBytes
     ) {
-      last = []
-      all.push(last)
+      batch = []
+      batches.push(batch)
       bytes = 0
     }
-    last.push(add)
+    batch.push(add)
     bytes += canonical.bytes
     position += 1
   }
-  return all
+  return batches
 })
 
-const refused = (added: number, position: number, reason: AddAllFailed["reason"]) =>
+const documentError = (added: number, position: number, reason: AddAllFailed["reason"]) =>
   new AddAllFailed<never>({ added, position, reason })

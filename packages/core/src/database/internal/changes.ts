@@ -20,8 +20,11 @@ type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 
 /** A watch's filter, and its position in the buffer. */
 export interface Subscription {
+  /** The filter, and the `uid` of the watched collection: the log index at which it was created. */
   readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
+  /** Field values that a document must have to match the filter. Waiting watches are indexed by them. */
   readonly keys: ReadonlyArray<Key>
+  /** The next change to read: change number `op` of the log entry at `index`. */
   place: WatchPosition.WatchPosition
 }
 
@@ -52,8 +55,8 @@ export interface Changes {
 }
 
 /**
- * Both `push` and `reset` are called before the resulting state is published (ST16). So a watch that sees a
- * state either finds all earlier changes in the buffer, or detects that they were evicted.
+ * Both `push` and `reset` are called before readers can see the resulting state of the database (ST16). So a
+ * watch that sees a state either finds all earlier changes in the buffer, or detects that they were evicted.
  */
 export const make = Effect.fnUntraced(function* ({
   bytesMax = defaultLimits.bytesMax,
@@ -66,11 +69,14 @@ export const make = Effect.fnUntraced(function* ({
   const groups = new Map<LogIndex, Group>()
   let stopped: Unavailable | undefined
 
-  const check = (due: ReadonlyArray<Group>) => {
+  const forkMatching = (due: ReadonlyArray<Group>) => {
     for (const group of due) fork(pacer.run(() => wakeMatching(ring, group)))
   }
 
-  /** Also advances the watch past the changes that did not match, so that their eviction cannot fail it. */
+  /**
+   * Returns whether the waiter was still waiting. Advances the watch past the changes that did not match, so
+   * that their eviction cannot fail it.
+   */
   const removeWaiter = (group: Group, waiter: Waiter): boolean => {
     if (!group.waiting.delete(waiter)) return false
     if (group.waiting.size === 0) groups.delete(group.uid)
@@ -92,13 +98,13 @@ export const make = Effect.fnUntraced(function* ({
         group.unchecked = { index, op }
         due.push(group)
       }
-      check(due)
+      forkMatching(due)
     },
     reset: (index: LogIndex) => {
       const due = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
       for (const group of due) group.unchecked = ring.end
       ring.reset(index)
-      check(due)
+      forkMatching(due)
     },
     changed: (watch: Subscription): Effect.Effect<void, Unavailable> =>
       Effect.callback((resume) => {
@@ -154,7 +160,10 @@ function* wakeFor(
       yield* wakeBefore(next, yield* Work.wait(waiting.candidates(stored)), stored)
 }
 
-/** Wakes the watches that have not reached the position. With `stored`, only those that may match it. */
+/**
+ * Wakes the watches that have not reached `place`. If the document `stored` is given, wakes only those that
+ * may match it.
+ */
 function* wakeBefore(
   place: WatchPosition.WatchPosition,
   waiters: ReadonlyArray<Waiter>,
@@ -173,7 +182,10 @@ function* wakeBefore(
   }
 }
 
-/** A filter that costs more than one step is evaluated by its own watch, so that it delays no others. */
+/**
+ * A filter that costs more than one step of work (see `pacer.ts`) is evaluated by its own watch, so that it
+ * delays no others. `walks`: how often the filter traverses a document.
+ */
 const mayMatch = ({ watcher }: Subscription, stored: Stored) =>
   watcher.walks * stored.bytes > Work.stepCost || Matcher.test(watcher, stored) === true
 

@@ -15,7 +15,7 @@ import { addAll } from "./addAll.ts"
 import { create } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { namesOf } from "./schemaFields.ts"
+import { declaredFieldsOf } from "./schemaFields.ts"
 import * as TypedOperations from "./typedOperations.ts"
 
 export const make = <S extends DocumentSchema, E>(
@@ -26,9 +26,9 @@ export const make = <S extends DocumentSchema, E>(
   type Client = CollectionClient<S, E>
   const { collection } = definition
   const codec = DocumentCodec.make(collection, definition.document)
-  const names = namesOf(definition.document.ast)
-  const operations = TypedOperations.make(collection, definition.document, codec, names)
-  const replace = ReplaceDocument.make(documents, collection, names)
+  const declaredFields = declaredFieldsOf(definition.document.ast)
+  const operations = TypedOperations.make(collection, definition.document, codec, declaredFields)
+  const replace = ReplaceDocument.make(documents, collection, declaredFields)
   const write = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,
     options?: WriteOptions
@@ -47,7 +47,7 @@ export const make = <S extends DocumentSchema, E>(
       else undecodable.push(decoded.failure)
     }
     if (undecodable.length === 0) return { ...page, found }
-    yield* report(options?.onUndecodable ?? defaultPolicy, undecodable)
+    yield* applyPolicy(options?.onUndecodable ?? defaultPolicy, undecodable)
     return { ...page, found, undecodable }
   })
 
@@ -87,7 +87,7 @@ export const make = <S extends DocumentSchema, E>(
   }
 }
 
-const warn = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
+const warnSkipped = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
   const ids = more
     .slice(0, 10)
     .map(({ id }) => `"${id}"`)
@@ -100,13 +100,13 @@ const warn = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
 }
 
 /** Applies the caller's `onUndecodable` policy to one or more decode errors. */
-const report = (
+const applyPolicy = (
   policy: OnUndecodable,
   errors: ReadonlyArray<DocumentDecodeError>
 ): Effect.Effect<void, DocumentDecodeError> => {
   if (policy === "fail") return Effect.fail(errors[0]!)
   return policy === "skip"
-    ? warn(errors)
+    ? warnSkipped(errors)
     : Effect.forEach(errors, (error) => policy(error), { discard: true })
 }
 
@@ -157,9 +157,10 @@ const decodeOrReport =
   <D>(decode: ReturnType<typeof decodeEvent<D>>, policy: OnUndecodable) =>
   (event: ChangeEvent): Effect.Effect<ChangeEvent<D> | undefined, DocumentDecodeError> =>
     Effect.catchTag(decode(event), "DocumentDecodeError", (error) => {
-      const reported = report(policy, [error])
+      const reported = applyPolicy(policy, [error])
       if (event.kind !== "left") return Effect.as(reported, undefined)
       const { after: _, ...left } = event
-      // The consumer must still learn that the document left. Without `after`, decoding cannot fail.
+      // The consumer must still learn that the document no longer matches the filter. Without `after`,
+      // decoding cannot fail.
       return Effect.andThen(reported, Effect.orDie(decode(left)))
     })

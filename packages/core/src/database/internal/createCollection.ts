@@ -13,18 +13,18 @@ export const create = Effect.fnUntraced(function* <E>(
   definition: Definition<DocumentSchema>
 ) {
   const { collection, indexes } = definition
-  const given = optionNames.filter((name) => definition[name] !== undefined)
-  const options = Object.fromEntries(given.map((name) => [name, definition[name]]))
+  const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
+  const options = Object.fromEntries(givenOptions.map((name) => [name, definition[name]]))
   const creation = execute({ _tag: "CreateCollection", collection, indexes, ...options })
   if (!(yield* failsWith("CollectionExists", creation))) return
 
-  const changed = yield* Effect.filter(indexes, (index) =>
+  const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
     failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
   )
   const stored = describe && (yield* describe(collection))
-  if (stored === undefined && given.length > 0)
+  if (stored === undefined && givenOptions.length > 0)
     yield* Effect.logWarning(
-      `"${collection}" exists, and its ${given.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
+      `"${collection}" exists, and its ${givenOptions.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
     )
   // An extra index is only a warning: a newer release of the application may have added it.
   for (const index of stored?.indexes ?? [])
@@ -34,16 +34,16 @@ export const create = Effect.fnUntraced(function* <E>(
       )
 
   const optionConflicts = stored === undefined ? [] : optionDifferences(stored, definition)
-  const indexConflicts = changed.map((index) => indexDifference(stored, index))
+  const indexConflicts = conflictingIndexes.map((index) => indexDifference(stored, index))
   const issue = [
     `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}`,
     ...(optionConflicts.length > 0 ? [optionsRemedy] : []),
     ...(indexConflicts.length > 0 ? [indexRemedy] : [])
   ].join(". ")
   if (optionConflicts.length > 0) return yield* new InvalidCommand({ path: "", issue })
-  if (changed.length === 0) return
-  // The fields of this error are part of the wire format, so the details go into its message.
-  const error = new IndexExists({ collection, index: changed[0]!.name })
+  if (conflictingIndexes.length === 0) return
+  // A new field in `IndexExists` would change the wire format, so the details go into its message.
+  const error = new IndexExists({ collection, index: conflictingIndexes[0]!.name })
   return yield* Object.defineProperty(error, "message", { value: issue })
 })
 

@@ -1,10 +1,10 @@
 /**
- * Expires documents, idle sessions and old idempotency keys. Once a second, the leader proposes commands
- * that remove what is due.
+ * Expires documents, idle sessions and old idempotency keys. Once a second, the leader proposes (appends to
+ * the log) commands that remove what has expired.
  *
- * Only logged commands remove data, never a node's own clock, so all replicas stay equal. The age of
- * sessions and keys is measured on the leader's monotonic clock. A wall clock that jumps ahead therefore
- * cannot expire a result that a retry may still need.
+ * Only logged commands remove data, never a node's own clock, so all copies of the database stay equal. The
+ * age of sessions and keys is measured on the leader's monotonic clock. A wall clock that jumps ahead
+ * therefore cannot expire a stored write result that a retry may still need.
  */
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -21,9 +21,12 @@ import type { Replica } from "./replica.ts"
 /** A session expires after being idle for this long. */
 const sessionIdleMs = 60 * 60_000
 /** How long the result for an idempotency key is kept. */
-const keyLifeMs = 24 * 60 * 60_000
-/** The shorter lifetime used when there are more than `keysMax` keys. No call lasts over 10 minutes. */
-const keyLifeMinMs = 11 * 60_000
+const keyLifetimeMs = 24 * 60 * 60_000
+/**
+ * The shorter lifetime used when there are more than `keysMax` keys. It outlasts the retries of any call,
+ * whose timeout is at most 10 minutes.
+ */
+const keyLifetimeMinMs = 11 * 60_000
 const keysMax = 100_000
 const checkEveryMs = 1000
 /** Rounds of proposals per check: enough for 50,000 documents. */
@@ -40,16 +43,20 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
     yield* replica.applied(index)
   })
 
-  const history = makeLogTimeHistory(keyLifeMs)
+  const history = makeLogTimeHistory(keyLifetimeMs)
 
   const check = Effect.gen(function* () {
     const monotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     history.record(monotonicMs, (yield* replica.state).time)
-    const ago = (ms: number) => history.timeBefore(monotonicMs - ms)
+    const logTimeAgo = (ms: number) => history.timeBefore(monotonicMs - ms)
     // A command removes a bounded amount so as not to delay other writes, so several may be needed.
     for (let round = 0; round < roundsMax; round += 1) {
       if (!(yield* log.leads)) return
-      const operations = due(yield* replica.state, yield* Clock.currentTimeMillis, ago)
+      const operations = dueOperations(
+        yield* replica.state,
+        yield* Clock.currentTimeMillis,
+        logTimeAgo
+      )
       if (operations.length === 0) return
       for (const operation of operations) yield* propose(operation)
     }
@@ -63,17 +70,21 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
   )
 })
 
-/** The operations to propose at `nowMs`. `ago(ms)` returns the log's time as of `ms` ago. */
-export const due = (
+/**
+ * The operations to propose at `nowMs`. `logTimeAgo(ms)` returns the timestamp that the log had reached `ms`
+ * ago.
+ */
+export const dueOperations = (
   state: State,
   nowMs: number,
-  ago: (ms: number) => LogTime | undefined
+  logTimeAgo: (ms: number) => LogTime | undefined
 ): ReadonlyArray<Operation> => {
   const operations: Array<Operation> = []
   if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
-  const sessionsBefore = ago(sessionIdleMs) ?? beforeAnyEntry
-  const keysBefore = ago(state.keys.size > keysMax ? keyLifeMinMs : keyLifeMs) ?? beforeAnyEntry
-  if (hasIdleSession(state, sessionsBefore) || oldestKey(state) <= keysBefore)
+  const sessionsBefore = logTimeAgo(sessionIdleMs) ?? beforeAnyEntry
+  const keysBefore =
+    logTimeAgo(state.keys.size > keysMax ? keyLifetimeMinMs : keyLifetimeMs) ?? beforeAnyEntry
+  if (hasIdleSession(state, sessionsBefore) || oldestKeyTime(state) <= keysBefore)
     operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
   return operations
 }
@@ -87,7 +98,7 @@ const hasIdleSession = ({ sessions }: State, before: LogTime) => {
   return false
 }
 
-const oldestKey = ({ keyOrder, keys }: State): number => {
+const oldestKeyTime = ({ keyOrder, keys }: State): number => {
   const first = Tree.first(keyOrder)
   const remembered = first === undefined ? undefined : Tree.get(keys, first[1])
   return remembered === undefined ? Infinity : remembered.time
@@ -114,7 +125,8 @@ const makeLogTimeHistory = (keepMs: number) => {
     },
     /**
      * Returns the log's time at `atMs` minus 1 ms, or `undefined` if no sample is that old. The 1 ms
-     * matters if the leader's clock was set back: new entries may then carry the same timestamp for hours.
+     * matters if the leader's clock was set back: new entries may then carry the same timestamp for hours,
+     * and must not count as old.
      */
     timeBefore: (atMs: number): LogTime | undefined => {
       const reached = samples.findLast((sample) => sample.atMs <= atMs)

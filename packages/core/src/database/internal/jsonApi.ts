@@ -12,7 +12,7 @@ import { Consistency, type Found, type Page } from "../Documents.ts"
 import { jsonOf, textOf } from "../../rpc/codec/JsonCodec.ts"
 
 /** Parses JSON bytes into a database value. */
-const value = (data: Uint8Array): Effect.Effect<Value, string> =>
+const parseValue = (data: Uint8Array): Effect.Effect<Value, string> =>
   textOf(data).pipe(
     Effect.flatMap(jsonOf),
     Effect.flatMap((json) => {
@@ -41,12 +41,12 @@ const hasEscapedName = (parsed: Value): boolean => {
   )
 }
 
-const fields = (data: Uint8Array): Effect.Effect<Fields, string> =>
-  Effect.flatMap(value(data), (parsed) =>
+const parseObject = (data: Uint8Array): Effect.Effect<Fields, string> =>
+  Effect.flatMap(parseValue(data), (parsed) =>
     isFields(parsed) ? Effect.succeed(parsed) : Effect.fail("the data is not a JSON object")
   )
 
-const collectionIn = ([collection = ""]: ReadonlyArray<string>) =>
+const collectionParam = ([collection = ""]: ReadonlyArray<string>) =>
   collection === ""
     ? Effect.fail("the first parameter is the name of the collection; it is missing")
     : Effect.succeed(collection)
@@ -56,7 +56,7 @@ export const inCollection =
   <const Field extends string>(field: Field) =>
   (data: Uint8Array, params: ReadonlyArray<string>) =>
     Effect.map(
-      Effect.all([collectionIn(params), fields(data)]),
+      Effect.all([collectionParam(params), parseObject(data)]),
       ([collection, parsed]) => ({ collection, [field]: parsed }) as never
     )
 
@@ -72,7 +72,7 @@ const parseName = (text: string): Effect.Effect<string> =>
 const parseCollection = (text: string) =>
   Effect.map(parseName(text.trim()), (collection) => ({ collection }))
 
-/** The name of a collection. */
+/** Decodes a request whose data is the name of a collection. */
 export const decodeName = (data: Uint8Array) => Effect.flatMap(textOf(data), parseCollection)
 
 const Creation = Schema.Struct({
@@ -92,9 +92,9 @@ const Creation = Schema.Struct({
 })
 
 // A misspelled option must fail instead of being ignored.
-const exact = { onExcessProperty: "error" } as const
+const rejectExcess = { onExcessProperty: "error" } as const
 
-const decodeCreation = Schema.decodeUnknownEffect(Creation, exact)
+const decodeCreation = Schema.decodeUnknownEffect(Creation, rejectExcess)
 
 /** Decodes `CreateCollection`: a name, or an object with the name and the options. */
 export const decodeCreate = (data: Uint8Array) =>
@@ -109,12 +109,12 @@ export const decodeCreate = (data: Uint8Array) =>
       : parseCollection(text)
   )
 
-const decodeOperation = Schema.decodeUnknownEffect(UserOperation, exact)
+const decodeOperation = Schema.decodeUnknownEffect(UserOperation, rejectExcess)
 
 export const decodeExecute = (
   data: Uint8Array
 ): Effect.Effect<{ readonly operation: Operation }, string> =>
-  Effect.flatMap(value(data), (parsed) =>
+  Effect.flatMap(parseValue(data), (parsed) =>
     Effect.mapBoth(decodeOperation(parsed), {
       onSuccess: (operation) => ({ operation }),
       onFailure: ({ message }) => message
@@ -135,7 +135,7 @@ export const replacement = (collection: string, document: Fields): Operation => 
 
 const decodeConsistency = Schema.decodeUnknownEffect(Consistency)
 
-const consistencyOf = (text: string) =>
+const parseConsistency = (text: string) =>
   text === ""
     ? Effect.succeed({})
     : Effect.mapBoth(decodeConsistency(text), {
@@ -147,36 +147,41 @@ const consistencyOf = (text: string) =>
 export const decodeGet = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, idParam = "", consistency = ""] = params
-    const collection = yield* collectionIn(params)
+    const collection = yield* collectionParam(params)
     const id = idParam === "" ? yield* Effect.flatMap(textOf(data), parseName) : idParam
     if (id === "")
       return yield* Effect.fail("the second parameter, or the data, is the id; it is missing")
     if (idParam !== "" && data.length > 0)
       return yield* Effect.fail("pass the id as a parameter or as the data, not both")
-    return { collection, id, ...(yield* consistencyOf(consistency)) }
+    return { collection, id, ...(yield* parseConsistency(consistency)) }
   })
 
-const json = (value: unknown) => Effect.sync(() => new TextEncoder().encode(JSON.stringify(value)))
+const encodeJson = (value: unknown) =>
+  Effect.sync(() => new TextEncoder().encode(JSON.stringify(value)))
 
-/** `{document, rev}`, or `{}` if there is none. */
+/**
+ * Encodes the document with its revision (`rev`, the log index of its last change), or `{}` if none was
+ * found.
+ */
 export const encodeFound = ({ found }: { readonly found?: Found }) =>
-  json(found === undefined ? {} : { document: Json.toJson(found.document), rev: found.rev })
+  encodeJson(found === undefined ? {} : { document: Json.toJson(found.document), rev: found.rev })
 
+/** Decodes `ReadCollection`. The data is a filter or empty. */
 export const decodeRead = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, limit = "", cursor = "", consistency = ""] = params
-    const collection = yield* collectionIn(params)
-    const filter = data.length === 0 ? {} : { filter: yield* fields(data) }
+    const collection = yield* collectionParam(params)
+    const filter = data.length === 0 ? {} : { filter: yield* parseObject(data) }
     if (limit !== "" && !(Number(limit) >= 1 && Number(limit) <= 1000))
       return yield* Effect.fail(`the limit must be a number from 1 to 1,000, not "${limit}"`)
     return {
       query: { collection, ...filter },
       ...(limit !== "" && { limit: Math.floor(Number(limit)) }),
       ...(cursor !== "" && { cursor }),
-      ...(yield* consistencyOf(consistency))
+      ...(yield* parseConsistency(consistency))
     }
   })
 
 /** Encodes `{documents, next?, version}`. This reply has no revisions. */
 export const encodePage = ({ found, next, version }: Page) =>
-  json({ documents: found.map(({ document }) => Json.toJson(document)), next, version })
+  encodeJson({ documents: found.map(({ document }) => Json.toJson(document)), next, version })

@@ -1,4 +1,7 @@
-/** Checks a command against the database's size and memory limits before this node proposes it. */
+/**
+ * Checks a command (an operation and its sender) against the database's size and memory limits before this
+ * node appends it to the log.
+ */
 import { makesRoom } from "@distri/store/apply/deduplication"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
@@ -14,7 +17,7 @@ import { systemWriteError } from "./systemCollections.ts"
 export interface Limits {
   readonly maxBytes: number
   readonly maxDocuments: number
-  /** Applies to write results that sessions have not acknowledged. */
+  /** Limits the write results that are stored for retries until their session acknowledges them. */
   readonly maxResultBytes: number
   readonly heap: HeapLimit
 }
@@ -32,11 +35,11 @@ export const limitError = (
 ): Overloaded | DatabaseFull | undefined => {
   const { bytes, documents, keys, resultBytes, sessions } = state
   const areResultsFull = resultBytes >= maxResultBytes
-  const share = maxResultBytes / Math.max(1, sessions.size)
+  const bytesPerSession = maxResultBytes / Math.max(1, sessions.size)
   const isOverloaded =
     (sender._tag === "Key" &&
       (keys.size >= keysMax || heap.exceedsResultLimit(state, grows(operation)))) ||
-    (sender._tag === "Session" && areResultsFull && !makesRoom(state, sender, share)) ||
+    (sender._tag === "Session" && areResultsFull && !makesRoom(state, sender, bytesPerSession)) ||
     (operation._tag === "OpenSession" &&
       (areResultsFull || sessions.size >= sessionsMax || heap.exceedsResultLimit(state, false)))
   if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
@@ -48,8 +51,8 @@ export const limitError = (
 }
 
 /**
- * Updates and deletes in system collections are exempt, so that access can be revoked even when the
- * database is full. `AddDocument` is not exempt, because peers can trigger it.
+ * Updates and deletes in Distri's own collections (`systemCollections.ts`) are exempt, so that access can be
+ * revoked even when the database is full. `AddDocument` is not exempt, because peers can trigger it.
  */
 export const isExemptFromLimits = (operation: Operation): boolean =>
   operation._tag === "Batch"
@@ -65,31 +68,37 @@ const addsDocument = (state: State, operation: Operation): boolean => {
   return found === undefined || Tree.get(found.documents, operation.id) === undefined
 }
 
-const growing = ["CreateCollection", "CreateIndex", "AddDocument", "UpdateDocument"]
+const growingTags = ["CreateCollection", "CreateIndex", "AddDocument", "UpdateDocument"]
 
 const grows = (operation: Operation): boolean =>
-  operation._tag === "Batch" ? operation.operations.some(grows) : growing.includes(operation._tag)
+  operation._tag === "Batch"
+    ? operation.operations.some(grows)
+    : growingTags.includes(operation._tag)
 
 /**
  * Keeps the database within the heap (LI5).
  *
- * The database's footprint is an estimate that every write updates, so a delete makes room at once. The
- * estimate ignores the rest of the program. So each memory measurement of the process sets a second limit:
- * the footprint at that moment plus the free memory.
+ * The database's footprint is an estimate of its heap usage. Every write updates it, so a delete makes room
+ * at once. The estimate ignores the rest of the program. So each memory measurement of the process sets a
+ * second limit: the footprint at that moment plus the free memory.
  */
 export interface HeapLimit {
   /** Must be called with each new state. */
   readonly observe: (state: State) => void
   readonly isFull: (state: State) => boolean
-  /** Whether keys and sessions use too much memory to add one. Commands that add data hit this limit first. */
-  readonly exceedsResultLimit: (state: State, adds: boolean) => boolean
+  /**
+   * Whether idempotency keys, sessions and their results use too much memory for another key or session. The
+   * limit is lower if the command `addsData`, so that deletes still work.
+   */
+  readonly exceedsResultLimit: (state: State, addsData: boolean) => boolean
 }
 
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
-  const share = memoryShares(heapBytes).database
+  const budgetBytes = memoryShares(heapBytes).database
   let measured: ReturnType<typeof spare> | undefined
   let ceiling = Infinity
   const observe = (state: State) => {
+    // `spare` returns the free memory, as a new object after each garbage collection.
     if (spare() === measured) return
     measured = spare()
     ceiling = footprintOf(state) + Math.max(0, measured.bytes)
@@ -101,13 +110,14 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
       const footprint = footprintOf(state)
       // The program may have released memory since the last measurement, so collect garbage.
       if (footprint >= ceiling) collect()
-      return footprint >= Math.min(share, ceiling)
+      return footprint >= Math.min(budgetBytes, ceiling)
     },
-    exceedsResultLimit: (state, adds) => Footprint.ofResults(state) >= share * (adds ? 0.75 : 1.25)
+    exceedsResultLimit: (state, addsData) =>
+      Footprint.ofResults(state) >= budgetBytes * (addsData ? 0.75 : 1.25)
   }
 }
 
 const footprintOf = (state: State) => state.footprint + Footprint.ofResults(state)
 
-const endless = { bytes: Infinity }
-const unlimited: Memory = { heapBytes: Infinity, spare: () => endless, collect: () => {} }
+const infiniteSpare = { bytes: Infinity }
+const unlimited: Memory = { heapBytes: Infinity, spare: () => infiniteSpare, collect: () => {} }

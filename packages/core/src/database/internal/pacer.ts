@@ -1,9 +1,9 @@
 /**
- * Runs long computations of the store (`Work`) in time slices, one per event loop tick, so that timers and
+ * Runs long computations of the database in time slices, one per event loop tick, so that timers and
  * sockets are served in between.
  *
- * The store sizes its steps for the worst case, so most steps are short. A slice runs steps until `sliceMs`
- * has passed.
+ * A computation (`Work` in `@distri/store`) pauses after each step. Steps are sized for the worst case, so
+ * most steps are short. A slice runs steps until `sliceMs` has passed.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -11,7 +11,10 @@ import * as Scheduler from "effect/Scheduler"
 import * as Work from "@distri/store/Work"
 
 const sliceMs = 20
-/** The minimum time charged for a full step, so that a slice also ends under a frozen test clock. */
+/**
+ * The minimum time charged for a step that ends in a pause, so that a slice also ends under a frozen test
+ * clock.
+ */
 const stepMinMs = 0.25
 /** The minimum time charged for a final step, after which the caller encodes and sends the result. */
 const resultMinMs = 0.05
@@ -19,7 +22,7 @@ const resultMinMs = 0.05
 export interface Pacer {
   /** Runs one slice that is not shared with other work. Used for applying the log. */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
-  /** How often `slice` was called. */
+  /** How many times `slice` was called. */
   readonly slices: () => number
   /** Runs work round-robin with other work in shared slices. Starts at once if the slice has time left. */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
@@ -62,7 +65,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
 
   const queue = <A>(begin: () => Work.Work<A>) =>
     Effect.callback<A>((resume) => {
-      let next = caught(begin)
+      let next = catchDefects(begin)
       const job = () => {
         const work = Work.step(next)
         if (!Work.isPaused(work)) return resume(work)
@@ -74,7 +77,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       return Effect.sync(() => jobs.delete(job))
     })
 
-  const rest = <A>(work: Work.Work<A>) =>
+  const queueIfPaused = <A>(work: Work.Work<A>) =>
     Work.isPaused(work) ? queue(work.resume) : Effect.succeed(work)
 
   return {
@@ -94,14 +97,14 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
         const work = Work.step(begin)
         charge(startMs, Work.isPaused(work))
         schedule()
-        return rest(work)
+        return queueIfPaused(work)
       }),
-    start: (begin) => rest(Work.step(begin))
+    start: (begin) => queueIfPaused(Work.step(begin))
   }
 })
 
 /** Turns an exception in a job into a defect of that job's fiber, so that the other jobs keep running. */
-const caught =
+const catchDefects =
   <A>(begin: () => Work.Work<A>) =>
   () =>
     Work.orElse<Effect.Effect<A>>(() => Work.andThen(begin(), Effect.succeed), Effect.die)

@@ -1,8 +1,9 @@
 /**
- * Appends validated commands to the replicated log, waits until this node's replica has applied them, and
- * returns their results.
+ * Appends validated commands to the replicated log, waits until this node's replica (its copy of the
+ * database) has applied them, and returns their results.
  *
- * Once an attempt may be in the log, a failure to append or apply is reported as `Ambiguous`.
+ * Once an attempt may be in the log, a failure to append or apply is reported as `Ambiguous`: the outcome is
+ * unknown.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -39,7 +40,10 @@ import {
   retryUnknown
 } from "./retryPolicy.ts"
 
-/** A validated command, its encoding for the log, and the id that deduplicates retries. */
+/**
+ * A validated command (an operation, and its sender's session or idempotency key), its encoding for the log,
+ * and the id that deduplicates retries.
+ */
 export interface Proposal {
   readonly id: string
   readonly command: Command
@@ -79,7 +83,7 @@ export const make = Effect.fnUntraced(function* (
       mayHaveRun
     )
 
-  const one = Effect.fnUntraced(function* (
+  const proposeOne = Effect.fnUntraced(function* (
     operation: Operation,
     sender: Sender,
     id: string,
@@ -101,7 +105,7 @@ export const make = Effect.fnUntraced(function* (
   return {
     one: (operation, sender, id, timeout, caller) => {
       const plan = makePlan(timeout, caller)
-      return Effect.timeoutOrElse(one(operation, sender, id, plan), {
+      return Effect.timeoutOrElse(proposeOne(operation, sender, id, plan), {
         duration: plan.giveUpMs,
         orElse: () => Effect.fail(new Ambiguous({ id }))
       })
@@ -139,7 +143,7 @@ const makeProposeAll = (
     })
   }
 
-  const all = (
+  const proposeAll = (
     proposals: ReadonlyArray<Proposal>,
     plan: RetryPlan,
     withTimeout: (left: Effect.Effect<Results>) => Effect.Effect<Results>
@@ -168,19 +172,21 @@ const makeProposeAll = (
         duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
-    const isCoarse = plan.timeoutMs >= coarseTimeoutMinMs
+    const reliesOnLogTimer = plan.timeoutMs >= logTimerTimeoutMinMs
     return Effect.andThen(
       replica.running,
-      isCoarse ? all(proposals, plan, withTimeout) : withTimeout(all(proposals, plan, identity))
+      reliesOnLogTimer
+        ? proposeAll(proposals, plan, withTimeout)
+        : withTimeout(proposeAll(proposals, plan, identity))
     )
   }
 }
 
 /**
  * The log enforces a deadline to within one tick of its timer. From this timeout upwards that is precise
- * enough, and the first attempt saves the cost of a timer.
+ * enough, and the first attempt needs no timer of its own.
  */
-const coarseTimeoutMinMs = 4000
+const logTimerTimeoutMinMs = 4000
 
 const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
   appended.reduce<number>((last, each) => {
@@ -230,14 +236,17 @@ const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
 const toRefusal = Schema.decodeSync(Refusal)
 export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
-/** Converts the store's outcome into the caller's result. `mayHaveRun` refers to an earlier attempt. */
+/**
+ * Converts the store's outcome into the caller's result. `mayHaveRun`: an earlier attempt may be in the log.
+ */
 const toResult = (
   outcome: Outcome | undefined,
   id: string,
   mayHaveRun = false
 ): Result.Result<Written, WriteError> => {
   if (outcome === undefined) return Result.fail(new Ambiguous({ id }))
-  // These rejections prove that this attempt did not run, but the earlier attempt still may have.
+  // The `unremembered` rejections, such as `SessionExpired`, prove that this attempt did not run, but the
+  // earlier attempt still may have.
   if (mayHaveRun && unremembered.includes(outcome._tag)) return Result.fail(new Ambiguous({ id }))
   return outcome._tag === "Written" ? Result.succeed(outcome) : reject(outcome)
 }
@@ -300,14 +309,14 @@ const makeAppender = (
     const toAppend = proposals.filter((_, at) => known[at] === undefined)
     const appended = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, deadline)
     if (appended === undefined) return Effect.succeed(known)
-    return Effect.map(appended, (answers) => {
+    return Effect.map(appended, (appendResults) => {
       let next = 0
       return known.map((entry): FirstAttempt => {
         if (entry !== undefined) return entry
-        const answer = answers[next++]
-        return typeof answer === "number"
-          ? Result.succeed({ entry: answer, mayHaveRun: false })
-          : answer
+        const appendResult = appendResults[next++]
+        return typeof appendResult === "number"
+          ? Result.succeed({ entry: appendResult, mayHaveRun: false })
+          : appendResult
       })
     })
   }
@@ -332,11 +341,15 @@ const appendWithRetries = (
   first?: AppendError
 ): Effect.Effect<Appended, WriteError> => {
   // Retrying is safe because the id stays the same.
-  const once = log.append(data, { id, deadline: plan.timeoutMs })
-  return retryRejected(plan, once, first === undefined ? once : Effect.fail(first)).pipe(
+  const appendOnce = log.append(data, { id, deadline: plan.timeoutMs })
+  return retryRejected(
+    plan,
+    appendOnce,
+    first === undefined ? appendOnce : Effect.fail(first)
+  ).pipe(
     Effect.map((entry): Appended => ({ entry, mayHaveRun: false })),
     Effect.catchTag("Ambiguous", () =>
-      retryUnknown(plan, once).pipe(
+      retryUnknown(plan, appendOnce).pipe(
         Effect.map((entry): Appended => ({ entry, mayHaveRun: true })),
         // Even if the retry was rejected, the earlier attempt may be in the log.
         Effect.mapError(() => new Ambiguous({ id }))

@@ -1,4 +1,7 @@
-/** Makes a read wait until this node's replica is recent enough for the requested `Consistency`. */
+/**
+ * Makes a read wait until this node's replica (its copy of the database) is recent enough for the requested
+ * `Consistency`.
+ */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -14,7 +17,7 @@ import type { ReadOptions } from "../Documents.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
 
-/** The minimum version that a session read or a watch must see on this node. */
+/** The minimum version that a watch, or a read with the consistency `session`, must see on this node. */
 export interface SessionPosition {
   /** The id of the log that this node follows. */
   readonly log: string
@@ -25,12 +28,15 @@ export interface SessionPosition {
 export interface ReadConsistency {
   /** Gets the commit index from the leader, and waits until it is applied here (Raft's ReadIndex). */
   readonly barrier: Effect.Effect<LogIndex, Unavailable>
-  /** Verifies that this node has caught up with the cloud's current log, and returns that log's id. */
+  /**
+   * Verifies that this node has caught up with the cloud's current log, and returns that log's id. A cloud
+   * that lost its data starts a new log with a new id.
+   */
   readonly confirmLog: Effect.Effect<string, Unavailable>
   /** The id of the log, once it was confirmed. */
   readonly logId: () => string | undefined
   readonly sessionPosition: Effect.Effect<SessionPosition, Unavailable>
-  /** Waits for a state that satisfies `options`, evaluated each time the effect runs. */
+  /** Waits for a state that satisfies `options`. Each run of the effect checks them again. */
   readonly stateFor: (options: ReadOptions) => Effect.Effect<State, Unavailable>
   /** Like `stateFor`, but returns `undefined` instead of waiting. */
   readonly stateNow: (options: ReadOptions, request: Request) => State | undefined
@@ -40,6 +46,7 @@ export const make = Effect.fnUntraced(function* (
   replica: Replica
 ): Effect.fn.Return<ReadConsistency, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
+  // A deliberate bug that tests can switch on: linearizable reads skip the barrier.
   const { readLocally } = yield* CurrentMutations
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -63,9 +70,9 @@ export const make = Effect.fnUntraced(function* (
     logId === undefined ? log.identity : Effect.succeed(logId)
   ).pipe(
     Effect.tap((id) => Effect.sync(() => (logId = id))),
-    Effect.timeoutOrElse({ duration: confirmMax, orElse: () => joining }),
+    Effect.timeoutOrElse({ duration: confirmTimeout, orElse: () => failJoining }),
     // Without a leader, this node cannot verify that it follows the current log.
-    Effect.catch((error) => (error.reason === "NoLeader" ? joining : Effect.fail(error)))
+    Effect.catch((error) => (error.reason === "NoLeader" ? failJoining : Effect.fail(error)))
   )
   // Confirm at startup, because the leader may be gone by the time of the first session read.
   yield* confirmLog.pipe(
@@ -78,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
    * Fails if the replica has stopped or has never caught up, because what the caller saw elsewhere may then
    * never arrive.
    *
-   * A cloud that lost its data starts a new log with a new id. If the caller's log differs from this
+   * If the caller's log differs from this
    * node's, either one may be outdated, and only the leader can decide.
    */
   const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
@@ -115,7 +122,7 @@ export const make = Effect.fnUntraced(function* (
           : retryTransient(barrier, timeout)
       return Effect.timeoutOrElse(Effect.andThen(wait, replica.state), {
         duration: timeout,
-        orElse: () => behind
+        orElse: () => failBehind
       })
     })
 
@@ -134,17 +141,20 @@ const awaitVersion = (log: Log, replica: Replica, seen: number) =>
 const failIfBeyondLog = (log: Log, seen: number) =>
   Effect.orElseSucceed(log.barrier, () => Infinity).pipe(
     Effect.delay(verifyAfter),
-    Effect.flatMap((last) => (last < seen ? behind : Effect.never))
+    Effect.flatMap((last) => (last < seen ? failBehind : Effect.never))
   )
 
 const maxLagDefault = "5 seconds"
 
-/** After this long without confirmation, the request should try another node. */
-const confirmMax = "1 second"
+/** The timeout of `confirmLog`. After it, the request should try another node. */
+const confirmTimeout = "1 second"
 
-/** A healthy follower catches up within this time, so the leader is rarely asked. */
+/**
+ * The delay before `failIfBeyondLog` asks the leader. A healthy node catches up within this time, so the
+ * leader is rarely asked.
+ */
 const verifyAfter = "200 millis"
 
-const behind = Effect.fail(new Unavailable({ reason: "Behind" }))
+const failBehind = Effect.fail(new Unavailable({ reason: "Behind" }))
 
-const joining = Effect.fail(new Unavailable({ reason: "Joining" }))
+const failJoining = Effect.fail(new Unavailable({ reason: "Joining" }))

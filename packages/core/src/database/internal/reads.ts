@@ -1,4 +1,4 @@
-/** Serves queries, lookups by id and counts from this node's replica. */
+/** Serves queries, lookups by id and counts from this node's copy of the database. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -44,7 +44,10 @@ export interface Reads
   readonly sweep: Effect.Effect<void>
 }
 
-/** `home` is this node's address, which snapshot cursors carry. */
+/**
+ * `home` is this node's address. A snapshot cursor includes it, because only this node keeps the state that
+ * the cursor reads (see `snapshotCursors.ts`).
+ */
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
   cursors: SnapshotCursors.SnapshotCursors,
@@ -59,7 +62,7 @@ export const make = Effect.fnUntraced(function* (
   const { logId, stateFor } = consistency
 
   /** Returns the state that is pinned for a snapshot cursor. */
-  const pinned = Effect.fnUntraced(function* (pin: SnapshotCursors.Pin) {
+  const getPinnedState = Effect.fnUntraced(function* (pin: SnapshotCursors.Pin) {
     if (pin.home !== home) return yield* new CursorElsewhere({ home: pin.home })
     const state = cursors.get(pin.id, yield* Clock.currentTimeMillis)
     return state ?? (yield* new CursorExpired())
@@ -72,7 +75,7 @@ export const make = Effect.fnUntraced(function* (
     const { cursor: text, limit = pageDefault, mode = "live" } = options
     const cursor = text === undefined ? undefined : SnapshotCursors.decode(cluster, text)
     if (text !== undefined && cursor === undefined) return yield* reject({ _tag: "CursorInvalid" })
-    const state = yield* cursor?.pin === undefined ? stateFor(options) : pinned(cursor.pin)
+    const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, ...resume }))
     const { found, next } = page
@@ -95,7 +98,7 @@ export const make = Effect.fnUntraced(function* (
   return {
     ...consistency,
     read,
-    ...byId(consistency),
+    ...makeLookups(consistency),
     count: Effect.fnUntraced(function* (
       collection: string,
       filter?: Fields,
@@ -113,7 +116,7 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-const byId = ({ stateFor, stateNow }: ReadConsistency.ReadConsistency) => {
+const makeLookups = ({ stateFor, stateNow }: ReadConsistency.ReadConsistency) => {
   // Hot path: a read that need not wait does the lookup synchronously.
   const getNow = (collection: string, id: string, options: ReadOptions, request: Request) => {
     const state = stateNow(options, request)
@@ -163,21 +166,21 @@ const lookUpAll = (
   return Effect.succeed(all)
 }
 
-/** Runs a reader to completion, yielding to the event loop between slices. */
+/** Runs a reader (a query in progress) to completion, in the time slices of `pacer.ts`. */
 const makeRunReader =
   (pacer: Pacer.Pacer) =>
   <A extends ReadResult>(open: () => Reader.Reader<A> | ReadRefused): Effect.Effect<A, ReadError> =>
     Effect.flatMap(
-      pacer.run<A | ReadRefused>(() => toEnd(open())),
-      (end) => (isReadResult<A>(end) ? Effect.succeed(end) : reject(end as ReadRefused))
+      pacer.run<A | ReadRefused>(() => readToEnd(open())),
+      (result) => (isReadResult<A>(result) ? Effect.succeed(result) : reject(result as ReadRefused))
     )
 
-const toEnd = <A extends ReadResult>(
+const readToEnd = <A extends ReadResult>(
   reader: Reader.Reader<A> | ReadRefused
 ): Work.Work<A | ReadRefused> => {
   if (reader._tag !== "Reader") return reader
   const portion = reader.next(documentsPerStep)
-  return portion._tag === "More" ? new Work.Paused(() => toEnd(reader)) : portion
+  return portion._tag === "More" ? new Work.Paused(() => readToEnd(reader)) : portion
 }
 
 /** The most documents that a reader examines in one step. */

@@ -19,7 +19,7 @@ export const serveRead = <A, E extends ReadError>(
     )
   )
 
-/** The longest wait for the version that a read needs. That version may have been lost for good. */
+/** The longest wait for the version that a read needs. If the cloud lost data, that version never arrives. */
 const waitMax = Duration.seconds(5)
 
 /**
@@ -33,9 +33,11 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
 ) {
   if (reason === "Joining") {
     const member = yield* Effect.serviceOption(LogMember)
-    const missing = member._tag === "Some" ? member.value.missing() : []
+    const unreachableAddresses = member._tag === "Some" ? member.value.missing() : []
     const message =
-      missing.length > 0 ? noCloud(missing) : "its database replica has not caught up with the log"
+      unreachableAddresses.length > 0
+        ? noCloud(unreachableAddresses)
+        : "its database replica has not caught up with the log"
     return yield* redirect(message, { started })
   }
   if (reason === "LogRegressed" || reason === "WrongCluster" || reason === "Unsupported")
@@ -47,7 +49,7 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
 
 /**
  * Redirects a write whose outcome is unknown, if enough time is left. Any node can deduplicate the retry by
- * its idempotency key or sequence number.
+ * its idempotency key or by its sequence number in a session.
  */
 export const redirectAmbiguous = Effect.gen(function* () {
   const left = yield* timeLeft

@@ -19,12 +19,17 @@ import type { Document } from "@distri/store/value/Value"
 import type { UpdateOptions } from "../CollectionClient.ts"
 import type { WriteError } from "../DatabaseError.ts"
 import type { Documents, WriteOptions } from "../Documents.ts"
-import { difference, type Difference, type Known, type Names } from "./schemaFields.ts"
+import {
+  difference,
+  type Difference,
+  type DifferenceOptions,
+  type DeclaredFields
+} from "./schemaFields.ts"
 
 type Update = typeof UpdateDocument.Type
 type Options = UpdateOptions & WriteOptions
 
-/** Builds the update that applies `changes`, or replaces the whole document if there are none. */
+/** Builds the update that applies `changes`, or replaces the whole document if `changes` is undefined. */
 export const operation = (
   collection: string,
   { _id: id, ...fields }: Document,
@@ -39,16 +44,20 @@ export const operation = (
   ...(upsert === undefined ? {} : { upsert })
 })
 
+/**
+ * Builds `replace`. `declaredFields` is undefined if the schema's fields cannot be listed; see
+ * `schemaFields.ts`.
+ */
 export const make = <E>(
   { execute, get }: Documents<E>,
   collection: string,
-  names: Names | undefined
+  declaredFields: DeclaredFields | undefined
 ) => {
   const write = Effect.fnUntraced(function* (
     document: Document,
     changes: Difference | undefined,
     { idempotencyKey, timeout, ...options }: Options,
-    known: Known = {}
+    hints: DifferenceOptions = {}
   ): Effect.fn.Return<Written, WriteError | E> {
     const update = operation(collection, document, changes, options)
     const result = yield* Effect.result(execute(update, { idempotencyKey, timeout }))
@@ -56,24 +65,30 @@ export const make = <E>(
     const { failure } = result
     const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined
     if (path === undefined || !changes?.inside.includes(path)) return yield* Effect.fail(failure)
-    // The rejection is stored under the first key, so a retry also gets here and derives the same key.
+    // The database stores the rejection under `idempotencyKey`, so the second update needs its own key. A
+    // retry gets the stored rejection, and derives the same second key.
     const key = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
     if (key !== undefined && !Canonical.isId(key)) return yield* Effect.fail(failure)
-    const more = { ...known, whole: [...(known.whole ?? []), path] }
-    const next = difference(names!, document, more)
-    return yield* write(document, next, { ...options, idempotencyKey: key, timeout }, more)
+    const nextHints = { ...hints, whole: [...(hints.whole ?? []), path] }
+    const nextChanges = difference(declaredFields!, document, nextHints)
+    return yield* write(
+      document,
+      nextChanges,
+      { ...options, idempotencyKey: key, timeout },
+      nextHints
+    )
   })
 
   return (document: Document, options: Options = {}): Effect.Effect<Written, WriteError | E> => {
-    const changes = names === undefined ? undefined : difference(names, document)
+    const changes = declaredFields === undefined ? undefined : difference(declaredFields, document)
     if (changes === undefined || !changes.empties) return write(document, changes, options)
     const found = get(collection, document._id, { timeout: options.timeout })
     return Effect.flatMap(
       // A `get` cannot fail with the query and cursor errors of `ReadError`.
       found as Effect.Effect<Effect.Success<typeof found>, WriteError | E>,
       (before) => {
-        const known = { stored: Option.getOrUndefined(before)?.document }
-        return write(document, difference(names!, document, known), options, known)
+        const hints = { stored: Option.getOrUndefined(before)?.document }
+        return write(document, difference(declaredFields!, document, hints), options, hints)
       }
     )
   }

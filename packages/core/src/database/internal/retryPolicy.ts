@@ -1,10 +1,11 @@
 /**
  * Decides how long a node retries a database request. Each write gets one `RetryPlan`, made from its timeout.
  *
- * - An append that was rejected did not happen. It is retried for most of the timeout, and then fails with
- *   its real error.
- * - An append of unknown outcome is retried under the same id. If the caller can try another node, a node
- *   without a leader gives up early. Otherwise it retries until just before the timeout.
+ * - An append that the replicated log rejected did not happen. It is retried for most of the timeout, and
+ *   then fails with the log's error.
+ * - An append of unknown outcome is retried under the same id, so that it takes effect once. If the caller
+ *   can try another node, a node without a leader gives up early. Otherwise it retries until just before the
+ *   timeout.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -16,22 +17,28 @@ export type Caller = "local" | "remote"
 
 export interface RetryPlan {
   readonly timeoutMs: number
-  /** When to fail with `Ambiguous`: just before the timeout, so that the error still reaches the caller. */
+  /**
+   * When to fail with `Ambiguous` (outcome unknown): just before the timeout, so that the error still reaches
+   * the caller.
+   */
   readonly giveUpMs: number
   /**
-   * How long a write of unknown outcome waits for a leader, or for a stalled replica, before the caller
-   * should try another node. `undefined` if the caller is local or has no time for that.
+   * How long a write of unknown outcome waits for a leader, or for this node to resume applying entries,
+   * before the caller should try another node. `undefined` if the caller is local or has no time for that.
    */
   readonly redirectAfterMs: number | undefined
 }
 
-/** A request with less time left is not redirected: it gets this node's error. */
+/** A request with less time left is not redirected to another node: it gets this node's error. */
 export const redirectMinMs = 1000
 
 /** A majority elects a leader within this time, so a node that still has none is probably partitioned. */
 const redirectAfterMaxMs = 2000
 
-/** Long enough for a repeated election. After that, another node is more likely to help. */
+/**
+ * How long `Unavailable` is retried: long enough for a repeated election. After that, another node is more
+ * likely to help.
+ */
 const unavailableMaxMs = 5000
 
 export const makePlan = (timeout: Duration.Input, caller: Caller): RetryPlan => {
@@ -68,7 +75,7 @@ export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> =
 export const retryTransient = <A>(read: Effect.Effect<A, Unavailable>, timeout: Duration.Input) =>
   Effect.retry(read, { while: isTransient, schedule: rejectionBackoff(Duration.toMillis(timeout)) })
 
-/** Ends well before `giveUpMs`, so that the caller gets the real error instead of `Ambiguous`. */
+/** Ends well before `giveUpMs`, so that the caller gets the log's error instead of `Ambiguous`. */
 const rejectionBackoff = (timeoutMs: number) =>
   Schedule.while(
     backoff(timeoutMs),
@@ -84,15 +91,15 @@ const backoff = (timeoutMs: number) =>
     Schedule.spaced(Math.min(200, timeoutMs / 20))
   ]).pipe(Schedule.jittered)
 
-const leaderless: ReadonlyArray<Unavailable["reason"]> = ["NoLeader", "NoQuorum", "Joining"]
+const leaderlessReasons: ReadonlyArray<Unavailable["reason"]> = ["NoLeader", "NoQuorum", "Joining"]
 
 /** Whether the cause usually clears by itself: an election, startup, or storage that awaits compaction. */
 const isTransient = ({ reason }: Unavailable): boolean =>
-  leaderless.includes(reason) || reason === "StorageFull"
+  leaderlessReasons.includes(reason) || reason === "StorageFull"
 
 /** Whether the append did not happen, and may succeed soon. */
 const isRetryable = (error: AppendError): boolean =>
   error._tag === "Overloaded" || (error._tag === "Unavailable" && isTransient(error))
 
 const isLeaderless = (error: AppendError): boolean =>
-  error._tag === "Unavailable" && leaderless.includes(error.reason)
+  error._tag === "Unavailable" && leaderlessReasons.includes(error.reason)

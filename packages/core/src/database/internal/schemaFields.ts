@@ -2,7 +2,8 @@
  * Inspects a schema to find the fields of a stored document.
  *
  * An update validates only the fields that it sets, so `schemaAt` finds a field's schema by path. A
- * replacement keeps undeclared fields, so `difference` turns it into paths to set and paths to unset.
+ * replacement keeps undeclared fields, so `difference` turns the new document into paths to set and paths to
+ * unset.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -16,21 +17,21 @@ export const schemaAt = (
   ast: SchemaAST.AST,
   path: string
 ): Schema.Codec<unknown, unknown> | undefined => {
-  let at: SchemaAST.AST | undefined = ast
+  let current: SchemaAST.AST | undefined = ast
   for (const name of path.split(".")) {
-    at = child(at, name)
-    if (at === undefined) return undefined
+    current = childSchema(current, name)
+    if (current === undefined) return undefined
   }
-  return Schema.make(at)
+  return Schema.make(current)
 }
 
-const child = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
+const childSchema = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   // The stored form is the last link of the encoding chain.
-  const from = ast.encoding?.at(-1)?.to
-  if (from !== undefined) return child(from, name)
+  const from = ast.encoding?.current(-1)?.to
+  if (from !== undefined) return childSchema(from, name)
   switch (ast._tag) {
     case "Suspend":
-      return child(ast.thunk(), name)
+      return childSchema(ast.thunk(), name)
     case "Objects":
       return (
         ast.propertySignatures.find((property) => property.name === name)?.type ??
@@ -39,7 +40,7 @@ const child = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
     case "Arrays":
       return ast.elements[Number(name)] ?? (ast.rest.length === 1 ? ast.rest[0] : undefined)
     case "Union": {
-      const found = ast.types.flatMap((type) => child(type, name) ?? [])
+      const found = ast.types.flatMap((type) => childSchema(type, name) ?? [])
       return found.length > 1 ? new SchemaAST.Union(found) : found[0]
     }
     default:
@@ -47,32 +48,35 @@ const child = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   }
 }
 
-/** The declared fields of an object. Each maps to its nested fields, or to `undefined` if set as a whole. */
-export type Names = ReadonlyMap<string, Names | undefined>
+/**
+ * The declared fields of an object. Each maps to its nested fields, or to `undefined` if it is set as a
+ * whole.
+ */
+export type DeclaredFields = ReadonlyMap<string, DeclaredFields | undefined>
 
 /**
  * The stored fields that `ast` declares, or `undefined` if they cannot be listed, as for a record. A union
  * declares the fields of all its members.
  */
-export const namesOf = (ast: SchemaAST.AST): Names | undefined => {
+export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined => {
   const encoded = SchemaAST.toEncoded(ast)
-  if (encoded._tag !== "Union") return namesIn(encoded, pathMax)
-  const names = new Map<string, Names | undefined>()
+  if (encoded._tag !== "Union") return declaredFieldsIn(encoded, pathMax)
+  const names = new Map<string, DeclaredFields | undefined>()
   for (const type of encoded.types) {
-    const more = namesIn(type, pathMax)
-    if (more === undefined) return undefined
+    const memberFields = declaredFieldsIn(type, pathMax)
+    if (memberFields === undefined) return undefined
     // Two members may give one field different types, so a shared field is set as a whole.
-    for (const [name, inside] of more) names.set(name, names.has(name) ? undefined : inside)
+    for (const [name, inside] of memberFields) names.set(name, names.has(name) ? undefined : inside)
   }
   return names
 }
 
-const namesIn = (ast: SchemaAST.AST, depth: number): Names | undefined => {
+const declaredFieldsIn = (ast: SchemaAST.AST, depth: number): DeclaredFields | undefined => {
   if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || depth === 0) return undefined
-  const names = new Map<string, Names | undefined>()
+  const names = new Map<string, DeclaredFields | undefined>()
   for (const { name, type } of ast.propertySignatures) {
     if (typeof name !== "string" || name.includes(".")) return undefined
-    names.set(name, namesIn(withoutUndefined(type), depth - 1))
+    names.set(name, declaredFieldsIn(withoutUndefined(type), depth - 1))
   }
   return names
 }
@@ -98,25 +102,31 @@ export interface Difference {
 }
 
 /** `stored`: the current document, if it was read. `whole`: the paths of objects to replace as a whole. */
-export interface Known {
+export interface DifferenceOptions {
   readonly stored?: Fields | undefined
   readonly whole?: ReadonlyArray<string>
 }
 
 export const difference = (
-  names: Names,
+  names: DeclaredFields,
   fields: Fields,
-  { stored, whole = [] }: Known = {}
+  { stored, whole = [] }: DifferenceOptions = {}
 ): Difference => {
   const set: Record<string, Value> = {}
   const unset: Array<string> = []
   const inside: Array<string> = []
   let empties = false
-  const visit = (inNames: Names, inFields: Fields, inStored: Fields, prefix: string): boolean => {
+  /** Collects the paths of one object. Returns whether any of its fields is set. */
+  const visit = (
+    declared: DeclaredFields,
+    newFields: Fields,
+    storedFields: Fields,
+    prefix: string
+  ): boolean => {
     let setsField = false
-    for (const [name, nested] of inNames) {
+    for (const [name, nested] of declared) {
       const path = prefix + name
-      const value = own(inFields, name)
+      const value = own(newFields, name)
       if (path === "_id") continue
       if (value === undefined) {
         unset.push(path)
@@ -124,9 +134,9 @@ export const difference = (
       }
       setsField = true
       if (nested !== undefined && isFields(value) && !whole.includes(path)) {
-        const before = unset.length
-        const found = own(inStored, name)
-        const storedObject = isFields(found) ? found : none
+        const unsetCount = unset.length
+        const found = own(storedFields, name)
+        const storedObject = isFields(found) ? found : noFields
         if (
           visit(nested, value, storedObject, `${path}.`) ||
           hasUndeclaredFields(storedObject, nested)
@@ -135,18 +145,18 @@ export const difference = (
           continue
         }
         // With no field to set, the update would not create the object. So set the object itself.
-        unset.length = before
+        unset.length = unsetCount
         empties = true
       }
       set[path] = value
     }
     return setsField
   }
-  visit(names, fields, stored ?? none, "")
+  visit(names, fields, stored ?? noFields, "")
   return { set, unset, inside, empties }
 }
 
-const none: Fields = {}
+const noFields: Fields = {}
 
-const hasUndeclaredFields = (fields: Fields, names: Names) =>
+const hasUndeclaredFields = (fields: Fields, names: DeclaredFields) =>
   Object.keys(fields).some((name) => !names.has(name))

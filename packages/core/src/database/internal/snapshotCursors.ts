@@ -2,7 +2,8 @@
  * Encodes pagination cursors, and pins the states that snapshot cursors read.
  *
  * A cursor is an opaque string that identifies a query and a position in its results. A snapshot cursor
- * also refers to an immutable state that one node keeps in memory, so that all pages show the same version.
+ * also refers to an immutable state of the database that one node pins (keeps in memory), so that all pages
+ * show the same version.
  */
 import * as Base64Url from "effect/encoding/Base64Url"
 import * as Schema from "effect/Schema"
@@ -30,15 +31,15 @@ const evictAfterMs = 5000
 interface PinnedState {
   readonly state: State
   /** The value of `replacedBytes` when the state was pinned. */
-  readonly since: number
+  readonly replacedBytesAtPin: number
   readonly cursors: Set<string>
-  usedMs: number
+  usedAtMs: number
 }
 
 interface OpenCursor {
   readonly pinned: PinnedState
-  readonly openedMs: number
-  usedMs: number
+  readonly openedAtMs: number
+  usedAtMs: number
 }
 
 export interface SnapshotCursors {
@@ -51,7 +52,10 @@ export interface SnapshotCursors {
   readonly sweep: (nowMs: number) => void
   /** Must receive all changes. Evicts the states that retain too many old documents. */
   readonly push: (changes: ReadonlyArray<Change | Dropped>) => void
-  /** Closes all cursors after a restore, because the pinned states share no memory with the new state. */
+  /**
+   * Closes all cursors when the database is restored from the log's snapshot, because the pinned states share
+   * no memory with the new state.
+   */
   readonly clear: () => void
 }
 
@@ -59,7 +63,8 @@ export interface SnapshotCursors {
  * Cursors on the same state share it. An active cursor is never evicted for a new one: its reader would
  * restart and evict the next cursor in turn.
  *
- * A state is evicted once more than `staleBytesMax` of documents were replaced or deleted after it.
+ * A state is evicted once more than `staleBytesMax` of documents were replaced or deleted since it was
+ * pinned.
  */
 export const make = (staleBytesMax: number): SnapshotCursors => {
   const cursors = new Map<string, OpenCursor>()
@@ -78,7 +83,7 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
     if (pinned.cursors.size === 0) states.delete(pinned.state)
   }
   const touch = (pinned: PinnedState, nowMs: number) => {
-    pinned.usedMs = nowMs
+    pinned.usedAtMs = nowMs
     states.delete(pinned.state)
     states.set(pinned.state, pinned)
   }
@@ -87,9 +92,9 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
   }
   const evictStale = () => {
     evictAtBytes = Infinity
-    for (const { cursors: ids, since } of states.values())
-      if (replacedBytes <= since + staleBytesMax)
-        evictAtBytes = Math.min(evictAtBytes, since + staleBytesMax)
+    for (const { cursors: ids, replacedBytesAtPin } of states.values())
+      if (replacedBytes <= replacedBytesAtPin + staleBytesMax)
+        evictAtBytes = Math.min(evictAtBytes, replacedBytesAtPin + staleBytesMax)
       else for (const id of ids) close(id)
   }
   /** Evicts idle states if needed. Returns whether another cursor on `state` fits. */
@@ -98,9 +103,9 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
       cursors.size >= cursorsMax || (!states.has(state) && states.size >= statesMax)
     if (!isFull()) return true
     sweep(nowMs)
-    for (const { cursors: ids, usedMs } of states.values()) {
+    for (const { cursors: ids, usedAtMs } of states.values()) {
       if (!isFull()) return true
-      if (nowMs - usedMs <= evictAfterMs) return false
+      if (nowMs - usedAtMs <= evictAfterMs) return false
       for (const id of ids) close(id)
     }
     return !isFull()
@@ -110,16 +115,16 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
     open: (id: string, state: State, nowMs: number): boolean => {
       if (!makeRoom(state, nowMs)) return false
       const pinned = states.get(state) ?? pinState(state, replacedBytes, nowMs)
-      evictAtBytes = Math.min(evictAtBytes, pinned.since + staleBytesMax)
+      evictAtBytes = Math.min(evictAtBytes, pinned.replacedBytesAtPin + staleBytesMax)
       pinned.cursors.add(id)
       touch(pinned, nowMs)
-      cursors.set(id, { pinned, openedMs: nowMs, usedMs: nowMs })
+      cursors.set(id, { pinned, openedAtMs: nowMs, usedAtMs: nowMs })
       return true
     },
     get: (id: string, nowMs: number): State | undefined => {
       const cursor = cursors.get(id)
       if (cursor === undefined || isExpired(cursor, nowMs)) return undefined
-      cursor.usedMs = nowMs
+      cursor.usedAtMs = nowMs
       touch(cursor.pinned, nowMs)
       return cursor.pinned.state
     },
@@ -127,7 +132,7 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
     push: (changes: ReadonlyArray<Change | Dropped>) => {
       for (const change of changes)
         replacedBytes +=
-          change.kind === "dropped" ? bytesOf(change, states) : (change.before?.bytes ?? 0)
+          change.kind === "dropped" ? droppedBytes(change, states) : (change.before?.bytes ?? 0)
       if (replacedBytes > evictAtBytes) evictStale()
     },
     clear: () => {
@@ -137,25 +142,28 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
   }
 }
 
-const pinState = (state: State, since: number, usedMs: number): PinnedState => ({
+const pinState = (state: State, replacedBytesAtPin: number, usedAtMs: number): PinnedState => ({
   state,
-  since,
+  replacedBytesAtPin,
   cursors: new Set(),
-  usedMs
+  usedAtMs
 })
 
-/** The largest size that the dropped collection has in any pinned state. */
-const bytesOf = ({ collection, uid }: Dropped, states: ReadonlyMap<State, PinnedState>) => {
-  let most = 0
+/**
+ * The largest size that the dropped collection has in any pinned state. `uid` tells it apart from other
+ * collections that had the same name.
+ */
+const droppedBytes = ({ collection, uid }: Dropped, states: ReadonlyMap<State, PinnedState>) => {
+  let largest = 0
   for (const { collections } of states.keys()) {
     const known = Tree.get(collections, collection)
-    if (known?.uid === uid) most = Math.max(most, known.bytes)
+    if (known?.uid === uid) largest = Math.max(largest, known.bytes)
   }
-  return most
+  return largest
 }
 
-const isExpired = ({ openedMs, usedMs }: OpenCursor, nowMs: number) =>
-  nowMs - usedMs > idleMs || nowMs - openedMs > lifetimeMs
+const isExpired = ({ openedAtMs, usedAtMs }: OpenCursor, nowMs: number) =>
+  nowMs - usedAtMs > idleMs || nowMs - openedAtMs > lifetimeMs
 
 /** Identifies a state that a node retains for a cursor. */
 export interface Pin {
@@ -165,10 +173,15 @@ export interface Pin {
 }
 
 export interface Cursor {
+  /** Where the next page begins. */
   readonly resume: Resume
   readonly pin?: Pin
 }
 
+/**
+ * `check`: see `checksumOf`. `query`: a hash of the query. `id` and `values`: the id and the sort values of
+ * the document after which the next page begins.
+ */
 const EncodedCursor = Schema.Struct({
   check: Schema.Number,
   uid: LogIndex,

@@ -1,5 +1,5 @@
 /**
- * Decides when to compact the log and when to write a snapshot. Only members of the log do either.
+ * Decides when to compact the log and when to write a snapshot. Only voters and learners do either.
  *
  * Each compaction discards the entries before the previous compaction, so a follower that lags a little can
  * still catch up from the log. A small database keeps fewer entries: its snapshot is cheap, and small
@@ -9,8 +9,11 @@
  *
  * - another node needs it;
  * - the log on disk has grown by twice the database's size (24 to 128 MiB), or by half its size if that is
- *   more. So filling a database has linear cost (LI15). Jitter keeps the nodes from all writing at once;
+ *   more. So the snapshots written while a database fills take time linear in its size (LI15). Jitter keeps
+ *   the nodes from all writing at once;
  * - the log cannot discard entries without one.
+ *
+ * `log.forget` compacts in memory only, and needs no snapshot. `log.trim` compacts after a snapshot.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -25,7 +28,7 @@ import * as Sha256 from "../../sha256.ts"
 
 const mebibyte = 1024 * 1024
 const pageBytes = 4096
-/** About as many bytes of ordinary entries are applied between two pauses. */
+/** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
 const sliceBytes = mebibyte / 2
 
 export interface Snapshots {
@@ -33,14 +36,15 @@ export interface Snapshots {
   readonly restored: (index: LogIndex) => void
   /**
    * Called after a batch of `bytes` produced `state`. Returns an effect if a snapshot is due. A batch that
-   * yielded (`pauses`) counts as larger, because without a snapshot every restart would repeat its work.
+   * yielded to other fibers (`pauses` times) counts as larger, because without a snapshot every restart would
+   * repeat its work.
    */
   readonly applied: (
     state: State,
     bytes: number,
     pauses?: number
   ) => Effect.Effect<unknown> | undefined
-  /** Makes room whenever the log is full. A full log takes no entries, so `applied` would never do it. */
+  /** Makes room whenever the log is full. A full log takes no entries, so `applied` is no longer called. */
   readonly whenFull: (state: Effect.Effect<State>) => Effect.Effect<never>
   /** Writes a snapshot whenever another node needs one that does not exist yet. */
   readonly whenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
@@ -69,7 +73,7 @@ export const make = Effect.fnUntraced(function* (
   /** The applied index at the last compaction or snapshot, which may predate a restart. */
   let checkpoint = start
 
-  const countFrom = (index: LogIndex): void => {
+  const resetCounters = (index: LogIndex): void => {
     appliedBytes = loggedBytes = diskBytes = 0
     checkpoint = index
   }
@@ -77,8 +81,8 @@ export const make = Effect.fnUntraced(function* (
   const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
     Effect.gen(function* () {
       writingIndex = state.index
-      countFrom(checkpoint)
-      checkpoint = yield* write(log, state, through)
+      resetCounters(checkpoint)
+      checkpoint = yield* writeAndCompact(log, state, through)
       isSnapshotNeeded ||= isRequested
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
@@ -96,7 +100,10 @@ export const make = Effect.fnUntraced(function* (
     isSnapshotNeeded = false
   }
 
-  /** Compacts the old entries, or else all applied entries. If neither is possible, writes a snapshot. */
+  /**
+   * Compacts the entries up to `checkpoint`, or else all applied entries. If neither is possible, writes a
+   * snapshot.
+   */
   const makeRoom = (state: State) => {
     const target = checkpoint > freedThrough ? checkpoint : state.index
     const through = Math.min(target, writingIndex ?? Infinity)
@@ -108,7 +115,7 @@ export const make = Effect.fnUntraced(function* (
   }
 
   return {
-    restored: countFrom,
+    restored: resetCounters,
     applied: (state: State, bytes: number, pauses = 0) => {
       appliedBytes += bytes
       loggedBytes += Math.max(bytes, (pauses - 1) * sliceBytes)
@@ -137,7 +144,7 @@ const isSnapshotDue = (state: State, loggedBytes: number, diskBytes: number, jit
   diskBytes >= twiceTheSize(state, 128, 512)
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
-const write = Effect.fnUntraced(function* (
+const writeAndCompact = Effect.fnUntraced(function* (
   log: ReplicatedLog["Service"],
   state: State,
   through: LogIndex

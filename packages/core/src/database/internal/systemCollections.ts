@@ -1,10 +1,12 @@
-/** Keeps remote callers from reading or writing the collections that Distri uses internally. */
+/** Keeps remote callers from reading or writing system collections, which Distri uses internally. */
 import * as Effect from "effect/Effect"
 import type { Operation } from "@distri/store/command/Command"
 import { CollectionNotFound, type Refused } from "@distri/store/command/Refusal"
 import type { Database } from "../Database.ts"
 
-/** Not `distri.`, because names cannot contain dots. Unusual, so as not to clash with existing names. */
+/**
+ * Collection names cannot contain dots. The double hyphen makes a clash with a user's collection unlikely.
+ */
 export const systemPrefix = "distri--"
 
 export const isSystemCollection = (collection: string): boolean =>
@@ -17,21 +19,23 @@ export const hideSystemCollections = (database: Database["Service"]): Database["
     ...database,
     documents: {
       ...documents,
-      read: (query, options) => hidden(query.collection) ?? documents.read(query, options),
-      get: (name, id, options) => hidden(name) ?? documents.get(name, id, options),
-      count: (name, filter, options) => hidden(name) ?? documents.count(name, filter, options),
+      read: (query, options) => failIfSystem(query.collection) ?? documents.read(query, options),
+      get: (name, id, options) => failIfSystem(name) ?? documents.get(name, id, options),
+      count: (name, filter, options) =>
+        failIfSystem(name) ?? documents.count(name, filter, options),
       describe: (name, options) =>
-        hidden(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
-      explain: (query, options) => hidden(query.collection) ?? documents.explain(query, options)
+        failIfSystem(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
+      explain: (query, options) =>
+        failIfSystem(query.collection) ?? documents.explain(query, options)
     },
     getNow: (name, id, options, request) =>
       isSystemCollection(name) ? undefined : getNow?.(name, id, options, request),
-    getAll: (name, ids, options) => hidden(name) ?? getAll(name, ids, options),
-    poll: (request) => hidden(request.collection) ?? poll(request)
+    getAll: (name, ids, options) => failIfSystem(name) ?? getAll(name, ids, options),
+    poll: (request) => failIfSystem(request.collection) ?? poll(request)
   }
 }
 
-const hidden = (collection: string): Effect.Effect<never, CollectionNotFound> | undefined =>
+const failIfSystem = (collection: string): Effect.Effect<never, CollectionNotFound> | undefined =>
   isSystemCollection(collection) ? Effect.fail(new CollectionNotFound({ collection })) : undefined
 
 /** The error for a remote caller's write, if the write touches a system collection. */

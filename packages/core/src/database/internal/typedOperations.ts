@@ -1,4 +1,7 @@
-/** Builds the store operations for a typed collection's writes, validated and encoded with its schema. */
+/**
+ * Builds the operations of `@distri/store` for a typed collection's writes, validated and encoded with its
+ * schema.
+ */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { UpdateDocument } from "@distri/store/command/Command"
@@ -7,15 +10,15 @@ import { update as applyUpdate } from "@distri/store/update/Update"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../Collection.ts"
 import type { Operations, UpdateOptions } from "../CollectionClient.ts"
-import { invalid, type DocumentCodec } from "./documentCodec.ts"
+import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { difference, type Names, schemaAt } from "./schemaFields.ts"
+import { difference, type DeclaredFields, schemaAt } from "./schemaFields.ts"
 
 export const make = <S extends DocumentSchema>(
   collection: string,
   schema: S,
   codec: DocumentCodec<S["Type"]>,
-  names: Names | undefined
+  declaredFields: DeclaredFields | undefined
 ): Operations<S> => {
   const add: Operations<S>["add"] = (document) =>
     Effect.map(codec.encodeNew(document), (fields) => ({
@@ -29,7 +32,7 @@ export const make = <S extends DocumentSchema>(
     changes: Parameters<Operations<S>["update"]>[1],
     options?: UpdateOptions
   ) {
-    const { inc, set, unset } = changes as unknown as Untyped
+    const { inc, set, unset } = changes as unknown as UntypedChanges
     for (const path in set) yield* checkField(schema, path, set[path])
     const operation: typeof UpdateDocument.Type = {
       _tag: "UpdateDocument",
@@ -38,9 +41,10 @@ export const make = <S extends DocumentSchema>(
       ...(set === undefined ? {} : { set }),
       ...(unset === undefined ? {} : { unset }),
       ...(inc === undefined ? {} : { inc }),
-      ...definedOptions(options)
+      ...omitUndefinedOptions(options)
     }
     if (options?.upsert === true) {
+      // An upsert may add a document, so validate the document that it would add.
       const upserted = applyUpdate({ _id: id }, operation)
       // If the update fails here, leave it to the store to reject it with the full error.
       if (upserted._tag === "Updated") yield* codec.check(upserted.document)
@@ -50,7 +54,7 @@ export const make = <S extends DocumentSchema>(
 
   const replace: Operations<S>["replace"] = (document, options) =>
     Effect.map(codec.encode(document), (encoded) => {
-      const changes = names === undefined ? undefined : difference(names, encoded)
+      const changes = declaredFields === undefined ? undefined : difference(declaredFields, encoded)
       return ReplaceDocument.operation(collection, encoded, changes, options)
     })
 
@@ -59,7 +63,7 @@ export const make = <S extends DocumentSchema>(
     update,
     replace,
     delete: (id, options) =>
-      Effect.succeed({ _tag: "DeleteDocument", collection, id, ...definedOptions(options) }),
+      Effect.succeed({ _tag: "DeleteDocument", collection, id, ...omitUndefinedOptions(options) }),
     deleteAll: (filter, options) =>
       Effect.succeed({
         _tag: "DeleteDocuments",
@@ -73,13 +77,13 @@ export const make = <S extends DocumentSchema>(
 // TypeScript cannot compare the path types of a generic schema, so the cast goes through `unknown`.
 const asFields = (filter: unknown) => filter as Fields
 
-interface Untyped {
+interface UntypedChanges {
   readonly set?: Fields
   readonly unset?: ReadonlyArray<string>
   readonly inc?: Fields
 }
 
-const definedOptions = ({ ifRev, upsert }: UpdateOptions = {}) => ({
+const omitUndefinedOptions = ({ ifRev, upsert }: UpdateOptions = {}) => ({
   ...(ifRev === undefined ? {} : { ifRev }),
   ...(upsert === undefined ? {} : { upsert })
 })
@@ -92,5 +96,7 @@ const checkField = (
   const field = schemaAt(schema.ast, path)
   return field === undefined
     ? Effect.void
-    : Effect.mapError(Schema.decodeUnknownEffect(field)(value), ({ issue }) => invalid(issue, path))
+    : Effect.mapError(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
+        toInvalidDocument(issue, path)
+      )
 }

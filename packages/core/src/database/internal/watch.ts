@@ -1,4 +1,11 @@
-/** Serves watches from this node's replica: as streams for local callers, as long polls for remote ones. */
+/**
+ * Serves watches from this node's copy of the database: as streams for local callers, as long polls for
+ * remote ones.
+ *
+ * A watch has a position (`place`) in the buffer of recent changes (`ring`, see `changes.ts`). Its resume
+ * token encodes that position, the id of the log, and the collection's `uid`: the log index at which the
+ * collection was created.
+ */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -35,17 +42,21 @@ export interface Options {
   readonly changes: Changes
   readonly replica: AppliedState
   readonly read: Documents["read"]
-  /** This node's address, which replies to polls carry. */
+  /** This node's address. Each reply to a poll includes it, so that the client can poll here again. */
   readonly home: string
   /** The log that this node follows, and the highest version of it that the caller has seen. */
   readonly sessionPosition: Effect.Effect<SessionPosition, Unavailable>
-  /** Verifies with the leader that this node follows the cloud's current log. */
+  /**
+   * Verifies with the leader that this node follows the cloud's current log. A cloud that lost its data
+   * starts a new log.
+   */
   readonly confirmLog: Effect.Effect<unknown, Unavailable>
 }
 
 interface Watch extends Subscription {
   readonly watcher: WatchFilter.Watcher & Matcher.Matcher
   readonly log: string
+  /** Bounds one scan of the buffer. `seenMax` is the most events that a scan returns. */
   readonly limits: WatchFilter.LookLimits
 }
 
@@ -78,7 +89,8 @@ export const make = Effect.fnUntraced(function* (
       Effect.map(open(collection, filter, after), (watch) => {
         const resumedFrom = typeof after === "string" ? watch.place : undefined
         const events = Effect.mapError(next(watch, true), (error) =>
-          // Only the caller's own token can be expired. From any other position, the consumer fell behind.
+          // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
+          // consumer fell behind.
           error._tag === "ResumeExpired" && watch.place !== resumedFrom
             ? new SlowConsumer({ resume: currentToken(watch) })
             : error
@@ -110,11 +122,11 @@ export const make = Effect.fnUntraced(function* (
     }: WatchPoll): Effect.fn.Return<WatchReply, WatchError> {
       const watch = yield* open(collection, filter, after, limit)
       const start = currentToken(watch)
-      const now = yield* next(watch, false)
-      if (now.length > 0 || waitMs === 0)
-        return { node: home, start, events: now, token: currentToken(watch) }
-      const waited = yield* Effect.timeoutOption(next(watch, true), yield* waitFor(waitMs))
-      const events = Option.getOrElse(waited, () => now)
+      const buffered = yield* next(watch, false)
+      if (buffered.length > 0 || waitMs === 0)
+        return { node: home, start, events: buffered, token: currentToken(watch) }
+      const waited = yield* Effect.timeoutOption(next(watch, true), yield* capWaitMs(waitMs))
+      const events = Option.getOrElse(waited, () => buffered)
       return { node: home, start, events, token: currentToken(watch) }
     })
   }
@@ -152,7 +164,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
       return { uid: found.uid, place: WatchPosition.after(version) }
-    // The caller read the collection at that version, so it has been dropped since.
+    // The caller read the collection at that version, so if it is missing or newer now, it was dropped.
     if (after !== undefined) return yield* new CollectionDropped({ collection })
     return yield* new CollectionNotFound({ collection })
   })
@@ -163,7 +175,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     after: WatchPoll["after"],
     seenMax: number = chunkMax
   ): Effect.fn.Return<Watch, WatchError> {
-    const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parse(filter)))
+    const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parseFilter(filter)))
     const session = yield* sessionPosition
     const { place, uid } = yield* startPosition(collection, after, session)
     const limits = { ...WatchFilter.defaultLimits, seenMax }
@@ -205,7 +217,10 @@ const makeNext = ({ changed, pacer, ring }: Changes, replica: AppliedState) => {
   })
 }
 
-/** The index of the first entry whose changes are all still buffered. */
+/**
+ * The index of the first entry whose changes are all still buffered. `op` numbers the changes within an
+ * entry.
+ */
 const oldestIndex = ({ index, op }: WatchPosition.WatchPosition) => (op === 0 ? index : index + 1)
 
 /** How long a watch waits for this node to reach its start position. */
@@ -215,12 +230,12 @@ const chunkMax = 100
 /** Time reserved for sending the reply before the caller's deadline. */
 const marginMs = 500
 
-const waitFor = (waitMs: number) =>
+const capWaitMs = (waitMs: number) =>
   Effect.map(timeLeft, (left) =>
     Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(left) - marginMs))
   )
 
-const parse = (
+const parseFilter = (
   filter: Fields | undefined
 ): Effect.Effect<
   Pick<Subscription, "keys"> & { readonly matcher: Matcher.Matcher },

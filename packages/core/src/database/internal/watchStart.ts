@@ -1,4 +1,7 @@
-/** Implements `watch({ from: "start" })` for nodes and clients: a snapshot read, followed by changes. */
+/**
+ * Implements `watch({ from: "start" })` for nodes and clients: reads all matching documents from one version
+ * of the database (a snapshot), then streams the changes after it.
+ */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
@@ -7,7 +10,10 @@ import { CursorExpired, type ReadError, type WatchError } from "../DatabaseError
 import type { ChangeEvent, Documents, Page, ResumeToken, WatchSpec } from "../Documents.ts"
 import type { WatchPoll } from "../WatchPoll.ts"
 
-/** In snapshot mode, a page also has the id of the log that its version refers to. */
+/**
+ * In snapshot mode, a page also has the id of the log that its version refers to. A cloud that lost its data
+ * starts a new log.
+ */
 export interface SnapshotPage extends Page {
   readonly log?: string
 }
@@ -23,7 +29,7 @@ type Version = Exclude<WatchPoll["after"], ResumeToken | undefined>
  * Emits the current documents, then the events of `follow` from their version on.
  *
  * All pages come from one snapshot, so no change is missed between two pages or after the last. The node
- * may expire the snapshot, so that a stalled watcher cannot pin an old state.
+ * may expire the snapshot, so that a stalled watcher cannot keep an old version in memory.
  */
 export const fromStart = <E>(
   read: Read<E>,
@@ -31,22 +37,22 @@ export const fromStart = <E>(
   follow: (after: Version) => Stream.Stream<ChangeEvent, WatchError | E>
 ): Stream.Stream<ChangeEvent, WatchError | E> => {
   const query = { collection, ...(filter !== undefined && { filter }) }
-  const page = (cursor?: string) =>
+  const readPage = (cursor?: string) =>
     Effect.mapError(
       read(query, { mode: "snapshot", consistency: "session", limit: pageMax, cursor }),
       asWatchError<E>
     )
-  const rest = (cursor: string) =>
+  const remainingPages = (cursor: string) =>
     Stream.paginate(cursor, (cursor) =>
       Effect.map(
-        page(cursor),
-        (page) => [initial(page), Option.fromUndefinedOr(page.next)] as const
+        readPage(cursor),
+        (page) => [initialEvents(page), Option.fromUndefinedOr(page.next)] as const
       )
     )
   return Stream.unwrap(
-    Effect.map(page(), (first) =>
-      Stream.fromArray(initial(first)).pipe(
-        Stream.concat(first.next === undefined ? Stream.empty : rest(first.next)),
+    Effect.map(readPage(), (first) =>
+      Stream.fromArray(initialEvents(first)).pipe(
+        Stream.concat(first.next === undefined ? Stream.empty : remainingPages(first.next)),
         Stream.concat(follow(versionOf(first)))
       )
     )
@@ -58,7 +64,7 @@ const versionOf = ({ log, version }: SnapshotPage): Version => ({
   ...(log !== undefined && { log })
 })
 
-const initial = ({ found }: Page): ReadonlyArray<ChangeEvent> =>
+const initialEvents = ({ found }: Page): ReadonlyArray<ChangeEvent> =>
   found.map(({ document, rev }) => ({
     kind: "initial",
     id: document["_id"] as string,
@@ -66,7 +72,10 @@ const initial = ({ found }: Page): ReadonlyArray<ChangeEvent> =>
     rev
   }))
 
-/** A watch has no sort, projection or cursor of its own, so errors about those become `CursorExpired`. */
+/**
+ * The caller of a watch passes no sort or cursor, so it cannot fix errors about those. They become
+ * `CursorExpired`, which tells it to start again.
+ */
 const asWatchError = <E>(error: ReadError | E): WatchError | E =>
   queryErrorTags.has((error as { readonly _tag?: string })._tag ?? "")
     ? new CursorExpired()

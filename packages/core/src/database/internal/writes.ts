@@ -1,8 +1,10 @@
 /**
- * The entry point for writes on a node. Validates each write, and passes it to `propose.ts`.
+ * The entry point for writes on a node. Validates each write, and passes it to `propose.ts`, which appends it
+ * to the log.
  *
  * Every write carries an idempotency key or a sequence number in a session, so that retries take effect
- * once. A remote caller can use only its own keys and sessions, and cannot write to system collections.
+ * once. A remote caller can use only its own keys and sessions, and cannot write to Distri's own collections
+ * (`systemCollections.ts`).
  */
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -29,9 +31,9 @@ import type { Caller } from "./retryPolicy.ts"
 import { systemWriteError } from "./systemCollections.ts"
 import * as WriteSession from "./writeSession.ts"
 
-const system = { _tag: "System" } as const
+const systemSender = { _tag: "System" } as const
 
-/** `Database` documents these methods. */
+/** `Database.ts` describes these methods. `executeRemote` is its `executeFromAfar`. */
 export interface Writes {
   readonly execute: Documents["execute"]
   readonly executeRemote: Documents["execute"]
@@ -62,7 +64,7 @@ export const make = Effect.fnUntraced(function* (
     const opening = { _tag: "OpenSession", owner, session } as const
     const refused = Validate.check(opening)
     if (refused !== undefined) return yield* refuse(refused)
-    yield* propose.one(opening, system, session, timeout, caller)
+    yield* propose.one(opening, systemSender, session, timeout, caller)
     return session
   })
 
@@ -134,7 +136,10 @@ const makeExecuteAll =
       })
     })
 
-/** Validates and proposes one write, identified by an idempotency key or a session ticket. */
+/**
+ * Validates and proposes one write, identified by an idempotency key or a ticket (session and sequence
+ * number).
+ */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
   propose: Propose.Propose,
@@ -171,7 +176,10 @@ const senderOf = (
     ? { _tag: "Key", owner, key: keyOrTicket, fingerprint: Validate.fingerprint(operation) }
     : { _tag: "Session", ...keyOrTicket }
 
-/** Writes of handlers share one owner, so that two callers requesting the same payment are deduplicated. */
+/**
+ * The owner of a write: the namespace of its idempotency key or session. Local writes share one owner, so a
+ * handler that uses the same key for two clients, such as the id of a payment, writes once.
+ */
 const ownerFor = (caller: Caller): Effect.Effect<string> =>
   caller === "remote" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(sharedOwner)
 
@@ -215,7 +223,10 @@ const owns = ({ sessions }: State, owner: string, session: string): boolean => {
 
 const sessionExpired = (session: string): Refused => ({ _tag: "SessionExpired", session })
 
-/** Generates ids for added documents that lack one. Applying must be deterministic, so it cannot do this. */
+/**
+ * Generates ids for added documents that lack one. The ids are random, so they must be chosen before the
+ * command enters the log.
+ */
 export const withIds = (
   random: SecureRandom.SecureRandom["Service"],
   operation: UserOperation
