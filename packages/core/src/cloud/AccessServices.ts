@@ -1,5 +1,6 @@
 /**
- * The services that manage the deny list of client and node names. Callers need the cloud key.
+ * The services that manage the deny list of client and node names. Callers need the cloud key: the secret
+ * that the nodes share, and that signs the keys of clients.
  *
  * Each refused name is a document in the collection `distri--refused`. When a node applies that write, it
  * closes the connections of that name, and rejects new ones until the name is allowed again (SE4).
@@ -31,13 +32,16 @@ export class Refusals extends Collection.make(refusedNames, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
-/** These services bypass load shedding, because the client to refuse may be the cause of the overload. */
+/**
+ * These services bypass load shedding (the option `always`), because the client to refuse may be the cause of
+ * the overload.
+ */
 const always = true
 
 const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
 
-const forCloudKey = ({ _tag }: Identity) =>
+const requireCloudKey = ({ _tag }: Identity) =>
   _tag === "Cloud" ? undefined : "this service is for the holder of the cloud key"
 
 /**
@@ -67,7 +71,7 @@ export const RefusableName = Schema.String.check(
 export class Refuse extends Service.make("distri/Refuse", {
   payload: Schema.Struct({ name: RefusableName }),
   error: WriteError,
-  callers: forCloudKey,
+  callers: requireCloudKey,
   always,
   repeat: "pure"
 }) {}
@@ -81,7 +85,7 @@ export class Refuse extends Service.make("distri/Refuse", {
 export class Allow extends Service.make("distri/Allow", {
   payload: Schema.Struct({ name: RefusableName }),
   error: WriteError,
-  callers: forCloudKey,
+  callers: requireCloudKey,
   always,
   repeat: "pure"
 }) {}
@@ -95,7 +99,7 @@ export class Allow extends Service.make("distri/Allow", {
 export class ListRefused extends Service.make("distri/ListRefused", {
   success: Schema.Array(Schema.String),
   error: ReadError,
-  callers: forCloudKey,
+  callers: requireCloudKey,
   always,
   repeat: "read"
 }) {}
@@ -105,8 +109,8 @@ export class ListRefused extends Service.make("distri/ListRefused", {
  * @since 0.1.0
  */
 export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
-  /** The handlers. `own` is the name of this node. */
-  static readonly layer = (own: string) =>
+  /** The handlers. `ownName` is the name of this node. */
+  static readonly layer = (ownName: string) =>
     AccessServices.toLayer(
       Effect.gen(function* () {
         const { documents } = yield* Database
@@ -116,8 +120,10 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
         return AccessServices.of({
           "distri/Refuse": Effect.fnUntraced(
             function* ({ name }) {
-              // This node would be disconnected before it learned that the write was committed.
-              if (name === nodeName(own)) return yield* redirect("a node does not refuse itself")
+              // Let another node serve the call: this one would be disconnected before it learned that the
+              // write was committed.
+              if (name === nodeName(ownName))
+                return yield* redirect("a node does not refuse itself")
               if (name.startsWith(nodePrefix)) yield* removeMember(name.slice(nodePrefix.length))
               const timeout = yield* timeLeft
               yield* documents
@@ -170,14 +176,14 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
 /** Returns a function that asks the leader to remove a node from the log's membership, if it is a member. */
 const makeRemoveMember = Effect.gen(function* () {
   const member = yield* LogMember
-  const peers = yield* RaftTransport
+  const transport = yield* RaftTransport
   return Effect.fnUntraced(function* (node: string) {
     const { leader, role } = yield* member.status
     if (role === "leader") return yield* member.remove(node)
     if (leader === undefined) return yield* new Unavailable({ reason: "NoLeader" })
     const log = yield* member.local.identity
     const { cluster } = member.local.info
-    yield* peers
+    yield* transport
       .call(leader)(LeaveLog, { cluster, log, node })
       .pipe(
         Effect.catchTag("LinkFailed", () => new Unavailable({ reason: "NoLeader" })),

@@ -1,5 +1,6 @@
 /**
- * Pushes node reports (`UpdateInfo`) to the clients and nodes that are connected to this node.
+ * Pushes node reports (`UpdateInfo`) to the clients and nodes that are connected to this node: its
+ * subscribers.
  *
  * A new client receives the report of every node. After that, this node sends its own report every 2 seconds,
  * or only a heartbeat (`Alive`) if the report is unchanged. Other nodes do the same on their own connections.
@@ -9,10 +10,12 @@
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
  *
- * A connected node receives a third node's report only if `UpdateInfo.standing` has changed. The leader
- * forwards all reports. Other nodes forward a few, enough to find the leader or the founder.
+ * A connected node receives a third node's report only if `UpdateInfo.standing` (the fields that affect
+ * placement) has changed. The leader forwards all reports. Other nodes forward a few, enough to find the
+ * leader or the node that will start a new cloud's log.
  *
- * One timer serves all clients, one bucket at a time: thousands of sends in one tick would delay requests.
+ * One timer serves all subscribers, one group (bucket) at a time: thousands of sends in one tick would delay
+ * requests.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -29,46 +32,47 @@ import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 const bucketCount = 20
-/** With 20 buckets, each client is refreshed every 2 seconds. */
+/** With 20 buckets, each subscriber is refreshed every 2 seconds. */
 const bucketMs = 100
 /** A bucket is filled to this size before another is used, because each bucket in use wakes the process. */
 const bucketMin = 50
 /** This node's report is resent after this long even if unchanged, to carry slow drifts in load and memory. */
 const repeatAfterMs = 30_000
-/** A client that does not read for this long is disconnected. */
+/** A subscriber that does not read for this long is disconnected. */
 const sendTimeout = "30 seconds"
 
 type Views = ReadonlyMap<NodeId, NodeView>
 
-interface Client {
+interface Subscriber {
   readonly connection: Connection
   readonly isNode: boolean
   readonly isUnauthenticated: boolean
+  /** Whether the subscriber may see the list of collections. */
   readonly knowsCollections: boolean
-  /** False for protocol 1, which has no `Alive` frame. */
+  /** False for protocol version 1, which has no `Alive` frame. */
   readonly supportsAlive: boolean
-  /** The last report sent to this client about each node. */
+  /** The last report sent to this subscriber about each node. */
   readonly sent: Map<NodeId, UpdateInfo>
-  /** A send is waiting for the client to read. */
+  /** A send is waiting for the subscriber to read. */
   isBusy: boolean
   /** A report was skipped while `isBusy` was set. */
-  missedSome: boolean
+  hasSkippedReport: boolean
 }
 
 /**
  * Starts the announcer in the current scope. Returns a function that sends reports over one connection until
- * it is interrupted. `mayCall`: see `Server`.
+ * it is interrupted. `mayCall`: whether a caller may use a service.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (
-  own: NodeId,
+  ownNode: NodeId,
   mayCall: (service: string, caller: Principal) => boolean = () => true
 ) {
   const { nodes } = yield* NodeTable
-  const { updateOwnReport, refresh, sendReports } = yield* makeSender(own, mayCall)
-  const buckets = Array.from({ length: bucketCount }, () => new Set<Client>())
+  const { updateOwnReport, refresh, sendReports } = yield* makeSender(ownNode, mayCall)
+  const buckets = Array.from({ length: bucketCount }, () => new Set<Subscriber>())
   let current = 0
   let before: Views = new Map()
 
@@ -79,21 +83,25 @@ export const make = Effect.fnUntraced(function* (
         before = views
         if (!hasChanged) return
         updateOwnReport()
-        for (const bucket of buckets) for (const client of bucket) sendReports(client)
+        for (const bucket of buckets) for (const subscriber of bucket) sendReports(subscriber)
       })
     ),
     Effect.forkScoped
   )
   yield* Effect.suspend(() => {
-    let left = 1
-    while (left < bucketCount && buckets[(current + left) % bucketCount]!.size === 0) left++
-    // All clients are in one bucket, or there are none.
-    const wait = left === bucketCount ? pause : Effect.sleep
-    return Effect.map(wait(left * bucketMs), () => {
-      current = (current + left) % bucketCount
+    let bucketsAhead = 1
+    while (
+      bucketsAhead < bucketCount &&
+      buckets[(current + bucketsAhead) % bucketCount]!.size === 0
+    )
+      bucketsAhead++
+    // If no other bucket is in use, the wait need not be precise, so it uses the coarse timer of `pause`.
+    const wait = bucketsAhead === bucketCount ? pause : Effect.sleep
+    return Effect.map(wait(bucketsAhead * bucketMs), () => {
+      current = (current + bucketsAhead) % bucketCount
       const bucket = buckets[current]!
       if (bucket.size > 0) updateOwnReport()
-      for (const client of bucket) refresh(client)
+      for (const subscriber of bucket) refresh(subscriber)
     })
   }).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
 
@@ -103,7 +111,7 @@ export const make = Effect.fnUntraced(function* (
     caller: Principal = localCaller
   ): Effect.Effect<never> =>
     Effect.callback(() => {
-      const client = {
+      const subscriber = {
         connection,
         isNode: caller.identity._tag === "Node",
         isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
@@ -111,46 +119,46 @@ export const make = Effect.fnUntraced(function* (
         supportsAlive: protocol > 1,
         sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
-        missedSome: false
+        hasSkippedReport: false
       }
       // The current bucket is next due in about one full round.
       const bucket = buckets.find(({ size }) => size > 0 && size < bucketMin) ?? buckets[current]!
-      bucket.add(client)
+      bucket.add(subscriber)
       updateOwnReport()
-      sendReports(client)
-      return Effect.sync(() => bucket.delete(client))
+      sendReports(subscriber)
+      return Effect.sync(() => bucket.delete(subscriber))
     })
 })
 
-/** Returns the functions that send a client the reports it lacks, or else a heartbeat. */
+/** Returns the functions that send a subscriber the reports it lacks, or else a heartbeat. */
 const makeSender = Effect.fnUntraced(function* (
-  own: NodeId,
+  ownNode: NodeId,
   mayCall: (service: string, caller: Principal) => boolean
 ) {
   const { heardAtMs: lastHeardAtMs, nodes } = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const fork = Effect.runForkWith(yield* Effect.context<never>())
-  /** The report of this node that clients currently receive, and when it was chosen. */
-  let self: { readonly info: UpdateInfo; readonly sinceMs: number } | undefined
+  /** The report of this node that subscribers currently receive, and when it was chosen. */
+  let ownReport: { readonly info: UpdateInfo; readonly sinceMs: number } | undefined
 
   const updateOwnReport = () => {
-    const info = SubscriptionRef.getUnsafe(nodes).get(own)?.info
+    const info = SubscriptionRef.getUnsafe(nodes).get(ownNode)?.info
     if (info === undefined) return
     const hasChanged =
-      self === undefined ||
-      nowMs() - self.sinceMs >= repeatAfterMs ||
-      UpdateInfo.substance(self.info) !== UpdateInfo.substance(info)
-    if (hasChanged) self = { info, sinceMs: nowMs() }
+      ownReport === undefined ||
+      nowMs() - ownReport.sinceMs >= repeatAfterMs ||
+      UpdateInfo.substance(ownReport.info) !== UpdateInfo.substance(info)
+    if (hasChanged) ownReport = { info, sinceMs: nowMs() }
   }
 
   const redact = makeRedact(mayCall)
-  const forNodes = memoize((views: Views) => viewsForNodes(own, views))
+  const forNodes = memoize((views: Views) => viewsForNodes(ownNode, views))
 
-  const send = (client: Client, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
-    const { connection } = client
+  const send = (subscriber: Subscriber, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
+    const { connection } = subscriber
     if (connection.offer?.(head, head.length, body) === true) return
-    client.isBusy = true
+    subscriber.isBusy = true
     fork(
       Effect.timeoutOrElse(connection.send(head, body), {
         duration: sendTimeout,
@@ -158,8 +166,8 @@ const makeSender = Effect.fnUntraced(function* (
       }).pipe(
         Effect.andThen(
           Effect.sync(() => {
-            client.isBusy = false
-            if (client.missedSome) sendReports(client)
+            subscriber.isBusy = false
+            if (subscriber.hasSkippedReport) sendReports(subscriber)
           })
         ),
         Effect.ignore
@@ -167,38 +175,44 @@ const makeSender = Effect.fnUntraced(function* (
     )
   }
 
-  const sendReport = (client: Client, { heardAtMs, info, status }: NodeView) => {
-    const isOwn = info.node === own
-    if (client.isUnauthenticated && !isOwn) return false
-    const whole = client.supportsAlive && isOwn && self !== undefined ? self.info : info
-    const report = redact(whole, client)
-    const sent = client.sent.get(report.node)
+  const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
+    const isOwn = info.node === ownNode
+    if (subscriber.isUnauthenticated && !isOwn) return false
+    const unredacted =
+      subscriber.supportsAlive && isOwn && ownReport !== undefined ? ownReport.info : info
+    const report = redact(unredacted, subscriber)
+    const sent = subscriber.sent.get(report.node)
     if (status === "down" || sent === report) return false
-    if (client.isNode && !isOwn && sent !== undefined && samePlacement(sent, report)) return false
-    if (client.isBusy) return (client.missedSome = true)
-    client.sent.set(report.node, report)
+    if (subscriber.isNode && !isOwn && sent !== undefined && samePlacement(sent, report))
+      return false
+    if (subscriber.isBusy) return (subscriber.hasSkippedReport = true)
+    subscriber.sent.set(report.node, report)
     send(
-      client,
+      subscriber,
       encodeNode(report, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs)))
     )
     return true
   }
-  const sendReports = (client: Client) => {
-    client.missedSome = false
+  const sendReports = (subscriber: Subscriber) => {
+    subscriber.hasSkippedReport = false
     const views = SubscriptionRef.getUnsafe(nodes)
-    for (const node of client.sent.keys()) if (!views.has(node)) client.sent.delete(node)
-    for (const view of client.isNode ? forNodes(views) : views.values()) sendReport(client, view)
+    for (const node of subscriber.sent.keys()) if (!views.has(node)) subscriber.sent.delete(node)
+    for (const view of subscriber.isNode ? forNodes(views) : views.values())
+      sendReport(subscriber, view)
   }
-  const refresh = (client: Client) => {
-    const view = SubscriptionRef.getUnsafe(nodes).get(own)
-    if (view === undefined || sendReport(client, view)) return
-    if (client.supportsAlive && !client.isBusy) send(client, alive)
+  const refresh = (subscriber: Subscriber) => {
+    const view = SubscriptionRef.getUnsafe(nodes).get(ownNode)
+    if (view === undefined || sendReport(subscriber, view)) return
+    if (subscriber.supportsAlive && !subscriber.isBusy) send(subscriber, alive)
   }
 
   return { updateOwnReport, refresh, sendReports }
 })
 
-/** Removes from a report what the client may not see. Memoized, because `sendReport` compares by reference. */
+/**
+ * Removes from a report what the subscriber may not see. Memoized, because `sendReport` compares by
+ * reference.
+ */
 const makeRedact = (mayCall: (service: string, caller: Principal) => boolean) => {
   const publicPart = memoize((info: UpdateInfo) =>
     UpdateInfo.forStrangers(
@@ -207,18 +221,18 @@ const makeRedact = (mayCall: (service: string, caller: Principal) => boolean) =>
     )
   )
   const withoutCollections = memoize(UpdateInfo.withoutCollections)
-  return (info: UpdateInfo, { isUnauthenticated, knowsCollections }: Client) =>
+  return (info: UpdateInfo, { isUnauthenticated, knowsCollections }: Subscriber) =>
     isUnauthenticated ? publicPart(info) : knowsCollections ? info : withoutCollections(info)
 }
 
 /**
- * Selects the reports to forward to other nodes. In a large cloud, a non-leader forwards only a few: its own,
- * then those of log members, then others in name order.
+ * Selects the reports to forward to other nodes. In a cloud of more than `meshMax` nodes, a non-leader
+ * forwards only a few: its own, then those of voters and learners, then others in name order.
  */
-const viewsForNodes = (own: NodeId, views: Views): ReadonlyArray<NodeView> => {
+const viewsForNodes = (ownNode: NodeId, views: Views): ReadonlyArray<NodeView> => {
   const all = Array.from(views.values()).filter(({ status }) => status !== "down")
-  if (all.length <= meshMax || views.get(own)?.info.role === "leader") return all
-  const rank = ({ info }: NodeView) => (info.node === own ? 0 : info.role === "replica" ? 2 : 1)
+  if (all.length <= meshMax || views.get(ownNode)?.info.role === "leader") return all
+  const rank = ({ info }: NodeView) => (info.node === ownNode ? 0 : info.role === "replica" ? 2 : 1)
   return all
     .toSorted((a, b) => rank(a) - rank(b) || (a.info.node < b.info.node ? -1 : 1))
     .slice(0, meshMax + 1)

@@ -18,10 +18,11 @@
  *
  * **Gotchas**
  *
- * - The node whose name sorts first founds the cloud, once all its seeds have answered that they belong to
- *   none. On the first start, give every node all the others as seeds. Later one seed is enough.
- * - Without `data`, a stopping node gives up its vote and restarts empty. Wait until it is ready again before
- *   you stop the next one.
+ * - The node whose name sorts first creates the cloud, once all its seeds (the other nodes whose addresses it
+ *   was given) have replied that they belong to no cloud yet. On the first start, give every node all the
+ *   others as seeds. Later one seed is enough.
+ * - Without a `data` folder, a stopping node gives up its vote (stops being a voter) and restarts empty. Wait
+ *   until it is ready again before you stop the next one.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -71,7 +72,10 @@ import type { Stats } from "./Stats.ts"
  * @since 0.1.0
  */
 export interface CloudNodeOptions {
-  /** Where to listen: `127.0.0.1:7400`. Port 0 takes any free port. Without a cloud key loopback only. */
+  /**
+   * Where to listen: `127.0.0.1:7400`. Port 0 takes any free port. Without a cloud key (the secret that
+   * authenticates nodes and clients), only loopback addresses are allowed.
+   */
   readonly listen: string
   /** Where others reach this node: `10.0.0.1:7400`. Default: where it listens. */
   readonly advertise?: string | undefined
@@ -103,11 +107,11 @@ export interface CloudNodeOptions {
    * the sole voter and another node can take over.
    */
   readonly leaveOnStop?: boolean | undefined
-  /** Relative strength, for placement. Default: the number of cores. */
+  /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity?: number
   /**
-   * Typed collections that this node offers: once it is ready it creates them, and those of their
-   * indexes that are missing. Nothing is ever dropped or changed.
+   * Typed collections that the node creates once it is ready, with any missing indexes. Nothing is ever
+   * dropped or changed.
    */
   readonly collections?: ReadonlyArray<Collection.Any>
   /** How long stopping may take. Default 25 s, below the usual 30 s before a SIGKILL. */
@@ -121,7 +125,7 @@ export interface CloudNodeOptions {
   readonly databaseLimits?:
     | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
     | undefined
-  /** Admission control limits. Each field documents its unit and default. */
+  /** Limits on the requests that the node accepts. Each field documents its unit and default. */
   readonly limits?: Partial<Admission.Limits>
 }
 
@@ -154,12 +158,12 @@ export class CloudNode extends Context.Service<
      */
     readonly leave: Effect.Effect<void, Unavailable>
     /**
-     * Never succeeds. Dies if an invariant is violated or the cloud refuses this node. The process must then
-     * exit.
+     * Never succeeds. Dies if an invariant is violated or this node is put on the cloud's deny list. The
+     * process must then exit.
      */
     readonly halted: Effect.Effect<never>
   }
-  // If the service is missing, Effect prints only this key, so the key includes the fix.
+  // If no layer provides `CloudNode`, Effect prints only this key, so the key includes the fix.
 >()("@distri/core/cloud/CloudNode, which CloudNode.layer(services, { listen }) provides") {
   /**
    * Runs a node until the scope closes, then drains it. The node is ready once the layer is built. Building
@@ -181,7 +185,7 @@ export class CloudNode extends Context.Service<
     | NameTaken
     | NamesNotKnown,
     Rpc.ToHandler<Rpcs> | Transport | Load | SecureRandom.SecureRandom
-    // Fresh, so that two nodes in one program share nothing.
+    // `Layer.fresh`, so that two nodes in one program share nothing.
   > => Layer.fresh(Layer.unwrap(assemble(group as never, options))) as never
 }
 
@@ -202,7 +206,7 @@ const assemble = Effect.fnUntraced(function* (
   const listener = yield* transport.listen(listen)
   const address = advertised ?? listener.address
   const node = NodeId.make(options.name ?? address)
-  const others = seeds.filter((seed) => seed !== listener.address && seed !== address)
+  const otherSeeds = seeds.filter((seed) => seed !== listener.address && seed !== address)
   const cluster = options.cluster ?? "distri"
   const clusterId = ClusterId.make(cluster)
 
@@ -211,10 +215,11 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )
-  const Peers = ConnectionPool.layer({ seeds: others, hello: { cluster, node } })
+  const Connections = ConnectionPool.layer({ seeds: otherSeeds, hello: { cluster, node } })
   const { memory } = yield* Load
-  const shares = memoryShares(memory?.heapBytes)
-  const { retainedMaxBytes = shares.log, segmentBytes = shares.log } = options.log ?? {}
+  const memoryBudgets = memoryShares(memory?.heapBytes)
+  const { retainedMaxBytes = memoryBudgets.log, segmentBytes = memoryBudgets.log } =
+    options.log ?? {}
   const Log = RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node }).pipe(
     Layer.provide(layerRaftTransport),
     Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
@@ -236,8 +241,8 @@ const assemble = Effect.fnUntraced(function* (
   const Router = Server.layer(group.merge(builtIn), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
-  // Keeps the default ratio to the retention limit. Otherwise a leader with a full log could wait forever for
-  // a snapshot.
+  // Scales with `retainedMaxBytes`, so that the log is compacted before it is full. Otherwise a leader with a
+  // full log could wait forever for a snapshot.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(Router),
@@ -247,10 +252,12 @@ const assemble = Effect.fnUntraced(function* (
     ),
     Layer.provide(NodeReport.StatsSource.layer),
     Layer.provide(Log),
-    Layer.provide(Peers),
+    Layer.provide(Connections),
     Layer.provide(Table),
     Layer.provide(Layer.succeed(CurrentRefusedNames, new RefusedNames())),
-    Layer.provide(Layer.succeed(ServiceLimits, Admission.limitsFor(shares.bodies, options.limits)))
+    Layer.provide(
+      Layer.succeed(ServiceLimits, Admission.limitsFor(memoryBudgets.bodies, options.limits))
+    )
   )
 })
 

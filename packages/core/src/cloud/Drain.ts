@@ -1,11 +1,11 @@
 /**
  * Shuts a node down gracefully, without losing requests.
  *
- * | step | bound |
+ * | step | time limit |
  * |---|---|
  * | the state is `draining`: nodes and clients are notified; the listener stays open | - |
  * | new and queued requests are rejected, and clients retry them on other nodes | - |
- * | a leader transfers leadership; a node without a disk gives up its vote | 8 s, parallel to the next step |
+ * | a leader transfers leadership; a node without a disk leaves the log (stops being a voter) | 8 s, parallel to the next step |
  * | running handlers finish, and their replies are sent | `drainTimeout` less 5 s |
  * | remaining handlers are interrupted; their callers see a broken connection | 1 s |
  * | the notified clients close their connections; late requests still get a reply | 2 s |
@@ -23,22 +23,26 @@ import type { Server } from "../rpc/Server.ts"
 
 /** Reserved for the steps after the handlers finish, so that the whole drain fits into `drainTimeout`. */
 const closingTime = Duration.seconds(5)
-const stopMax = "1 second"
+/** How long interrupted handlers have to stop. */
+const interruptTimeout = "1 second"
 /** A longer wait for running requests is logged. */
-const explainAfter = "1 second"
-/** A longer wait to leave the log is logged. The last node of a cloud finishes sooner. */
-const explainLogAfter = "5 seconds"
+const slowHandlersAfter = "1 second"
+/**
+ * A longer wait to leave the replicated log prints a notice. The last node of a cloud finishes sooner, so a
+ * normal shutdown prints none.
+ */
+const slowLeaveAfter = "5 seconds"
 
 /** The timeout of the leadership transfer. */
-const handOverMax = Duration.seconds(3)
+const transferTimeout = Duration.seconds(3)
 /**
  * The timeout for leaving the log, including the leadership transfer. Exiting halfway can cost the log its
  * quorum, so this is most of the 10 s that `docker stop` allows.
  */
-const leaveLogMax = Duration.seconds(8)
+const leaveLogTimeout = Duration.seconds(8)
 
 /** How long clients have to close their connections after everything was answered. */
-const disconnectMax = "2 seconds"
+const disconnectTimeout = "2 seconds"
 
 /**
  * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clients` counts open client
@@ -62,7 +66,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   if (!isDone) return
   yield* Effect.sync(clients).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),
-    Effect.timeoutOption(disconnectMax)
+    Effect.timeoutOption(disconnectTimeout)
   )
 })
 
@@ -72,22 +76,22 @@ interface Options {
   readonly clients: () => number
   /** Transfers leadership, if this node is the leader. */
   readonly handOver: Effect.Effect<void>
-  /** This node gives up its vote. */
+  /** Removes this node from the voters, if it is configured to leave when it stops. */
   readonly leave: Effect.Effect<void>
   readonly drainTimeout: Duration.Duration
 }
 
 const leaveLog = Effect.fnUntraced(function* ({ drainTimeout, handOver, leave }: Options) {
-  const max = Duration.min(drainTimeout, leaveLogMax)
-  const gone = yield* Effect.andThen(Effect.timeoutOption(handOver, handOverMax), leave).pipe(
+  const max = Duration.min(drainTimeout, leaveLogTimeout)
+  const left = yield* Effect.andThen(Effect.timeoutOption(handOver, transferTimeout), leave).pipe(
     logIfSlow(
       () =>
         `this node waits up to ${Duration.format(max)} to leave the log; killing a node without a disk before then may lose the database`,
-      explainLogAfter
+      slowLeaveAfter
     ),
     Effect.timeoutOption(max)
   )
-  if (gone._tag === "None")
+  if (left._tag === "None")
     yield* Effect.logWarning(
       `this node could not leave the log within ${Duration.format(max)}; unless it has a disk, entries that only this node holds are lost`
     )
@@ -95,7 +99,7 @@ const leaveLog = Effect.fnUntraced(function* ({ drainTimeout, handOver, leave }:
 
 /** Logs `why()` if the wrapped effect takes longer than `after`. */
 const logIfSlow =
-  (why: () => string, after: Duration.Input = explainAfter) =>
+  (why: () => string, after: Duration.Input = slowHandlersAfter) =>
   <A, E>(waiting: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     Effect.raceFirst(
       waiting,
@@ -124,6 +128,6 @@ const awaitHandlers = Effect.fnUntraced(function* (
     `${running} requests were still running at the drain timeout and were interrupted`
   )
   yield* server.stop
-  yield* Effect.timeoutOption(server.idle, stopMax)
+  yield* Effect.timeoutOption(server.idle, interruptTimeout)
   return false
 })

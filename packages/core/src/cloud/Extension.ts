@@ -1,5 +1,5 @@
 /**
- * Lets handlers be built inside a node, with its database and its log.
+ * Lets service handlers be built inside a node, with its database and its log.
  *
  * A layer provided to `CloudNode.layer` is built before the node, when the database and the log do not exist
  * yet. `insideNode` passes the unbuilt layer to the node, which builds it later.
@@ -11,18 +11,27 @@ import type { Database } from "../database/Database.ts"
 import type { LogMember } from "../log/LogMember.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 
-type OfNode = Database | LogMember | NodeTable
+type NodeDependencies = Database | LogMember | NodeTable
 
-/** An extra layer that a node builds with its own handlers. There is at most one. @category references */
-export const Extension = Context.Reference<Layer.Layer<never, never, OfNode>>(
+/**
+ * An extra layer that a node builds with its built-in handlers. A node has at most one.
+ *
+ * @category references
+ */
+export const Extension = Context.Reference<Layer.Layer<never, never, NodeDependencies>>(
   "@distri/core/cloud/Extension",
   { defaultValue: () => Layer.empty }
 )
 
-/** Provide the result to `CloudNode.layer`: its services exist only inside the node. @category layers */
+/**
+ * Defers building `layer` to the node. Provide the result to `CloudNode.layer` and nothing else: the outputs
+ * of `layer` exist only inside the node.
+ *
+ * @category layers
+ */
 export const insideNode = <A, R>(
   layer: Layer.Layer<A, never, R>
-): Layer.Layer<A, never, Exclude<R, OfNode>> =>
+): Layer.Layer<A, never, Exclude<R, NodeDependencies>> =>
   Layer.effect(
     Extension,
     Effect.map(Effect.context<R>(), (outside) =>

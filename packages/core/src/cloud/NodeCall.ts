@@ -12,14 +12,20 @@ import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
-/** The request deadline: somewhat longer than the longest wait of any internal service. */
+/**
+ * The request deadline: somewhat longer than the longest wait of any service that nodes call on each other.
+ */
 const remainingMs = 30_000
 
+/**
+ * Calls services over the connection that `to` opens. A lost connection or a rejected request fails with
+ * `LinkFailed`, whose `started` says whether the handler may have run.
+ */
 export const callNode =
   (to: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
-      const node = yield* Effect.mapError(to, notStarted)
+      const node = yield* Effect.mapError(to, toConnectFailure)
       const { body, codecs, target } = yield* Effect.orDie(
         ServiceCodec.of(service).encode(payload, node)
       )
@@ -35,7 +41,7 @@ export const callNode =
       )
     }) as never
 
-const notStarted = (why: OpenError | ReadonlyArray<Unreachable>) =>
+const toConnectFailure = (why: OpenError | ReadonlyArray<Unreachable>) =>
   new LinkFailed({
     started: false,
     refused: "_tag" in why && why._tag === "DialFailed" && why.isRefused === true

@@ -64,7 +64,9 @@ export const statsForCaller = (
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
-    // With a cloud key, anonymous callers cannot call Stats. So an anonymous caller here is local.
+    // With a cloud key (the secret that authenticates nodes and clients), anonymous callers cannot call
+    // Stats. So an anonymous caller here is on this machine: without that key, a node listens on loopback
+    // only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
     return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
   })
@@ -89,7 +91,7 @@ export const take =
 export interface NodeReport {
   readonly state: Effect.Effect<NodeState>
   readonly setState: (state: NodeState) => Effect.Effect<void>
-  /** The report as of now. Each has a sequence number of its own. */
+  /** The report as of now. Each run assigns the next sequence number. */
   readonly current: Effect.Effect<UpdateInfo>
   /** Whether the earlier report `info` is still accurate in the fields that other nodes act on. */
   readonly holds: (info: UpdateInfo) => Effect.Effect<boolean>
@@ -97,8 +99,8 @@ export interface NodeReport {
   readonly stats: Effect.Effect<Stats>
   /** The number of open client connections. */
   readonly clients: () => number
-  /** Counts a client's connection while `session` runs. */
-  readonly counted: <A, E, R>(session: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+  /** Counts a client's connection while `serveConnection` runs. */
+  readonly counted: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
 /**
@@ -130,7 +132,7 @@ export const first = (node: NodeId, address: Address, startedAtMs: number): Upda
 export const make = Effect.fnUntraced(function* (options: {
   /** The initial report, from `first`. */
   readonly self: UpdateInfo
-  /** Default: the number of cores. */
+  /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity: number | undefined
 }) {
   const database = yield* Database
@@ -155,10 +157,10 @@ export const make = Effect.fnUntraced(function* (options: {
   })
   const placementInputs = { state: tracker.state, load, log: member.status }
   const { collections, digest, version } = database
-  const observed = Effect.all({ ...placementInputs, digest, collections })
+  const readStatus = Effect.all({ ...placementInputs, digest, collections })
 
   const current = Effect.gen(function* () {
-    const { digest, log, ...rest } = yield* observed
+    const { digest, log, ...rest } = yield* readStatus
     return UpdateInfo.fitting({
       ...identity,
       ...rest,
@@ -178,17 +180,17 @@ export const make = Effect.fnUntraced(function* (options: {
     )
 
   const stats = Effect.gen(function* () {
-    const { counters, waiting: _, ...standing } = server.requestStats()
+    const { counters, waiting: _, ...requestStats } = server.requestStats()
     const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     return new Stats({
       ...identity,
-      ...(yield* Effect.map(observed, ({ digest, log, ...rest }) => ({
+      ...(yield* Effect.map(readStatus, ({ digest, log, ...rest }) => ({
         ...rest,
         ...digest,
         ...logStatsOf(log)
       }))),
       ...counters,
-      ...standing,
+      ...requestStats,
       refused: { ...counters.refused },
       release,
       uptimeMs: nowMs - startedMs,
@@ -213,7 +215,10 @@ const logStatsOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
   ...(leader !== undefined && { leader })
 })
 
-/** Tracks the node's state, and counts its client connections and outages. */
+/**
+ * Tracks the node's state, and counts its client connections and outages: the times that it left `ready`
+ * other than to drain.
+ */
 const makeStateTracker = Effect.gen(function* () {
   const ref = yield* Ref.make<NodeState>("starting")
   let clients = 0
@@ -225,10 +230,10 @@ const makeStateTracker = Effect.gen(function* () {
         if (before === "ready" && next !== "draining") outages++
         return [undefined, next]
       }),
-    counted: <A, E, R>(session: Effect.Effect<A, E, R>) =>
+    counted: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) =>
       Effect.acquireUseRelease(
         Effect.sync(() => clients++),
-        () => session,
+        () => serveConnection,
         () => Effect.sync(() => clients--)
       ),
     clients: () => clients,

@@ -6,8 +6,8 @@ import { Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 
 /**
- * Returns the node's `Stats`, in every state and under any load. The call itself is not counted. With
- * `sendData`, send no data; the reply is JSON.
+ * Returns the node's `Stats`, even while the node starts, drains or is overloaded. The stats do not count
+ * this call. With `sendData`, send no data; the reply is JSON.
  *
  * @category services
  * @since 0.1.0

@@ -1,20 +1,21 @@
 /**
  * Describes what a node reports about its work.
  *
- * Every node answers Stats in every state and under any load (CL11). The numbers obey two equations at
- * every moment (CL21): `received = accepted + refused`, and `accepted = completed + failed +
+ * Every node answers Stats even while it starts, drains or is overloaded (CL11). The numbers obey two
+ * equations at every moment (CL21): `received = accepted + refused`, and `accepted = completed + failed +
  * cancelled + handedBack + queued + running`.
  */
 import * as Schema from "effect/Schema"
 import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
 
 /**
- * - `received`: public and database requests, counted on the node that got them.
+ * - `received`: requests for the application's services and the database, counted on the node that got them.
  * - `accepted`: those it admitted. `refused`: the others, by reason.
  * - `completed`: typed service errors included. `failed`: ended in a defect or at the deadline.
- * - `cancelled`: given up by the caller. `handedBack`: not started when the node began to drain.
+ * - `cancelled`: given up by the caller. `handedBack`: not started when the node began to drain, so the
+ *   client was told to try another node.
  * - `outages`: times the node left `ready` without being asked to.
- * - `taskTimeMs`: handler time of the completed tasks.
+ * - `taskTimeMs`: handler time of the completed requests.
  *
  * @category schemas
  * @since 0.1.0
@@ -22,6 +23,7 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
 export class Stats extends Schema.Class<Stats>("Stats")({
   node: NodeId,
   address: Schema.String,
+  /** The start time of the process, in ms. Tells the restarts of a node apart. */
   incarnation: Schema.Number,
   release: Schema.String,
   state: NodeState,
@@ -59,16 +61,19 @@ export class Stats extends Schema.Class<Stats>("Stats")({
     })
   ),
   load: LoadInfo,
+  /** The node's relative weight in placement. */
   capacity: Schema.Number,
   /** Database version: the index of the last log entry this node applied. */
   version: Schema.Number,
+  /** A hash of the database, equal on all nodes at the same version. */
   digest: Schema.String,
+  /** Where the node keeps the log: `memory` or `disk`. */
   durability: Schema.String,
   collections: Schema.Array(CollectionInfo)
 }) {}
 
 /**
- * The report of one node, as text for people.
+ * Formats the stats of one node as text for people.
  *
  * @category formatting
  * @since 0.1.0
@@ -101,7 +106,7 @@ export const render = (stats: Stats): string => {
       "DB Voters",
       stats.voters.length === 0
         ? "none: the node has found no cloud yet, and its log names those that did not answer"
-        : `${stats.voters.length}, ${survival(stats.survives)}`
+        : `${stats.voters.length}, ${describeFaultTolerance(stats.survives)}`
     ],
     ...(stats.collections.length === 0
       ? [["DB Data", "no collections"] as const]
@@ -115,7 +120,7 @@ export const render = (stats: Stats): string => {
   ].join("\n")
 }
 
-const survival = (losses: number): string =>
+const describeFaultTolerance = (losses: number): string =>
   losses < 0
     ? "too few of them answer: writes wait"
     : losses === 0

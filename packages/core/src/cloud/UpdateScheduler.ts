@@ -7,7 +7,8 @@
  * **Gotchas**
  *
  * - `broadcast` is interrupted after one second, or when an urgent report is due, so slow connections do not
- *   block the scheduler. The next report then includes the collections again.
+ *   block the scheduler. A report normally omits an unchanged list of collections, but the next one then
+ *   includes it.
  * - The scheduler does not handle new connections. The `Announcer` sends them a full report.
  */
 import * as Clock from "effect/Clock"
@@ -19,7 +20,7 @@ import { Halt } from "../Halt.ts"
 import * as Schedule from "./pure/UpdateSchedule.ts"
 import { UpdateInfo } from "../rpc/UpdateInfo.ts"
 
-const broadcastMax = "1 second"
+const broadcastTimeout = "1 second"
 
 /**
  * An event that may trigger a report.
@@ -41,7 +42,7 @@ export class UpdateScheduler extends Context.Service<
   }
 >()("@distri/core/cloud/UpdateScheduler") {
   /**
-   * - `current`: the report as of now, with a `seq` of its own and with all collections.
+   * - `current`: the report as of now, with a new sequence number (`seq`) and with all collections.
    * - `broadcast`: sends a report to all its recipients.
    * - `confirm`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new report is
    *   needed. Without `confirm`, a new report is always sent.
@@ -61,9 +62,9 @@ export class UpdateScheduler extends Context.Service<
 
         const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
-        const report = Effect.gen(function* () {
+        const sendReport = Effect.gen(function* () {
           const needsReport = Schedule.needsReport(state)
-          state = Schedule.reporting(state, yield* now)
+          state = Schedule.recordReportStart(state, yield* now)
           if (!needsReport && options.confirm !== undefined && (yield* options.confirm)) return
           const info = yield* options.current
           const withCollections = Schedule.needsCollections(state, info)
@@ -72,9 +73,12 @@ export class UpdateScheduler extends Context.Service<
             .pipe(
               Effect.as(true),
               Effect.raceFirst(Effect.as(urgent.await, false)),
-              Effect.timeoutOrElse({ duration: broadcastMax, orElse: () => Effect.succeed(false) })
+              Effect.timeoutOrElse({
+                duration: broadcastTimeout,
+                orElse: () => Effect.succeed(false)
+              })
             )
-          state = done ? Schedule.sent(state, info) : Schedule.lost(state)
+          state = done ? Schedule.recordSent(state, info) : Schedule.recordLost(state)
         })
 
         yield* Effect.gen(function* () {
@@ -82,7 +86,7 @@ export class UpdateScheduler extends Context.Service<
           yield* wake.close
           yield* urgent.close
           const waitMs = Schedule.dueAtMs(state) - (yield* now)
-          if (waitMs <= 0) return yield* report
+          if (waitMs <= 0) return yield* sendReport
           yield* Effect.timeoutOption(wake.await, waitMs)
         }).pipe(Effect.forever({ disableYield: true }), halt.guard, Effect.forkScoped)
 
@@ -90,8 +94,8 @@ export class UpdateScheduler extends Context.Service<
           signal: (signal) =>
             Effect.suspend(() => {
               const dueAtMs = Schedule.dueAtMs(state)
-              state = Schedule.signalled(state, signal)
-              if (state.need === "now") return Effect.andThen(wake.open, urgent.open)
+              state = Schedule.recordSignal(state, signal)
+              if (state.urgency === "now") return Effect.andThen(wake.open, urgent.open)
               // Most signals do not change the due time, and need not wake the fiber.
               return Schedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
             })

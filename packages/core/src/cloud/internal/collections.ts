@@ -1,11 +1,13 @@
-/** Creates the collections that a node declares, in the background. */
+/** Creates the collections that a node declares (see `CloudNodeOptions.collections`), in the background. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 
 /** Creates missing collections and indexes, and retries until the log has a leader. Returns the fiber. */
-export const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
+export const createInBackground = Effect.fnUntraced(function* (
+  collections: ReadonlyArray<Collection.Any>
+) {
   const { documents } = yield* Database
   return yield* Effect.forEach(
     collections,

@@ -16,7 +16,7 @@ import { millisOf } from "../../millisOf.ts"
 import { Names } from "../../nodes/Names.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
-import * as Session from "../../rpc/ServerConnection.ts"
+import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener, transportOf } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
@@ -57,34 +57,42 @@ export const startNode = Effect.fnUntraced(function* (
   const stats = NodeReport.statsForCaller(server, report.stats)
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
 
-  const session = yield* makeConnectionContext(cluster, report)
-  const applied = yield* enforceRefusals(node)
+  const connectionContext = yield* makeConnectionContext(cluster, report)
+  const awaitDenyList = yield* enforceRefusals(node)
   let connections = 0
-  const accept = (connection: Connection) => Session.serve(session, connection, ++connections)
+  const accept = (connection: Connection) =>
+    ServerConnection.serve(connectionContext, connection, ++connections)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
   const announceState = yield* Reporting.startReporting(report, yield* Roster.start(node))
   yield* report.setState("catchingUp")
-  // A halt or a name conflict must also abort the startup.
+  // Startup aborts on a fatal error (`halt`), if another process has this node's name (`taken`), or if
+  // another node's release does not support names (`notKnown`).
   yield* Effect.raceAllFirst([
-    Effect.andThen(catchUp, applied),
+    Effect.andThen(catchUp, awaitDenyList),
     halt.stopped,
     names.taken,
     names.notKnown
   ])
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.taken)))
-  const missing = member.missing()
-  if (missing.length > 0)
-    yield* Effect.logWarning(`this node serves, but not the database: ${noCloud(missing)}`)
-  // Starts before clients are served. Without a cloud key, clients have no names that could be refused.
-  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
+  const unreachableAddresses = member.missing()
+  if (unreachableAddresses.length > 0)
+    yield* Effect.logWarning(
+      `this node serves, but not the database: ${noCloud(unreachableAddresses)}`
+    )
+  // Start creating the deny list before clients can use up the limit on collections. Only a transport that
+  // authenticates (`isProven`) gives clients names that could be denied.
+  if ((yield* transportOf("a CloudNode")).isProven === true)
+    yield* Collections.createInBackground([Refusals])
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
 
   const collections = options.collections ?? []
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
+  yield* Collections.createInBackground(
+    typeof collections === "function" ? [collections] : collections
+  )
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.
@@ -126,7 +134,7 @@ const reportHalt = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
 const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
-/** Gives up the vote of a stopping node, as `leaveOnStop` or its default requires. */
+/** Removes a stopping node from the voters (`end`), as `leaveOnStop` or its default requires. */
 const leaveIfNeeded = (
   { end, status }: LogMember["Service"],
   node: string,
@@ -141,7 +149,7 @@ const leaveIfNeeded = (
 }
 
 /** After this long, a node starts serving even if it has not caught up. */
-const catchUpMax = "1 minute"
+const catchUpTimeout = "1 minute"
 
 /**
  * Waits until this node has its intended role in the log, and has applied all entries committed by then. If
@@ -153,7 +161,7 @@ const catchUp = Effect.gen(function* () {
   yield* Effect.andThen(settled, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
     Effect.raceFirst(alone),
     Effect.timeoutOrElse({
-      duration: catchUpMax,
+      duration: catchUpTimeout,
       orElse: () =>
         Effect.logWarning(
           "this node serves without having caught up: the log has no leader, or too few voters answer"
@@ -168,7 +176,7 @@ const makeConnectionContext = Effect.fnUntraced(function* (
   cluster: string,
   { counted }: NodeReport.NodeReport
 ): Effect.fn.Return<
-  Session.ServerContext,
+  ServerConnection.ServerContext,
   never,
   Server | LogMember | NodeTable | Names | Scope.Scope
 > {
@@ -181,12 +189,12 @@ const makeConnectionContext = Effect.fnUntraced(function* (
     cluster,
     server,
     counted,
-    quota: new Session.ConnectionQuota(yield* ConnectionsMax),
+    quota: new ServerConnection.ConnectionQuota(yield* ConnectionsMax),
     announce: yield* Announcer.make(self.node, server.mayCall),
     onLog: (yield* LogMember).receive,
-    onReport: (from, report, way) =>
+    onReport: (from, report, inbound) =>
       from === report.node
-        ? Effect.andThen(use(way, report), acceptReport(from, report))
+        ? Effect.andThen(use(inbound, report), acceptReport(from, report))
         : acceptReport(from, report),
     onEnd: end,
     onAlive: (from) => table.heard?.(from)

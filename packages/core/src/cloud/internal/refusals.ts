@@ -11,13 +11,16 @@ import { refusedNames } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { databaseVersion } from "./databaseVersion.ts"
 
-/** How long a refused node waits for any other node to accept it. The refusal may come from a stale replica. */
+/**
+ * How long a refused node waits for any other node to accept it. The refusal may come from a node with an
+ * outdated deny list.
+ */
 const gracePeriod = "2 seconds"
 const pollSchedule = Schedule.spaced("20 millis")
 
 /**
- * Keeps `RefusedNames` in sync with the local replica, and halts this node if the cloud refuses it. Returns
- * an effect that waits until the replica has applied all entries known to be committed.
+ * Keeps `RefusedNames` in sync with this node's database, and halts this node if the cloud refuses it.
+ * Returns an effect that waits until the database has applied all entries known to be committed.
  */
 export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running, version } = yield* Database
@@ -26,6 +29,7 @@ export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
   const member = yield* LogMember
   const names = yield* CurrentRefusedNames
   const versionNow = yield* databaseVersion
+  // Gives `RefusedNames` this node's log id and database version, which show how recent its deny list is.
   names.own = () => {
     const now = versionNow()
     return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as Seen) : undefined

@@ -1,6 +1,4 @@
-/**
- * Sends this node's report to other nodes, or only a heartbeat if the report is unchanged.
- */
+/** Sends this node's report (`UpdateInfo`) to other nodes, or only a heartbeat if the report is unchanged. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -22,7 +20,10 @@ const sampleLoadEveryMs = 250
 
 type Send = (to: ClientConnection) => Effect.Effect<void>
 
-/** Starts sending reports to `audience`. Returns an effect that signals a state change to the scheduler. */
+/**
+ * Starts sending reports to the nodes that `audience` selects (see `roster.ts`). Returns an effect that
+ * signals a state change to the scheduler.
+ */
 export const startReporting = Effect.fnUntraced(function* (
   report: NodeReport,
   audience: Effect.Effect<Audience>
@@ -38,15 +39,15 @@ export const startReporting = Effect.fnUntraced(function* (
   const sendReport = (to: ClientConnection, info: UpdateInfo) =>
     Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => sentTo.add(to))))
 
-  const forAudience = (send: Send) =>
+  const sendsToAudience = (send: Send) =>
     Effect.flatMap(audience, (includes) => {
-      if (includes === "all") return forAll(send)
+      if (includes === "all") return sendsToAll(send)
       const connected = Array.from(pool.connected().values())
       return Effect.succeed(connected.filter(({ node }) => includes(node)).map(send))
     })
 
-  /** Sends once to each connected node, and dials every other known address. */
-  const forAll = (send: Send) =>
+  /** Returns one send for each connected node, and one that dials first for every other known address. */
+  const sendsToAll = (send: Send) =>
     Effect.map(pool.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
       const connected = pool.connected()
       const isUnconnected = (address: string) => {
@@ -64,20 +65,21 @@ export const startReporting = Effect.fnUntraced(function* (
     last = { info, atMs: nowMs() }
     sentTo = new WeakSet()
     yield* table.report(info)
-    yield* Effect.all(yield* forAudience((to) => sendReport(to, info)), {
+    yield* Effect.all(yield* sendsToAudience((to) => sendReport(to, info)), {
       concurrency: "unbounded",
       discard: true
     })
   })
 
+  /** Sends heartbeats if the last report is still accurate. Returns false if a new report is needed. */
   const confirm = Effect.gen(function* () {
     if (last === undefined || nowMs() - last.atMs >= repeatAfterMs) return false
     const { info } = last
-    // Nodes with protocol 1 have no heartbeat frame, and need full reports.
+    // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* report.holds(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    const sends = yield* forAudience((to) =>
+    const sends = yield* sendsToAudience((to) =>
       sentTo.has(to) ? Effect.ignore(to.alive) : sendReport(to, info)
     )
     // A slow node does not delay the others.
@@ -89,12 +91,13 @@ export const startReporting = Effect.fnUntraced(function* (
     UpdateScheduler.layer({ current: report.current, broadcast, confirm })
   )
   const scheduler = Context.get(context, UpdateScheduler)
-  const isLarge = () => SubscriptionRef.getUnsafe(table.nodes).size > meshMax
+  const isLargeCloud = () => SubscriptionRef.getUnsafe(table.nodes).size > meshMax
   yield* Effect.flatMap(report.load, (load) =>
     Effect.andThen(
       // In a large cloud, load changes wait for the regular report, once a second.
-      isLarge() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
-      // An idle node uses the coarser shared timer, so new load may be reported slightly later.
+      isLargeCloud() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
+      // An idle node uses `pause`, a shared timer that may fire up to 500 ms late, so new load may be
+      // reported slightly later.
       (load.inFlight + load.queued > 0 ? Effect.sleep : pause)(sampleLoadEveryMs)
     )
   ).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)

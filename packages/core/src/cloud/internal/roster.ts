@@ -1,14 +1,14 @@
 /**
- * Keeps a large cloud from connecting every node to every other.
+ * Keeps a large cloud (more than `meshMax` nodes) from connecting every node to every other.
  *
  * ```
  *   replica ──report──> leader <──reports──> other members
  *           <──roster──
  * ```
  *
- * Every node reports to the leader. The other nodes poll the leader each second for the roster, the list of
- * nodes that are up, and rely on it for nodes they are not connected to. If the roster is unchanged, the
- * reply is only a digest.
+ * Members are the voters and learners. Every node sends its report (`UpdateInfo`) to the leader. The other
+ * nodes poll the leader each second for the roster, the list of nodes that are up, and rely on it for nodes
+ * they are not connected to. If the roster is unchanged, the reply is only its hash (`digest`).
  */
 import * as Base64 from "@distri/store/value/Base64"
 import * as Effect from "effect/Effect"
@@ -27,12 +27,13 @@ import { pause } from "../../sharedTimer.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-/** The shared timer rounds it up to a second. */
+/** The coarse timer of `pause` rounds this up to a second. */
 const pollEveryMs = 750
 const pollTimeout = "2 seconds"
-/** Reports per reply. Each is up to 64 KiB. */
+/** The most reports per reply. Each is up to 64 KiB. */
 const reportsMax = 32
 
+/** `standing` summarizes a report: the node's name, start time, state, role and number of services. */
 const RosterEntry = Schema.Struct({ node: NodeId, standing: Schema.String })
 type Views = ReadonlyMap<NodeId, NodeView>
 
@@ -54,13 +55,13 @@ export class ReadRoster extends Service.make("distri/ReadRoster", {
   repeat: "read"
 }) {}
 
-export const layer = ReadRoster.toLayer((asked) =>
+export const layer = ReadRoster.toLayer((request) =>
   Effect.map(NodeTable, ({ nodes }) => {
     const views = SubscriptionRef.getUnsafe(nodes)
     const { digest, up } = rosterOf(views)
-    const found = asked.lacking.map((node) => views.get(node))
+    const found = request.lacking.map((node) => views.get(node))
     const reports = found.flatMap((view) => (view?.status === "up" ? [view.info] : []))
-    return { digest, reports, ...(digest !== asked.digest && { up }) }
+    return { digest, reports, ...(digest !== request.digest && { up }) }
   })
 )
 
@@ -77,12 +78,12 @@ const rosterOf = memoize((views: Views) => {
 export type Audience = "all" | ((node: NodeId) => boolean)
 
 /** Polls the leader's roster until the scope closes. Returns an effect that computes the current audience. */
-export const start = Effect.fnUntraced(function* (own: NodeId) {
+export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const { guard } = yield* Halt
   const pool = yield* ConnectionPool
   const member = yield* LogMember
   const table = yield* NodeTable
-  const read = makeRead(own, pool, table)
+  const fetchRoster = makeFetchRoster(ownNode, pool, table)
   const views = () => SubscriptionRef.getUnsafe(table.nodes)
 
   const reportsToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
@@ -99,11 +100,11 @@ export const start = Effect.fnUntraced(function* (own: NodeId) {
   const poll = Effect.gen(function* () {
     yield* pause(pollEveryMs)
     const status = yield* member.status
-    if (status.leader === undefined || status.leader === own || (yield* reportsToAll(status)))
+    if (status.leader === undefined || status.leader === ownNode || (yield* reportsToAll(status)))
       return
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
-    if (yield* Effect.isFailure(read(status.leader))) return
-    // A replica copies entries from any member.
+    if (yield* Effect.isFailure(fetchRoster(status.leader))) return
+    // Keep the connections to all members, because a replica may copy entries from any of them.
     yield* pool.keepOnly?.(isMember(yield* member.status)) ?? Effect.void
   })
   yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
@@ -118,40 +119,45 @@ export const start = Effect.fnUntraced(function* (own: NodeId) {
 
 /** A node of an earlier release has no roster, and expects reports from every node. */
 const hasEarlierRelease = memoize((views: Views) =>
-  Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlier(info))
+  Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlierRelease(info))
 )
 
 /**
  * Reports omit internal services, so this checks for `DescribeCollection`, which was released with the
  * roster. The initial report of a process lists no services at all.
  */
-const isEarlier = memoize(
+const isEarlierRelease = memoize(
   ({ services }: UpdateInfo) =>
     services.length > 0 && !services.some(({ name }) => name === DescribeCollection._tag)
 )
 
 /** Returns a function that fetches the roster from the leader and updates the node table. */
-const makeRead = (own: NodeId, pool: ConnectionPool["Service"], table: NodeTable["Service"]) => {
+const makeFetchRoster = (
+  ownNode: NodeId,
+  pool: ConnectionPool["Service"],
+  table: NodeTable["Service"]
+) => {
   let digest = ""
   let lacking: ReadonlyArray<NodeId> = []
   let up: ReadonlyArray<typeof RosterEntry.Type> = []
-  // Compares more than the name, so that the roster does not keep an old incarnation of a node marked as up.
+  // Compares `standing` too, so that the roster does not keep a report from before a node's restart marked as
+  // up.
   const isKnown = ({ node, standing }: typeof RosterEntry.Type) => {
     const view = SubscriptionRef.getUnsafe(table.nodes).get(node)
     return view !== undefined && UpdateInfo.standing(view.info) === standing
   }
   return Effect.fnUntraced(function* (leader: string) {
-    const asked = callNode(pool.node(leader))(ReadRoster, {
+    const request = callNode(pool.node(leader))(ReadRoster, {
       digest,
       lacking: lacking.slice(0, reportsMax)
     })
-    const answer = yield* Effect.timeout(asked, pollTimeout)
-    for (const report of answer.reports) yield* table.report(report)
-    if (answer.up !== undefined) {
-      const still = new Set(answer.up.map(({ node }) => node))
-      for (const { node } of up) if (!still.has(node)) yield* table.broke(node)
-      up = answer.up.filter(({ node }) => node !== own)
-      digest = answer.digest
+    const reply = yield* Effect.timeout(request, pollTimeout)
+    for (const report of reply.reports) yield* table.report(report)
+    if (reply.up !== undefined) {
+      const stillUp = new Set(reply.up.map(({ node }) => node))
+      for (const { node } of up) if (!stillUp.has(node)) yield* table.broke(node)
+      up = reply.up.filter(({ node }) => node !== ownNode)
+      digest = reply.digest
     }
     lacking = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
     for (const { node } of up) {

@@ -10,10 +10,13 @@ import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 
-/** Every request carries the service name. */
+/** Service names are limited because every request includes one. */
 const nameMaxLength = 128
-/** Space reserved in a report for everything but services: the node's own fields and its collections. */
-const otherBytes = 2048
+/**
+ * Space reserved in a report (`UpdateInfo`) for everything but services: the node's own fields and its
+ * collections.
+ */
+const reservedBytes = 2048
 
 const accessKinds: ReadonlyArray<AccessKind> = ["internal", "public", "database"]
 const repeats: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
@@ -43,18 +46,19 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
   const services = [...own.values(), ...builtIn.values()].map((service) => ({
     name: service._tag,
     fingerprint: Fingerprint.of(service as Service.Any),
+    // The longest value, because this list only estimates the size of a report.
     repeat: "keyed",
-    // A report that would be too large omits the timings.
+    // A report that would be too large omits the mean handler times, so they need no space here.
     meanMs: 0
   }))
-  const bytes = otherBytes + new TextEncoder().encode(JSON.stringify(services)).length
+  const bytes = reservedBytes + new TextEncoder().encode(JSON.stringify(services)).length
   return bytes > reportMaxBytes
     ? `these ${own.size} services are more than one node can report; join some of them, or let other nodes offer them`
     : undefined
 }
 
 /** Node names are limited to characters that need no escaping. */
-const Name = Schema.String.check(
+const NodeName = Schema.String.check(
   Schema.makeFilter(
     (name) =>
       Schema.is(NodeId)(name) ||
@@ -69,7 +73,7 @@ const Options = Schema.Struct({
   cluster: Schema.optional(Schema.NullOr(ClusterId)),
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
   data: Schema.optional(Schema.NonEmptyString),
-  name: Schema.optional(Schema.NullOr(Name)),
+  name: Schema.optional(Schema.NullOr(NodeName)),
   databaseLimits: Schema.optional(
     Schema.Struct({
       maxBytes: Limit,
@@ -84,13 +88,13 @@ const Options = Schema.Struct({
     )
   ).pipe(Schema.optional)
 })
-const read = Schema.decodeUnknownResult(Options)
+const decodeOptions = Schema.decodeUnknownResult(Options)
 
 /** Returns a message if the options are invalid, otherwise `undefined`. */
 export const optionsIssue = (options: unknown): string | undefined => {
   if (options === undefined)
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
-  const result = read(options)
+  const result = decodeOptions(options)
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`
     : undefined

@@ -1,5 +1,5 @@
 /**
- * Decides when a node sends its report, and whether the report includes its collections.
+ * Decides when a node sends its report (`UpdateInfo`), and whether the report lists its collections.
  *
  * Changes are coalesced: reports are at least 50 ms and at most one second apart. `draining` is reported
  * immediately, because the node must reject every request that still arrives. Database changes do not affect
@@ -10,7 +10,7 @@ import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../../rpc/
 const intervalMinMs = 50
 const intervalMaxMs = 1_000
 /** A smaller relative change in load does not trigger a report. */
-const loadRatio = 0.1
+const loadChangeRatioMin = 0.1
 
 /** What happened in the node. @category models */
 export type Signal =
@@ -22,9 +22,9 @@ export type Signal =
 export interface State {
   readonly sentAtMs: number
   readonly sentLoad: LoadInfo | undefined
-  /** The collections that the receivers have, or `undefined` if that is unknown. */
+  /** The list of collections that the receivers have, or `undefined` if that is unknown. */
   readonly sentCollections: ReadonlyArray<CollectionInfo> | undefined
-  readonly need: "none" | "soon" | "now"
+  readonly urgency: "none" | "soon" | "now"
 }
 
 /** The first report goes at once, with the collections. @category constructors */
@@ -32,18 +32,18 @@ export const initial: State = {
   sentAtMs: Number.NEGATIVE_INFINITY,
   sentLoad: undefined,
   sentCollections: undefined,
-  need: "now"
+  urgency: "now"
 }
 
 /** Updates the urgency of the next report after a signal. */
-export const signalled = (state: State, signal: Signal): State => {
-  const need = needOf(state, signal)
-  return need === "none" || state.need === "now" ? state : { ...state, need }
+export const recordSignal = (state: State, signal: Signal): State => {
+  const urgency = urgencyOf(state, signal)
+  return urgency === "none" || state.urgency === "now" ? state : { ...state, urgency }
 }
 
 /** When the next report is due. */
 export const dueAtMs = (state: State): number => {
-  switch (state.need) {
+  switch (state.urgency) {
     case "now":
       return Number.NEGATIVE_INFINITY
     case "soon":
@@ -53,33 +53,36 @@ export const dueAtMs = (state: State): number => {
   }
 }
 
-/** Whether a heartbeat is not enough: something has changed, or the last report may have been lost. */
-export const needsReport = ({ need, sentCollections }: State): boolean =>
-  need !== "none" || sentCollections === undefined
+/**
+ * Whether a heartbeat, which says only that the node is alive, is not enough: something has changed, or the
+ * last report may have been lost.
+ */
+export const needsReport = ({ urgency, sentCollections }: State): boolean =>
+  urgency !== "none" || sentCollections === undefined
 
 /** Records the start of a report. Later signals need another report. */
-export const reporting = (state: State, nowMs: number): State => ({
+export const recordReportStart = (state: State, nowMs: number): State => ({
   ...state,
   sentAtMs: nowMs,
-  need: "none"
+  urgency: "none"
 })
 
-/** Whether the receivers lack these collections. */
+/** Whether the receivers lack this list of collections. */
 export const needsCollections = (state: State, { collections }: UpdateInfo): boolean =>
   collections !== undefined &&
-  (state.sentCollections === undefined || !same(state.sentCollections, collections))
+  (state.sentCollections === undefined || !haveSameVersions(state.sentCollections, collections))
 
 /** Records that `info` was broadcast. */
-export const sent = (state: State, info: UpdateInfo): State => ({
+export const recordSent = (state: State, info: UpdateInfo): State => ({
   ...state,
   sentLoad: info.load,
   sentCollections: info.collections ?? state.sentCollections
 })
 
 /** Records an interrupted broadcast. Delivery is unknown, so the next report includes the collections. */
-export const lost = (state: State): State => ({ ...state, sentCollections: undefined })
+export const recordLost = (state: State): State => ({ ...state, sentCollections: undefined })
 
-const needOf = (state: State, signal: Signal): State["need"] => {
+const urgencyOf = (state: State, signal: Signal): State["urgency"] => {
   switch (signal._tag) {
     case "StateChanged":
       return signal.state === "draining" ? "now" : "soon"
@@ -99,9 +102,12 @@ export const loadChanged = (from: LoadInfo, to: LoadInfo): boolean =>
   differs(from.heapRatio, to.heapRatio, 0.1)
 
 const differs = (from: number, to: number, floor: number): boolean =>
-  Math.abs(to - from) > loadRatio * Math.max(from, floor)
+  Math.abs(to - from) > loadChangeRatioMin * Math.max(from, floor)
 
-const same = (a: ReadonlyArray<CollectionInfo>, b: ReadonlyArray<CollectionInfo>): boolean => {
+const haveSameVersions = (
+  a: ReadonlyArray<CollectionInfo>,
+  b: ReadonlyArray<CollectionInfo>
+): boolean => {
   if (a.length !== b.length) return false
   const versions = new Map(a.map(({ name, version }) => [name, version]))
   return b.every(({ name, version }) => versions.get(name) === version)
