@@ -1,4 +1,6 @@
-/** `distri client NAME`: prints a new client key, signed with the cloud key. */
+/**
+ * `distri client NAME`: prints a new client key, signed with the cloud key (the secret that the nodes share).
+ */
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -29,7 +31,7 @@ export const client = Command.make(
   ])
 )
 
-/** Reads the key in DISTRI_KEY. Fails unless it is the cloud key. */
+/** Reads the key file that the environment variable DISTRI_KEY names. Fails unless it holds the cloud key. */
 export const cloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)

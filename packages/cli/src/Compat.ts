@@ -10,28 +10,31 @@ import * as Rpc from "effect/rpc/Rpc"
 import { pathToFileURL } from "node:url"
 import { print, unusable } from "./Program.ts"
 
+/**
+ * The services of a release, by name. A shape describes the types of a service's payload, result and errors.
+ */
 type Release = ReadonlyMap<string, Shape.Shape>
 
-const moduleOf = (name: string, description: string) =>
+const moduleArgument = (name: string, description: string) =>
   Argument.File(name, { mustExist: true }).pipe(Argument.withDescription(description))
 
 export const compat = Command.make(
   "compat",
   {
-    before: moduleOf(
+    before: moduleArgument(
       "OLD",
       "The module (.ts or .js) that exports the services in use, or their groups. The command runs it"
     ),
-    after: moduleOf("NEW", "The same module in the next release")
+    after: moduleArgument("NEW", "The same module in the next release")
   },
   Effect.fnUntraced(function* (files) {
-    const [before, after] = [yield* load(files.before), yield* load(files.after)]
+    const [before, after] = [yield* loadRelease(files.before), yield* loadRelease(files.after)]
     yield* print(`Services: ${[...new Set([...before.keys(), ...after.keys()])].join(", ")}`)
-    const oldClientsFit = yield* report("Old clients, new nodes", before, after)
-    const newClientsFit = yield* report("New clients, old nodes", after, before)
+    const oldClientsFit = yield* printDifferences("Old clients, new nodes", before, after)
+    const newClientsFit = yield* printDifferences("New clients, old nodes", after, before)
     if (oldClientsFit) {
       const advice = newClientsFit ? "Deploy in any order." : "Deploy the nodes first."
-      // A timer or a socket of the modules would keep the process alive.
+      // Exit explicitly: a timer or a socket of the imported modules would keep the process alive.
       return void process.stdout.write(`${advice}\n`, () => process.exit(0))
     }
     return yield* unusable(
@@ -46,7 +49,7 @@ export const compat = Command.make(
   )
 )
 
-const load = Effect.fnUntraced(function* (file: string) {
+const loadRelease = Effect.fnUntraced(function* (file: string) {
   const exported = yield* Effect.tryPromise(
     (): Promise<object> => import(pathToFileURL(file).href)
   ).pipe(Effect.catch(({ cause }) => unusable(`${file} cannot be imported: ${cause}`)))
@@ -59,11 +62,11 @@ const load = Effect.fnUntraced(function* (file: string) {
 /** Finds the exported services, including those nested in groups, namespaces, arrays and plain objects. */
 const servicesIn = (exported: object): ReadonlyArray<Service.Any> => {
   const all = new Set<unknown>([exported])
-  for (const value of all) for (const inner of contentOf(value)) all.add(inner)
+  for (const value of all) for (const inner of childrenOf(value)) all.add(inner)
   return [...all].filter(Rpc.isRpc)
 }
 
-const contentOf = (value: unknown): Iterable<unknown> => {
+const childrenOf = (value: unknown): Iterable<unknown> => {
   if (Predicate.hasProperty(value, "requests") && value.requests instanceof Map)
     return value.requests.values()
   const prototype: unknown = Object.getPrototypeOf(Object(value))
@@ -73,12 +76,21 @@ const contentOf = (value: unknown): Iterable<unknown> => {
 }
 
 const consequences = { all: "all calls fail ", some: "some calls fail", ignored: "is ignored     " }
-const missing: Difference = { path: "", caller: "this service", node: "nothing", severity: "all" }
+const missingService: Difference = {
+  path: "",
+  caller: "this service",
+  node: "nothing",
+  severity: "all"
+}
 
 /** Prints the differences. Returns whether all calls are compatible. */
-const report = Effect.fnUntraced(function* (title: string, clients: Release, nodes: Release) {
+const printDifferences = Effect.fnUntraced(function* (
+  title: string,
+  clients: Release,
+  nodes: Release
+) {
   const found = [...clients].flatMap(([name, shape]) =>
-    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missing]).map((one) => ({
+    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((one) => ({
       name,
       ...one
     }))

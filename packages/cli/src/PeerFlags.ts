@@ -15,7 +15,10 @@ export const folder = Flag.String("folder").pipe(
   Flag.withDescription("The keys and files of this peer. Default: DISTRI_PEER, else ~/.distri/peer")
 )
 
-/** Returns the peer's folder and seeds. If DISTRI_NODES is set, it overrides the addresses in the invite. */
+/**
+ * Returns the peer's folder and seeds (the node addresses to dial first). If DISTRI_NODES is set, it
+ * overrides the addresses that `distri enrol` stored.
+ */
 export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
   const { DISTRI_NODES, DISTRI_PEER } = process.env
   return {
@@ -26,7 +29,7 @@ export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
 }
 
 /** The flags of commands that run the peer. */
-export const running = {
+export const peerFlags = {
   folder,
   relayed: Flag.Boolean("relayed").pipe(
     Flag.withDefault(false),
@@ -36,7 +39,7 @@ export const running = {
   )
 }
 
-export const layerOf = (flags: {
+export const peerLayer = (flags: {
   readonly folder: Option.Option<string>
   readonly relayed: boolean
 }) =>
@@ -50,6 +53,7 @@ export const layerOf = (flags: {
     )
   )
 
+/** A flag for a number of views: how many times a grant lets its viewer access a file. */
 export const viewsFlag = (name: string) =>
   Flag.Int(name).pipe(
     Flag.withMetavar("N"),

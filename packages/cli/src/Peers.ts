@@ -1,4 +1,9 @@
-/** `distri invite`, `enrol` and `peers`: add a device to a cloud as a peer, and list the peers. */
+/**
+ * `distri invite`, `enrol` and `peers`: add a device to a cloud as a peer, and list the peers.
+ *
+ * An invite is a line of text that lets one device enrol. Making one needs the cloud key, the secret that the
+ * nodes share.
+ */
 import { Address, Client, directoryOf } from "@distri/core"
 import { DistriNode, Invite, NodePeer } from "@distri/node"
 import * as Arr from "effect/Array"
@@ -14,7 +19,7 @@ import { text } from "node:stream/consumers"
 import { cloudKey } from "./ClientKey.ts"
 import { durationFlag, folder, homeOf, sizeText } from "./PeerFlags.ts"
 import { print, unusable, warn } from "./Program.ts"
-import { Cloud } from "./Refusals.ts"
+import { CloudClient } from "./Refusals.ts"
 
 export const invite = Command.make(
   "invite",
@@ -79,7 +84,7 @@ export const enrol = Command.make(
   )
 )
 
-const byName = (one: { readonly name: string }, other: { readonly name: string }) =>
+const compareNames = (one: { readonly name: string }, other: { readonly name: string }) =>
   one.name.localeCompare(other.name)
 
 export const peers = Command.make(
@@ -97,12 +102,13 @@ export const peers = Command.make(
       yield* Stream.runCollect(fetchCatalog()),
       ({ owner }): string => owner
     )
-    const all = (yield* Stream.runCollect(fetchPeers)).toSorted(byName)
-    if (all.length === 0) yield* warn('no peer has enrolled; "distri invite NAME" makes an invite')
-    for (const { id, name } of all) {
+    const sortedPeers = (yield* Stream.runCollect(fetchPeers)).toSorted(compareNames)
+    if (sortedPeers.length === 0)
+      yield* warn('no peer has enrolled; "distri invite NAME" makes an invite')
+    for (const { id, name } of sortedPeers) {
       const resources = (catalog[id] ?? [])
         .map(({ bytes, name }) => ({ name, bytes }))
-        .toSorted(byName)
+        .toSorted(compareNames)
       const lines = resources.map((one) => `\n  ${one.name}  ${sizeText(one.bytes)}`)
       yield* print(
         json ? JSON.stringify({ id, name, resources }) : `${name}  ${id}${lines.join("")}`
@@ -115,7 +121,7 @@ export const peers = Command.make(
   ),
   Command.provide(({ folder }): Layer.Layer<Client, Error> =>
     Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
-      ? Cloud
+      ? CloudClient
       : NodePeer.layerClient(homeOf(folder))
   )
 )

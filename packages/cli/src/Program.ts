@@ -35,7 +35,7 @@ export const unusable = (issue: string) => Effect.fail(new Unusable({ issue }))
  * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C.
  * It is called at exit, because only the command knows whether the interruption was its normal end.
  */
-export const run = <Name extends string, Input, E, R extends Available, ContextInput>(
+export const run = <Name extends string, Input, E, R extends PlatformServices, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,
   interruptedStatus: () => number = () => 130
 ) => {
@@ -50,13 +50,13 @@ export const run = <Name extends string, Input, E, R extends Available, ContextI
 }
 
 /** Runs `command` with `args` and prints its errors. Installs no signal handlers and does not exit. */
-export const main = <Name extends string, Input, E, R extends Available, ContextInput>(
+export const main = <Name extends string, Input, E, R extends PlatformServices, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,
   args: ReadonlyArray<string>
 ) =>
   // `pnpm run x -- --flag` passes the `--` through.
   Command.runWith(command, { version: release })(args[0] === "--" ? args.slice(1) : args).pipe(
-    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, fewGlobalFlags)),
+    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, helpAndVersionFlags)),
     Effect.tapCause(printFailure)
   ) as Effect.Effect<void, unknown>
 
@@ -67,8 +67,8 @@ const stopOnClosedOutput = () => {
   }
 }
 
-/** The services that a command may require. */
-type Available = Layer.Success<typeof NodeServices.layer>
+/** The Effect services that a command may require. */
+type PlatformServices = Layer.Success<typeof NodeServices.layer>
 
 export const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
 /** Prints a line to stderr. */
@@ -80,7 +80,7 @@ const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
     return warn(`internal error (a bug):\n${Cause.pretty(cause)}`)
-  // The presenter has already printed usage errors.
+  // `presenter`, below, has already printed usage errors.
   const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
   return isPrinted ? Effect.void : warn(errorLine(error))
 }
@@ -91,9 +91,9 @@ const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
 export const errorLine = (error: unknown): string =>
   `error: ${error instanceof Error ? error.message : error}`.split("\n").map(printable).join("\n  ")
 
-const oneLine = (text: string) => text.replaceAll(/\s+/g, " ")
+const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, " ")
 
-const fewGlobalFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.Version] })
+const helpAndVersionFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.Version] })
 
 /** Prints a usage error as one line. The full help text would bury it. */
 const presenter = CliOutput.layerPresenter({

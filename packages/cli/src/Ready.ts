@@ -14,7 +14,7 @@ const address = Argument.String("ADDRESS").pipe(
   )
 )
 
-const ofThisMachine = Effect.tryPromise({
+const localNodeAddress = Effect.tryPromise({
   try: DistriNode.settings,
   catch: (error) => error as Error
 }).pipe(Effect.flatMap(({ advertise }) => Effect.fromResult(Address.parse(advertise))))
@@ -23,15 +23,15 @@ export const ready = Command.make(
   "ready",
   { address },
   Effect.fnUntraced(function* ({ address }) {
-    const own = yield* Option.match(address, {
+    const target = yield* Option.match(address, {
       onSome: (given) => Effect.fromResult(Address.parse(given)),
-      onNone: () => ofThisMachine
+      onNone: () => localNodeAddress
     })
     const { state } = yield* Effect.flatMap(Client, ({ call }) =>
-      call(StatsService, undefined, { node: own, timeout: "4 seconds" })
-    ).pipe(Effect.provide(Client.layer({ seeds: [own] })))
-    if (state !== "ready") return yield* unusable(`the node at ${own} is ${state}`)
-    process.stdout.write(`the node at ${own} is ready\n`)
+      call(StatsService, undefined, { node: target, timeout: "4 seconds" })
+    ).pipe(Effect.provide(Client.layer({ seeds: [target] })))
+    if (state !== "ready") return yield* unusable(`the node at ${target} is ${state}`)
+    process.stdout.write(`the node at ${target} is ready\n`)
   })
 ).pipe(
   Command.withDescription(

@@ -19,8 +19,8 @@ const name = Argument.String("NAME").pipe(
   Argument.withDescription("client/web for the client web, node/b for the node b")
 )
 
-/** A client of the cloud that DISTRI_NODES names. */
-export const Cloud = Layer.unwrap(
+/** A client of the cloud whose addresses are in the environment variable DISTRI_NODES. */
+export const CloudClient = Layer.unwrap(
   Effect.map(
     Effect.try({ try: DistriNode.clientSettings, catch: (error) => error as Error }),
     Client.layer
@@ -35,7 +35,8 @@ export const refuse = Command.make(
     yield* call(Refuse, { name })
     yield* print(`${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return
-    // The client received the node list before the reply. There is no such list for checking client names.
+    // Warn about a possibly mistyped node name. The node list arrived before the reply to `Refuse`. There is
+    // no such list of clients.
     const views = Option.getOrThrow(yield* Stream.runHead(nodes))
     const connected = Array.from(views.keys(), (node) => `node/${node}`)
     if (!connected.includes(name))
@@ -45,7 +46,7 @@ export const refuse = Command.make(
   Command.withDescription(
     "Closes the connections of a client or a node, and rejects new ones. A node is also removed from the replicated log. If the cloud key was stolen, replace the key: its holder can reconnect under another name"
   ),
-  Command.provide(Cloud)
+  Command.provide(CloudClient)
 )
 
 export const allow = Command.make(
@@ -56,7 +57,10 @@ export const allow = Command.make(
     yield* call(Allow, { name })
     yield* print(`${name} is allowed`)
   })
-).pipe(Command.withDescription("Allows a refused name to connect again"), Command.provide(Cloud))
+).pipe(
+  Command.withDescription("Allows a refused name to connect again"),
+  Command.provide(CloudClient)
+)
 
 export const refused = Command.make(
   "refused",
@@ -65,4 +69,4 @@ export const refused = Command.make(
     const { call } = yield* Client
     for (const name of yield* call(ListRefused, undefined)) yield* print(name)
   })
-).pipe(Command.withDescription("Lists the names that are refused"), Command.provide(Cloud))
+).pipe(Command.withDescription("Lists the names that are refused"), Command.provide(CloudClient))

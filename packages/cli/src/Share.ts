@@ -1,4 +1,9 @@
-/** `distri share`: publishes files, grants views of them, and serves them until it is stopped. */
+/**
+ * `distri share`: publishes files, grants views of them, and serves them until it is stopped.
+ *
+ * A view is one access to a file by another peer; a grant allows a limited number. In the API of `Peer`,
+ * `sharedImages` lists the grants that this peer has made, and `inboxQueue` the open requests for a grant.
+ */
 import { eachItem, Envelope, type GrantOptions, Peer, type ResourceRequest } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -10,12 +15,12 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { createInterface } from "node:readline"
-import { durationFlag, layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import { durationFlag, peerLayer, peerFlags, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
 import { errorLine, print, unusable, warn } from "./Program.ts"
 
 const caveat = "A quota binds honest programs only: a viewer can keep what it has seen once."
 
-const many = (name: string, value: string, description: string) =>
+const repeatableFlag = (name: string, value: string, description: string) =>
   Flag.String(name).pipe(
     Flag.withMetavar(value),
     Flag.atLeast(0),
@@ -29,7 +34,7 @@ export const share = Command.make(
       Argument.variadic(),
       Argument.withDescription("Up to 16 MiB each. Files that were shared before stay")
     ),
-    viewers: many(
+    viewers: repeatableFlag(
       "with",
       "PEER",
       "Grants views of the files to this name or id, replacing earlier grants"
@@ -42,45 +47,46 @@ export const share = Command.make(
       Flag.optional,
       Flag.withDescription("New grants expire after this time, such as 12h. Default: never")
     ),
-    revoked: many(
+    revoked: repeatableFlag(
       "revoke",
       "PEER",
       "Revokes this peer's grants of the files; without files, all of them"
     ),
-    withdrawn: many("withdraw", "NAME", "Removes a file from the catalog"),
-    ...running
+    withdrawn: repeatableFlag("withdraw", "NAME", "Removes a file from the catalog"),
+    ...peerFlags
   },
   Effect.fnUntraced(function* ({ files, revoked, validFor, viewers, views, withdrawn }) {
     const peer = yield* Peer
     if (viewers.length > 0 && files.length === 0)
       return yield* unusable("--with grants views of files; name them")
-    const find = (names: ReadonlyArray<string>) =>
+    const findPeers = (names: ReadonlyArray<string>) =>
       Effect.forEach(
-        names.flatMap((some) => some.split(",")),
+        names.flatMap((list) => list.split(",")),
         peer.findPeer
       )
-    const [granting, revoking] = [yield* find(viewers), yield* find(revoked)]
+    const [peersToGrant, peersToRevoke] = [yield* findPeers(viewers), yield* findPeers(revoked)]
     const names = yield* publish(files, withdrawn)
-    const terms = Effect.map(DateTime.now, (now) => ({
+    const grantOptions = Effect.map(DateTime.now, (now) => ({
       expires: Option.getOrNull(Option.map(validFor, (time) => DateTime.addDuration(now, time)))
     }))
 
     for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
       const isSelected =
-        revoking.some((one) => one.id === viewer) && (names.length === 0 || names.includes(name))
+        peersToRevoke.list((one) => one.id === viewer) &&
+        (names.length === 0 || names.includes(name))
       if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })
       yield* print(`revoked the grant of ${name} to ${viewerName}`)
     }
-    for (const { id, name: viewer } of granting)
+    for (const { id, name: viewer } of peersToGrant)
       for (const name of names) {
-        yield* peer.grantResource(id, name, views, yield* terms)
+        yield* peer.grantResource(id, name, views, yield* grantOptions)
         yield* print(`granted ${viewsText(views)} of ${name} to ${viewer} (${id})`)
       }
 
     yield* print(`${caveat}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
     const requests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
-      answer(request, terms)
+      promptAndGrant(request, grantOptions)
     )
     const grants = Stream.runForEach(
       eachItem(peer.sharedImagesChanges),
@@ -100,10 +106,13 @@ export const share = Command.make(
       description: "Ends all grants to ben, and serves the others"
     }
   ]),
-  Command.provide((flags) => layerOf(flags))
+  Command.provide((flags) => peerLayer(flags))
 )
 
-/** Checks all files before it publishes one, and holds one at a time in memory. Returns their names. */
+/**
+ * Unpublishes the names in `withdrawn`, then publishes `files` and returns their names. Checks all files
+ * first, and holds one at a time in memory.
+ */
 const publish = Effect.fnUntraced(function* (
   files: ReadonlyArray<string>,
   withdrawn: ReadonlyArray<string>
@@ -139,17 +148,17 @@ const publish = Effect.fnUntraced(function* (
 
 const nameOf = (file: string) => path.basename(file).normalize()
 
-const answer = Effect.fnUntraced(function* (
+const promptAndGrant = Effect.fnUntraced(function* (
   { name, note, viewer, viewerName, views }: ResourceRequest,
-  terms: Effect.Effect<GrantOptions>
+  grantOptions: Effect.Effect<GrantOptions>
 ) {
   const { grantResource } = yield* Peer
   yield* print(
     `${viewerName} (${viewer}) asks for ${viewsText(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
   )
-  const granted = yield* askViews
+  const granted = yield* promptForViews
   if (granted === undefined) return
-  yield* grantResource(viewer, name, granted, yield* terms).pipe(
+  yield* grantResource(viewer, name, granted, yield* grantOptions).pipe(
     Effect.catch((error) => warn(errorLine(error)))
   )
 })
@@ -158,7 +167,7 @@ const answer = Effect.fnUntraced(function* (
  * Prompts for the number of views to grant. Returns undefined to leave the request open. Input typed before
  * the prompt appeared is discarded.
  */
-const askViews = Effect.gen(function* () {
+const promptForViews = Effect.gen(function* () {
   if (!process.stdin.isTTY) return undefined
   const reader = yield* Effect.acquireRelease(
     Effect.sync(() =>
@@ -175,10 +184,10 @@ const askViews = Effect.gen(function* () {
       resume(Effect.succeed(line.trim()))
     )
   })
-  const answered = question.pipe(
+  const validLine = question.pipe(
     Effect.repeat({ until: (line) => /^\d*$/.test(line) }),
     Effect.delay("500 millis")
   )
-  const line = yield* Effect.raceFirst(closed, answered)
+  const line = yield* Effect.raceFirst(closed, validLine)
   return line === "" ? undefined : Number(line)
 }).pipe(Effect.scoped)

@@ -1,4 +1,7 @@
-/** `distri view`: downloads another peer's file, which uses up one of the granted views. */
+/**
+ * `distri view`: downloads another peer's file, which uses up one view. A grant allows a limited number of
+ * views.
+ */
 import { type AccessOptions, Peer, type PeerInfo } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -7,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { layerOf, running, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import { peerLayer, peerFlags, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
 import { unusable, warn } from "./Program.ts"
 
 export const view = Command.make(
@@ -31,29 +34,32 @@ export const view = Command.make(
       Flag.withDefault(""),
       Flag.withDescription("A message to the owner, sent with --ask")
     ),
-    ...running
+    ...peerFlags
   },
   Effect.fnUntraced(function* ({ ask, name, note, out, ...given }) {
     const peer = yield* Peer
     const write = yield* Option.match(out, { onSome: toFile, onNone: () => toStdout })
     const owner = yield* peer.findPeer(given.owner)
     if (Option.isSome(ask)) yield* askAndWait(owner, name, ask.value, note)
-    const { bytes, path, remaining } = yield* peer
-      .accessResource(owner.id, name, { onProgress: progress() })
-      .pipe(
-        Effect.ensuring(Effect.sync(() => process.stderr.isTTY && process.stderr.write(clearLine))),
-        Effect.catchTag(
-          ["NoSuchGrant", "Exhausted", "Revoked", "Expired", "ContentReplaced"],
-          ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
-        )
+    // `route`: directly from the owner, relayed by the cloud, or from the local cache.
+    const {
+      bytes,
+      path: route,
+      remaining
+    } = yield* peer.accessResource(owner.id, name, { onProgress: makeProgressPrinter() }).pipe(
+      Effect.ensuring(Effect.sync(() => process.stderr.isTTY && process.stderr.write(clearLine))),
+      Effect.catchTag(
+        ["NoSuchGrant", "Exhausted", "Revoked", "Expired", "ContentReplaced"],
+        ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
       )
+    )
     yield* write(bytes).pipe(
       Effect.catch(({ message }) =>
         unusable(`the view is spent, but its bytes could not be written: ${message}`)
       )
     )
     yield* warn(
-      `${name} of ${owner.name}: ${sizeText(bytes.length)}, ${path}, ${viewsText(remaining)} left`
+      `${name} of ${owner.name}: ${sizeText(bytes.length)}, ${route}, ${viewsText(remaining)} left`
     )
   })
 ).pipe(
@@ -64,11 +70,12 @@ export const view = Command.make(
     { command: "distri view ana cat.jpg --ask 10 --out cat.jpg" },
     { command: "distri view ana cat.jpg | feh -" }
   ]),
-  Command.provide((flags) => layerOf(flags))
+  Command.provide((flags) => peerLayer(flags))
 )
 
 /**
- * Checks the destination and returns its writer. Runs first, so that a wrong path does not use up a view.
+ * Checks the destination and returns its writer. Runs before the download, so that a wrong path does not use
+ * up a view.
  */
 type Output = Effect.Effect<
   (bytes: Uint8Array) => Effect.Effect<void, Error>,
@@ -93,8 +100,8 @@ const toStdout: Output = Effect.suspend(() =>
     ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
     : Effect.succeed((bytes) =>
         Effect.callback<void, Error>((resume) => {
-          // Removes the listener that would stop the program silently. The write callback reports the
-          // error.
+          // Removes the listener of `Program.run`, which would stop the program silently. The write callback
+          // reports the error.
           process.stdout.removeAllListeners("error").on("error", () => {})
           process.stdout.write(bytes, (error) => resume(error ? Effect.fail(error) : Effect.void))
         })
@@ -122,14 +129,14 @@ const askAndWait = Effect.fnUntraced(
 
 const clearLine = "\r\u001B[K"
 
-/** One line that is redrawn on a terminal, and a line every 5 s elsewhere. */
-const progress = (): AccessOptions["onProgress"] => {
-  let shownMs = performance.now()
-  return ({ path, received, total }) => {
+/** On a terminal, redraws one line. Otherwise prints a line every 5 s. */
+const makeProgressPrinter = (): AccessOptions["onProgress"] => {
+  let printedAtMs = performance.now()
+  return ({ path: route, received, total }) => {
     const { isTTY } = process.stderr
-    if (!isTTY && performance.now() - shownMs < 5000) return
-    shownMs = performance.now()
-    const line = `${sizeText(received)} of ${sizeText(total)}, ${path}`
+    if (!isTTY && performance.now() - printedAtMs < 5000) return
+    printedAtMs = performance.now()
+    const line = `${sizeText(received)} of ${sizeText(total)}, ${route}`
     process.stderr.write(isTTY ? clearLine + line : `${line}\n`)
   }
 }
