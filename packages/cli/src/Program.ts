@@ -100,7 +100,7 @@ const presenter = CliOutput.layerPresenter({
   present: (event) =>
     event._tag === "InvalidInvocation"
       ? warn(
-          `error: ${event.errors.map(({ message }) => oneLine(message)).join("; ")} (--help shows all flags)`
+          `error: ${event.errors.map(({ message }) => collapseWhitespace(message)).join("; ")} (--help shows all flags)`
         )
       : CliOutput.defaultPresenter.present(event)
 })

@@ -72,7 +72,7 @@ export const share = Command.make(
 
     for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
       const isSelected =
-        peersToRevoke.list((one) => one.id === viewer) &&
+        peersToRevoke.some((one) => one.id === viewer) &&
         (names.length === 0 || names.includes(name))
       if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })

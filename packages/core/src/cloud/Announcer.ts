@@ -175,22 +175,17 @@ const makeSender = Effect.fnUntraced(function* (
     )
   }
 
-  const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
+  const sendReport = (to: Subscriber, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === ownNode
-    if (subscriber.isUnauthenticated && !isOwn) return false
-    const unredacted =
-      subscriber.supportsAlive && isOwn && ownReport !== undefined ? ownReport.info : info
-    const report = redact(unredacted, subscriber)
-    const sent = subscriber.sent.get(report.node)
+    if (to.isUnauthenticated && !isOwn) return false
+    const unredacted = to.supportsAlive && isOwn && ownReport !== undefined ? ownReport.info : info
+    const report = redact(unredacted, to)
+    const sent = to.sent.get(report.node)
     if (status === "down" || sent === report) return false
-    if (subscriber.isNode && !isOwn && sent !== undefined && samePlacement(sent, report))
-      return false
-    if (subscriber.isBusy) return (subscriber.hasSkippedReport = true)
-    subscriber.sent.set(report.node, report)
-    send(
-      subscriber,
-      encodeNode(report, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs)))
-    )
+    if (to.isNode && !isOwn && sent !== undefined && samePlacement(sent, report)) return false
+    if (to.isBusy) return (to.hasSkippedReport = true)
+    to.sent.set(report.node, report)
+    send(to, encodeNode(report, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))))
     return true
   }
   const sendReports = (subscriber: Subscriber) => {

@@ -65,7 +65,7 @@ export const make = (runCall: RunCall): Calls => {
     const input = Stream.isStream(data) ? data : undefined
     const openingArgs: CallArguments = [input ? new Uint8Array() : data, service, params, options]
     const flow = flowOf(input !== undefined, returnsStream)
-    return Effect.succeed<Streaming.StreamingCall>({
+    return Effect.succeed<Streaming.Streamed>({
       input,
       timeout: options?.timeout,
       open: (opened) => send(openingArgs, (_, form) => Effect.succeed(form), flow, opened)

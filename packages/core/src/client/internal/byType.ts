@@ -39,7 +39,7 @@ export const make = (runCall: RunCall): Calls => {
   ) =>
     Effect.map(
       Streaming.split(method, service, payload),
-      ({ fields, input }): Streaming.StreamingCall => ({
+      ({ fields, input }): Streaming.Streamed => ({
         input,
         timeout: options?.timeout,
         open: (opened) =>

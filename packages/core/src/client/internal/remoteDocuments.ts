@@ -118,7 +118,7 @@ const makeExecute = Effect.fnUntraced(function* (
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
-  const timeLeftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
+  const leftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
     Math.min(millisOf(timeout), deadlineMs - nowMs())
 
   // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
@@ -129,11 +129,7 @@ const makeExecute = Effect.fnUntraced(function* (
     timeout: Duration.Input
   ) =>
     Effect.flatMap(CurrentRequest, (request) =>
-      write(
-        WriteSession.keyOf(ticket),
-        encodeCommand(operation, ticket),
-        timeLeftMs(timeout, request)
-      )
+      write(WriteSession.keyOf(ticket), encode(operation, ticket), leftMs(timeout, request))
     )
 
   /** The fast path: if the session has a ticket available, queues the write without waiting. */
@@ -145,20 +141,15 @@ const makeExecute = Effect.fnUntraced(function* (
       return Effect.callback((resume) => {
         const ticket = session.take()
         if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
-        const ms = timeLeftMs(timeout, request)
+        const ms = leftMs(timeout, request)
         const untilMs = nowMs() + ms
-        const onResult = (exit: WriteBatcher.WriteExit) =>
+        const onExit = (exit: WriteBatcher.WriteExit) =>
           resume(
             session.release(ticket, exit)
               ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
               : exit
           )
-        const cancel = write.begin(
-          WriteSession.keyOf(ticket),
-          encodeCommand(prepared, ticket),
-          ms,
-          onResult
-        )
+        const cancel = write.begin(WriteSession.keyOf(ticket), encode(prepared, ticket), ms, onExit)
         return Effect.suspend(() => {
           session.release(ticket, Exit.interrupt())
           return cancel
@@ -196,7 +187,7 @@ const makeExecute = Effect.fnUntraced(function* (
 })
 
 /** The command as the log will hold it. */
-const encodeCommand = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>
+const encode = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>
   CommandCodec.encode({ language, sender: { _tag: "Session", session, seq, ack }, operation })
 
 /** A `Duration`, so that the fast path does not parse a string for every write. */

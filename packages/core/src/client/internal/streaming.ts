@@ -20,7 +20,7 @@ import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { StreamBroken } from "../CallError.ts"
 import type { Form } from "../../rpc/codec/ServiceCodec.ts"
 
-export interface StreamingCall {
+export interface Streamed {
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (opened: (stream: OpenStream) => void) => Effect.Effect<Form, unknown, Scope.Scope>
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
@@ -29,21 +29,17 @@ export interface StreamingCall {
 }
 
 /** The items of a service that returns a stream. */
-export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
+export const items = (call: Effect.Effect<Streamed, unknown>) =>
   Stream.unwrap(Effect.map(Effect.flatMap(call, openStream), ({ items }) => items))
 
 /** The result of a service that only takes a stream. */
-export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
+export const result = (call: Effect.Effect<Streamed, unknown>) =>
   Effect.flatMap(call, openStream).pipe(
     Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
     Effect.scoped
   )
 
-const openStream = Effect.fnUntraced(function* ({
-  input,
-  open,
-  timeout = "30 seconds"
-}: StreamingCall) {
+const openStream = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds" }: Streamed) {
   const idleMs = millisOf(timeout)
   let opened: OpenStream | undefined
   yield* Effect.addFinalizer(() => Effect.sync(() => opened?.cancel()))

@@ -82,17 +82,14 @@ export const startNode = Effect.fnUntraced(function* (
     )
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
-  if ((yield* transportOf("a CloudNode")).isProven === true)
-    yield* Collections.createInBackground([Refusals])
+  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
 
   const collections = options.collections ?? []
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  yield* Collections.createInBackground(
-    typeof collections === "function" ? [collections] : collections
-  )
+  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.

@@ -27,7 +27,7 @@ export const schemaAt = (
 
 const childSchema = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   // The stored form is the last link of the encoding chain.
-  const from = ast.encoding?.current(-1)?.to
+  const from = ast.encoding?.at(-1)?.to
   if (from !== undefined) return childSchema(from, name)
   switch (ast._tag) {
     case "Suspend":
