@@ -1,5 +1,6 @@
 /**
- * The membership side of the log: its status, and joining, leaving and leadership transfer.
+ * This node's part in the log: its status, and joining, leaving and leadership transfer. The members of the
+ * log are its voters and learners.
  *
  * The database uses `ReplicatedLog`; `CloudNode` uses this service. `membership/logMember.ts` implements
  * it.
@@ -22,11 +23,12 @@ export interface LogStatus {
   readonly term: number
   /** The name of the leader, if known. */
   readonly leader: string | undefined
-  /** Node names, not incarnation ids. */
+  /** `voters` and `learners` hold node names. */
   readonly voters: ReadonlyArray<string>
   readonly learners: ReadonlyArray<string>
   /** The highest index known to be committed. */
   readonly commit: number
+  /** The size of the committed entries that this node keeps in memory. */
   readonly retainedBytes: number
   /**
    * How many more voters can fail before writes stop. Negative if writes have already stopped. The leader
@@ -49,13 +51,19 @@ export class LogMember extends Context.Service<
     /** This node's own log. It never forwards a request, and rejects what it cannot serve locally. */
     readonly local: ReplicatedLog["Service"]
 
-    /** Accepts a frame of Raft messages from the node `from`. Never blocks. */
+    /**
+     * Accepts a frame of Raft messages from the node `from`. Never blocks. Returns an `issue` if the frame
+     * is malformed.
+     */
     readonly receive: (from: string, frame: Uint8Array) => Received
 
-    /** Handles a `JoinLog` request from another node. */
+    /** Handles a `JoinLog` request (`LogServices.ts`), with which another node announces itself. */
     readonly join: (question: JoinQuestion) => Effect.Effect<JoinAnswer>
 
-    /** Records that the member `id` has fetched a snapshot chunk from this node. */
+    /**
+     * Records that the member `id` has fetched a snapshot chunk from this node, so that the transfer does
+     * not time out.
+     */
     readonly fetched: (id: string) => void
 
     /** Completes when every known address has refused connections for 2 s. */
@@ -74,7 +82,7 @@ export class LogMember extends Context.Service<
      */
     readonly leave: Effect.Effect<void, Unavailable>
 
-    /** Like `leave`, for a node that stops regardless: a failure does not withdraw the request to leave. */
+    /** Like `leave`, for a node that stops regardless: after a failure, the leader may still remove it. */
     readonly end: Effect.Effect<void, Unavailable>
 
     /** On the leader, removes `node` from the members as if it had left. */

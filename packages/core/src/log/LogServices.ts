@@ -1,8 +1,9 @@
 /**
  * The internal RPC services through which other nodes use this node's log. The handlers call `LogMember`.
  *
- * Each request carries the cluster id and, once the caller knows it, the log id. Replies carry the log id
- * too. A node therefore never mistakes the log of another cloud, or of a recreated cloud, for its own.
+ * Each request carries the cloud's name (`cluster`) and, once the caller knows it, the random id that the
+ * log got when the cloud was founded (`log`). Replies carry the log id too. A node therefore never mistakes
+ * the log of another cloud, or of a recreated cloud, for its own.
  */
 import { next, start } from "@distri/store/value/LogIndex"
 import * as Duration from "effect/Duration"
@@ -30,10 +31,10 @@ import {
   WrongCluster
 } from "./ReplicatedLog.ts"
 
-const origin = { cluster: ClusterId, log: Schema.optionalKey(LogId) }
-const otherLog = [Unavailable, LogRegressed, WrongCluster] as const
+const logIdentity = { cluster: ClusterId, log: Schema.optionalKey(LogId) }
+const commonErrors = [Unavailable, LogRegressed, WrongCluster] as const
 
-/** `node/incarnation`. A node gets a new incarnation whenever it starts with empty storage. */
+/** `node/incarnation`. A node gets a new incarnation, a random id, whenever it starts with empty storage. */
 const MemberId = Schema.String.check(Schema.isBetweenLength(3, 256))
 
 /**
@@ -45,7 +46,7 @@ export const JoinQuestion = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
-  /** True: the caller is leaving, and polls only to locate the log. False: it withdraws an earlier leave. */
+  /** True: the caller is leaving, and calls only to locate the log. False: it withdraws an earlier leave. */
   leaves: Schema.optionalKey(Schema.Boolean),
   /** Set if the caller holds data of this log, and therefore cannot join a different one. */
   log: Schema.optionalKey(LogId)
@@ -98,8 +99,8 @@ export class JoinLog extends Service.make("JoinLog", {
  * @since 0.1.0
  */
 export class LeaveLog extends Service.make("LeaveLog", {
-  payload: Schema.Struct({ ...origin, node: Schema.String }),
-  error: Schema.Union(otherLog),
+  payload: Schema.Struct({ ...logIdentity, node: Schema.String }),
+  error: Schema.Union(commonErrors),
   access: "internal",
   repeat: "read"
 }) {}
@@ -113,25 +114,27 @@ export class LeaveLog extends Service.make("LeaveLog", {
  */
 export class AppendEntry extends Service.make("AppendEntry", {
   payload: Schema.Struct({
-    ...origin,
+    ...logIdentity,
     id: Schema.String,
     data: Schema.Uint8Array,
     deadlineMs: Schema.Number
   }),
   success: Schema.Struct({ log: LogId, index: LogIndex }),
-  error: Schema.Union([Overloaded, TooLarge, Ambiguous, ...otherLog]),
+  error: Schema.Union([Overloaded, TooLarge, Ambiguous, ...commonErrors]),
   access: "internal",
   repeat: "once"
 }) {}
 
 /**
+ * Returns the log index that a linearizable read must wait for (`ReplicatedLog.barrier`).
+ *
  * @category protocols
  * @since 0.1.0
  */
 export class LogBarrier extends Service.make("LogBarrier", {
-  payload: Schema.Struct(origin),
+  payload: Schema.Struct(logIdentity),
   success: Schema.Struct({ log: LogId, index: LogIndex }),
-  error: Schema.Union(otherLog),
+  error: Schema.Union(commonErrors),
   access: "internal",
   repeat: "read"
 }) {}
@@ -144,9 +147,9 @@ export class LogBarrier extends Service.make("LogBarrier", {
  * @since 0.1.0
  */
 export class ReadEntries extends Service.make("ReadEntries", {
-  payload: Schema.Struct({ ...origin, from: LogIndex, waitMs: Schema.Number }),
+  payload: Schema.Struct({ ...logIdentity, from: LogIndex, waitMs: Schema.Number }),
   success: Schema.Struct({ log: LogId, entries: Schema.Array(LogEntry) }),
-  error: Schema.Union([Compacted, ...otherLog]),
+  error: Schema.Union([Compacted, ...commonErrors]),
   access: "internal",
   repeat: "read"
 }) {}
@@ -160,10 +163,13 @@ export class ReadEntries extends Service.make("ReadEntries", {
  */
 export class ReadSnapshot extends Service.make("ReadSnapshot", {
   payload: Schema.Struct({
-    ...origin,
+    ...logIdentity,
     snapshot: Schema.optionalKey(SnapshotRef),
     offset: Schema.Natural,
-    /** The caller's id, if it is a member that is catching up. The leader tracks such transfers. */
+    /**
+     * The caller's id, if it is a member that is catching up. The leader then knows that the download is
+     * advancing.
+     */
     member: Schema.optionalKey(MemberId)
   }),
   success: Schema.Struct({
@@ -171,7 +177,7 @@ export class ReadSnapshot extends Service.make("ReadSnapshot", {
     latest: Schema.optionalKey(SnapshotRef),
     data: Schema.Uint8Array
   }),
-  error: Schema.Union([Corrupt, ...otherLog]),
+  error: Schema.Union([Corrupt, ...commonErrors]),
   access: "internal",
   repeat: "read"
 }) {}
@@ -195,17 +201,18 @@ export class LogServices extends RpcGroup.make(
       const { local } = member
       const ours = local.info.cluster
 
-      const sameCluster = ({ cluster }: { readonly cluster: ClusterId }) =>
+      const checkCluster = ({ cluster }: { readonly cluster: ClusterId }) =>
         cluster === ours
           ? Effect.void
-          : Effect.fail(new WrongCluster({ ours: cluster, theirs: ours }))
+          : // The caller receives the error, so `ours` is the caller's cloud.
+            Effect.fail(new WrongCluster({ ours: cluster, theirs: ours }))
 
       /** Checks that the request is for this cloud and this log, and returns the log id. */
       const check = Effect.fnUntraced(function* (request: {
         readonly cluster: ClusterId
         readonly log?: LogId
       }) {
-        yield* sameCluster(request)
+        yield* checkCluster(request)
         const found = yield* local.identity
         if (request.log === undefined || request.log === found) return found
         return yield* new LogRegressed({ index: start, expected: request.log, found })
@@ -227,16 +234,16 @@ export class LogServices extends RpcGroup.make(
           const entries = Option.getOrElse(Option.flatten(head), () => [])
           // During the wait, this node may have abandoned the log and joined another.
           yield* check({ ...request, log: found })
-          return { log: found, entries: upTo(entries, batchMaxBytes) }
+          return { log: found, entries: takeUpToBytes(entries, batchMaxBytes) }
         }),
         ReadSnapshot: Effect.fnUntraced(function* ({
-          member: fetching,
+          member: memberId,
           offset,
           snapshot,
           ...request
         }) {
           const found = yield* check(request)
-          if (fetching !== undefined) member.fetched(fetching)
+          if (memberId !== undefined) member.fetched(memberId)
           if (snapshot !== undefined)
             return { log: found, data: yield* firstChunk(local.snapshots.read(snapshot, offset)) }
           const none = { log: found, data: new Uint8Array() }
@@ -245,7 +252,7 @@ export class LogServices extends RpcGroup.make(
             onSome: (latest) => ({ ...none, latest })
           })
         }),
-        JoinLog: (question) => Effect.andThen(sameCluster(question), member.join(question)),
+        JoinLog: (request) => Effect.andThen(checkCluster(request), member.join(request)),
         LeaveLog: Effect.fnUntraced(function* ({ node, ...request }) {
           yield* check(request)
           yield* member.remove(node)
@@ -257,10 +264,10 @@ export class LogServices extends RpcGroup.make(
 
 const waitMaxMs = 20_000
 const batchMaxBytes = 512 * 1024
-const pieceMaxBytes = 256 * 1024
+const chunkMaxBytes = 256 * 1024
 
 /** The longest prefix of `entries` that fits into `maxBytes`, but at least one entry. */
-const upTo = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
+const takeUpToBytes = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   let bytes = 0
   const over = entries.findIndex((entry, at) => {
     bytes += entryBytes(entry.data)
@@ -269,7 +276,7 @@ const upTo = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   return over === -1 ? entries : entries.slice(0, over)
 }
 
-/** The first non-empty chunk of `data`, truncated to `pieceMaxBytes`. */
+/** The first non-empty chunk of `data`, truncated to `chunkMaxBytes`. */
 const firstChunk = <E>(data: Stream.Stream<Uint8Array, E>) =>
   data.pipe(
     Stream.filter((bytes) => bytes.length > 0),
@@ -277,7 +284,7 @@ const firstChunk = <E>(data: Stream.Stream<Uint8Array, E>) =>
     Effect.map(
       Option.match({
         onNone: () => new Uint8Array(),
-        onSome: (bytes) => bytes.subarray(0, pieceMaxBytes)
+        onSome: (bytes) => bytes.subarray(0, chunkMaxBytes)
       })
     )
   )

@@ -13,7 +13,7 @@
  *
  * Every node runs this layer. The leader replicates to the members (voters and learners). All other nodes
  * are replicas: they pull entries from a member and do not count towards a quorum. A node forwards the
- * requests that it cannot serve locally.
+ * requests that it cannot serve locally. A peer, in this file, is another node of the cloud.
  *
  * **Gotchas**
  *
@@ -99,20 +99,21 @@ export const layer = (
 
 const mebibyte = 1024 * 1024
 /**
- * Heartbeats are most of an idle cloud's work. They can be rare, because failed connections reveal a
- * crashed leader.
+ * Heartbeats are most of an idle cloud's work. They can be rare, because followers detect a crashed leader
+ * from failed sends (`raft/internal/leaderMonitor.ts`).
  */
 const heartbeatTicks = 3
 
 const make = Effect.fnUntraced(function* (options: Options) {
   const { cluster, node } = options
   const storage = yield* LogStorage
-  const peers = yield* RaftTransport
+  const transport = yield* RaftTransport
   const { guard } = yield* Halt
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const limits = { ...VoterPolicy.defaultLimits, ...options.membership }
+  /** The Raft member id. The incarnation is a random id, which is new whenever the storage starts empty. */
   const id = `${node}/${storage.incarnation}`
   const state: MemberState = {
     raftNode: undefined,
@@ -120,7 +121,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     isLeaving: false,
     begun: yield* Deferred.make<void>()
   }
-  const remote = LogClient.make(peers, cluster)
+  const remote = LogClient.make(transport, cluster)
   const { durability } = storage
   const shared = {
     cluster,
@@ -130,9 +131,10 @@ const make = Effect.fnUntraced(function* (options: Options) {
     begun: Effect.suspend(() => Deferred.await(state.begun)),
     isClosed: () => state.isClosed,
     nowMs,
-    peers
+    transport
   }
 
+  /** Signals that another node needs a snapshot that is not written yet. */
   const wanted = Latch.makeUnsafe()
   const { abandon, start } = yield* makeLifecycle({
     id,
@@ -181,7 +183,7 @@ export interface MemberState {
   raftNode: RaftNode | undefined
   isClosed: boolean
   isLeaving: boolean
-  /** Completes when `raftNode` is set or the log is closed. Replaced when a log is abandoned. */
+  /** Completes when `raftNode` is set or the log is closed. `abandon` replaces it. */
   begun: Deferred.Deferred<void>
 }
 
@@ -198,7 +200,8 @@ interface LifecycleOptions {
 
 /**
  * Returns `start`, which creates `state.raftNode` and runs it until the scope closes, and `abandon`, which
- * stops it early. Exported for tests.
+ * stops it if the cloud's founder died before it replicated anything (`membership/bootstrap.ts`). Exported
+ * for tests.
  */
 export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOptions) {
   const { id, state, remote, ...config } = options
@@ -208,14 +211,14 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
   const scope = yield* Effect.scope
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const platform = yield* makePlatform(config.nowMs)
-  const peers = yield* RaftTransport
+  const transport = yield* RaftTransport
   /** Owns the fibers of the current `RaftNode`. */
   let nodeScope = yield* Scope.fork(scope)
 
   const start = Effect.fnUntraced(function* (log: LogId, restored: Restored) {
     nodeScope = yield* Scope.fork(scope)
     const senders = new PeerSenders({
-      peers,
+      transport,
       log,
       nowMs: config.nowMs,
       onUnreachable: (peer) => raftNode.unreachable(peer),
@@ -246,12 +249,15 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       hasSnapshot,
       soon: platform.soon,
       random: platform.random,
-      clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastTime(restored) })
+      clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastLogTime(restored) })
     })
     state.raftNode = raftNode
     const loops = [raftNode.run, Effect.orDie(raftNode.disk.run), tickLoop(raftNode, config.tickMs)]
     yield* Effect.forEach(loops, (loop) => Effect.forkIn(halt.guard(loop), nodeScope))
-    yield* Effect.forkIn(halt.guard(campaignAtStart(raftNode, restored, peers, remote)), nodeScope)
+    yield* Effect.forkIn(
+      halt.guard(campaignAtStart(raftNode, restored, transport, remote)),
+      nodeScope
+    )
     yield* Deferred.succeed(state.begun, undefined)
   })
 
@@ -284,7 +290,8 @@ const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
   }
 })
 
-const lastTime = ({ entries, snapshot }: Restored): number => entries.at(-1)?.time ?? snapshot.time
+const lastLogTime = ({ entries, snapshot }: Restored): number =>
+  entries.at(-1)?.time ?? snapshot.time
 
 const warnOfClockJump = (aheadMs: number) =>
   Effect.logWarning(
@@ -297,16 +304,20 @@ const tickLoop = (raftNode: RaftNode, tickMs: number) =>
     Effect.sync(() => raftNode.tick())
   ).pipe(Effect.forever({ disableYield: true }))
 
-/** A founder or a sole voter has no leader to wait for, so it campaigns before the election timeout. */
+/**
+ * A founder (the node that created the cloud) or a sole voter has no leader to wait for, so it campaigns
+ * before the election timeout.
+ */
 const campaignAtStart = Effect.fnUntraced(function* (
   raftNode: RaftNode,
   { entries, snapshot: { configuration, index } }: Restored,
-  peers: RaftTransport["Service"],
+  transport: RaftTransport["Service"],
   remote: LogClient.LogClient
 ) {
-  const founds = index === 1 && entries.length === 0 && configuration.voters.includes(raftNode.id)
-  if (!founds) yield* checkFolderAgainstPeers(raftNode, peers, remote)
-  if (!founds && !isOnlyVoter(configuration, raftNode.id)) return
+  const isFounder =
+    index === 1 && entries.length === 0 && configuration.voters.includes(raftNode.id)
+  if (!isFounder) yield* checkFolderAgainstPeers(raftNode, transport, remote)
+  if (!isFounder && !isOnlyVoter(configuration, raftNode.id)) return
   yield* Effect.suspend(() => {
     if (!raftNode.hasLeader) raftNode.input({ _tag: "CampaignRequested" })
     return Effect.sleep("200 millis")
@@ -326,14 +337,17 @@ const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   { barrierAt }: LogClient.LogClient
 ) {
   if (raftNode.isEmpty) return
-  const ask = (address: string) =>
+  /** The commit index that the node at `address` reports, or 0 without a reply. */
+  const commitIndexAt = (address: string) =>
     barrierAt(address, LogId.make(raftNode.log)).pipe(
       Effect.timeoutOption(folderCheckTimeout),
       Effect.map(Option.getOrElse(() => 0)),
       Effect.orElseSucceed(() => 0)
     )
-  const confirmed = yield* Effect.forEach(yield* known, ask, { concurrency: "unbounded" })
-  const missing = Math.max(0, ...confirmed) - raftNode.view.log.lastIndex
+  const commitIndexes = yield* Effect.forEach(yield* known, commitIndexAt, {
+    concurrency: "unbounded"
+  })
+  const missing = Math.max(0, ...commitIndexes) - raftNode.view.log.lastIndex
   if (missing > 0 && !raftNode.leads && isOnlyVoter(raftNode.view.configuration, raftNode.id))
     yield* Effect.die(staleFolderError(missing))
 })

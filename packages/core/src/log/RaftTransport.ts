@@ -37,7 +37,7 @@ export type Caller = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | LinkFailed>
 
 /**
- * Addresses nodes by name. `known` and `at` use network addresses instead, because a node's name is unknown
+ * Identifies nodes by name. `known` and `at` use network addresses instead, because a node's name is unknown
  * until it has replied.
  *
  * @category services
@@ -48,18 +48,27 @@ export class RaftTransport extends Context.Service<
   {
     /** The addresses of all other nodes, configured or discovered. */
     readonly known: Effect.Effect<ReadonlyArray<string>>
-    /** Calls the node at an address. If absent, addresses are node names. */
+    /** Calls the node at an address. A transport whose addresses are node names omits this and `nodeAt`. */
     readonly at?: (address: string) => Caller
-    /** The name of the node last seen or reported at an address. If absent, addresses are node names. */
+    /** The name of the node last seen or reported at an address. */
     readonly nodeAt?: (address: string) => string | undefined
     readonly call: (node: string) => Caller
-    /** Sends `frame`, connecting first if necessary. Waits while the send buffer is full. */
+    /**
+     * Sends `frame` (encoded Raft messages), connecting first if necessary. Waits while the send buffer is
+     * full.
+     */
     readonly post: (node: string, frame: Uint8Array) => Effect.Effect<void, LinkFailed>
-    /** Sends `frame` synchronously if an open connection has room. If absent or false, use `post`. */
+    /**
+     * Sends `frame` synchronously if an open connection has room. If this method is absent or returns false,
+     * use `post`.
+     */
     readonly offer?: (node: string, frame: Uint8Array) => boolean
     /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
-    /** Reports that a request from the node has just arrived, which cancels its reconnect backoff. */
+    /**
+     * Reports that a request from the node has just arrived, so the transport may redial the node without
+     * backoff.
+     */
     readonly heard: (node: string) => void
   }
 >()("@distri/core/log/RaftTransport") {}

@@ -4,6 +4,10 @@
  * `pure/VoterPolicy.ts` chooses each change. This file collects the policy's input (which nodes poll, leave
  * or are silent) and proposes the result. It also transfers leadership if the leader's disk is full or
  * slow.
+ *
+ * Non-members poll the leader with `JoinLog` requests, which makes them candidates for membership (not for
+ * an election). An incarnation is a node with one particular storage: a node that starts with empty storage
+ * is a new one.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -14,7 +18,7 @@ import type { RaftNode } from "../raft/RaftNode.ts"
 import { handOver } from "./leadershipTransfer.ts"
 import {
   type Candidate,
-  inOneChange,
+  atomicSteps,
   isWanted,
   type Limits,
   next,
@@ -26,21 +30,21 @@ import {
 const reconcileEveryMs = 100
 /** The longer interval, used while no change is needed and no node has arrived or left. */
 const stableEveryMs = 500
-/** How often a follower prunes expired records. */
+/** How often a follower runs `#prune`. */
 const pruneEveryMs = 10_000
 /** A change that is not applied within this time is assumed lost, and the policy runs again. */
 const changeMaxMs = 5000
 /** A non-member that has not polled for this long no longer counts towards the size of the cloud. */
-const rememberedMs = 600_000
+const candidateExpiryMs = 600_000
 /** Within this time, every live non-member is expected to have polled a new leader. */
-const knownAfterMs = 1000
+const candidatesKnownAfterMs = 1000
 /** Polls from a node that left are ignored for this long, because they may be delayed requests. */
-const leavingMs = 60_000
+const leavingExpiryMs = 60_000
 /** Nodes that leave within this window are stopping together. A node that left earlier may be restarting. */
-const togetherMs = 100
+const stopTogetherWindowMs = 100
 /** Limits leadership transfers: the next leader's disk may have the same problem. */
-const handOverEveryMs = 300_000
-/** More rejoins a minute indicate a crash loop, or two processes with the same node name. */
+const transferIntervalMinMs = 300_000
+/** More rejoins of one node per minute indicate a crash loop, or two processes with the same node name. */
 const rejoinsMax = 6
 const rejoinsWithinMs = 60_000
 
@@ -54,13 +58,16 @@ export class Autopilot {
   readonly #leaving = new Map<IncarnationId, number>()
   /** When this leader first saw each member. */
   readonly #memberSinceMs = new Map<IncarnationId, number>()
+  /** For each node name, the recent times at which it was added as a learner. */
   readonly #rejoins = new Map<string, ReadonlyArray<number>>()
+  /** When this leader first saw that a membership change is proposed but not applied. */
   #pendingSinceMs: number | undefined = undefined
   #leadsSinceMs: number | undefined = undefined
-  #handedOverMs = -Infinity
+  #lastTransferMs = -Infinity
+  /** Whether the last check found nothing to change, and no learner. */
   #isStable = false
   /** Opens when a node arrives or leaves. */
-  readonly #peersChanged = Latch.makeUnsafe(false)
+  readonly #nodesChanged = Latch.makeUnsafe(false)
 
   constructor(raftNode: () => RaftNode | undefined, nowMs: () => number, limits: Limits) {
     this.#raftNode = raftNode
@@ -76,19 +83,19 @@ export class Autopilot {
     const atMs = this.#nowMs()
     const known = this.#candidates.get(node)
     const isPresent = known?.id === id && atMs - known.atMs < this.#limits.presentMs
-    if (!isPresent) this.#peersChanged.openUnsafe()
+    if (!isPresent) this.#nodesChanged.openUnsafe()
     this.#candidates.set(node, { id, atMs })
   }
 
   /** Marks the incarnation for removal, and stops treating it as a candidate. */
-  leaving(id: IncarnationId): void {
+  markLeaving(id: IncarnationId): void {
     this.#leaving.set(id, this.#nowMs())
     this.#candidates.delete(nodeOf(id))
-    this.#peersChanged.openUnsafe()
+    this.#nodesChanged.openUnsafe()
   }
 
-  /** Withdraws an earlier `leaving`. */
-  stays(id: IncarnationId): void {
+  /** Withdraws an earlier `markLeaving`. */
+  unmarkLeaving(id: IncarnationId): void {
     this.#leaving.delete(id)
   }
 
@@ -99,7 +106,7 @@ export class Autopilot {
   /** Whether `node` stops together with this one, which began to leave at `sinceMs`. */
   stopsToo(node: string, sinceMs: number): boolean {
     const stops = ([id, atMs]: readonly [IncarnationId, number]) =>
-      nodeOf(id) === node && atMs > sinceMs - togetherMs
+      nodeOf(id) === node && atMs > sinceMs - stopTogetherWindowMs
     return Array.from(this.#leaving).some(stops)
   }
 
@@ -119,29 +126,31 @@ export class Autopilot {
     if (raftNode === undefined || !raftNode.leads) return undefined
     if (isWanted(this.#situation(raftNode), id)) return true
     const since = this.#leadsSinceMs
-    return since !== undefined && this.#nowMs() - since >= knownAfterMs ? false : undefined
+    return since !== undefined && this.#nowMs() - since >= candidatesKnownAfterMs
+      ? false
+      : undefined
   }
 
   readonly run: Effect.Effect<never> = Effect.suspend(() => this.#reconcile()).pipe(
-    Effect.andThen(Effect.suspend(() => this.#pause())),
+    Effect.andThen(Effect.suspend(() => this.#awaitNextCheck())),
     Effect.forever({ disableYield: true })
   )
 
   /** Waits until the next check is due. A follower mostly sleeps until the leader changes. */
-  #pause(): Effect.Effect<void> {
+  #awaitNextCheck(): Effect.Effect<void> {
     const raftNode = this.#raftNode()
-    const soon = Effect.sleep(reconcileEveryMs)
-    if (raftNode === undefined || !raftNode.hasLeader) return soon
+    const shortSleep = Effect.sleep(reconcileEveryMs)
+    if (raftNode === undefined || !raftNode.hasLeader) return shortSleep
     if (!raftNode.leads) return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
-    if (!this.#isStable) return soon
-    const peersChanged = Effect.andThen(this.#peersChanged.await, soon)
-    return Effect.raceAllFirst([peersChanged, raftNode.leaderChanged, pause(stableEveryMs)])
+    if (!this.#isStable) return shortSleep
+    const nodesChanged = Effect.andThen(this.#nodesChanged.await, shortSleep)
+    return Effect.raceAllFirst([nodesChanged, raftNode.leaderChanged, pause(stableEveryMs)])
   }
 
   #reconcile(): Effect.Effect<void> {
     const raftNode = this.#raftNode()
     const now = this.#nowMs()
-    this.#peersChanged.closeUnsafe()
+    this.#nodesChanged.closeUnsafe()
     this.#isStable = false
     this.#leadsSinceMs = raftNode?.leads === true ? (this.#leadsSinceMs ?? now) : undefined
     this.#prune(now)
@@ -151,8 +160,8 @@ export class Autopilot {
       return Effect.void
     }
     const { stepDownReason } = raftNode
-    if (stepDownReason !== undefined && now - this.#handedOverMs >= handOverEveryMs) {
-      this.#handedOverMs = now
+    if (stepDownReason !== undefined && now - this.#lastTransferMs >= transferIntervalMinMs) {
+      this.#lastTransferMs = now
       return Effect.andThen(
         Effect.logWarning(`this node transfers leadership of the log: ${stepDownReason}`),
         Effect.ignore(handOver({ raftNode: this.#raftNode, nowMs: this.#nowMs, autopilot: this }))
@@ -170,11 +179,11 @@ export class Autopilot {
     this.#isStable = step === undefined && raftNode.view.configuration.learners.length === 0
     if (step === undefined || (step.kind === "AddLearner" && this.#rejoinsTooOften(step, now)))
       return Effect.void
-    raftNode.change(inOneChange(this.#situation(raftNode), step))
+    raftNode.change(atomicSteps(this.#situation(raftNode), step))
     // A node that is removed but not leaving still counts towards the size of the cloud.
     const lastContactMs = raftNode.lastContactMs.get(step.node)
     if (step.kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(step.node))
-      this.#remember(step.node, lastContactMs)
+      this.#keepAsCandidate(step.node, lastContactMs)
     return Effect.logInfo(`the log's members change: ${describe(step)}`)
   }
 
@@ -202,11 +211,14 @@ export class Autopilot {
     }
   }
 
-  /** Runs on followers too: they keep the same records, because they may become the leader. */
+  /**
+   * Runs on followers too: they also record which nodes poll and leave, because they may become the leader.
+   */
   #prune(now: number): void {
     for (const [node, { atMs }] of this.#candidates)
-      if (now - atMs > rememberedMs) this.#candidates.delete(node)
-    for (const [id, atMs] of this.#leaving) if (now - atMs > leavingMs) this.#leaving.delete(id)
+      if (now - atMs > candidateExpiryMs) this.#candidates.delete(node)
+    for (const [id, atMs] of this.#leaving)
+      if (now - atMs > leavingExpiryMs) this.#leaving.delete(id)
     for (const [node, times] of this.#rejoins)
       if (now - times.at(-1)! > rejoinsWithinMs) this.#rejoins.delete(node)
   }
@@ -219,12 +231,13 @@ export class Autopilot {
       if (!this.#memberSinceMs.has(id)) this.#memberSinceMs.set(id, this.#nowMs())
   }
 
-  #remember(id: IncarnationId, atMs: number): void {
+  #keepAsCandidate(id: IncarnationId, atMs: number): void {
     const known = this.#candidates.get(nodeOf(id))
     if (known === undefined || (known.id === id && known.atMs < atMs))
       this.#candidates.set(nodeOf(id), { id, atMs })
   }
 
+  /** Whether the node has reached `rejoinsMax`. If it has not, counts this rejoin. */
   #rejoinsTooOften({ node: id }: ConfChangeStep, now: number): boolean {
     const node = nodeOf(id)
     const recent = (this.#rejoins.get(node) ?? []).filter((at) => now - at < rejoinsWithinMs)

@@ -1,13 +1,14 @@
 /**
- * Finds the cloud's log and joins it, or founds a new cloud, by polling the other nodes.
+ * Finds the cloud's log and joins it, or founds a new cloud, by polling the other nodes (here called peers)
+ * with `JoinLog` requests.
  *
  * The node whose name sorts first founds the cloud, but only after every known address has replied that it
  * has no log. An unreachable node therefore never causes a second cloud. The other nodes join when a reply
- * comes from a node that holds data of the log. If an in-memory founder dies before it has replicated
- * anything, all nodes abandon its log id permanently and start over.
+ * comes from a node that holds data of the log. If the founder keeps its log in memory and dies before it
+ * has replicated anything, all nodes abandon its log id permanently and start over.
  *
- * Non-members keep polling, so that the leader knows them as candidates. A member polls while it has no
- * leader, to detect that the other nodes are gone.
+ * Non-members (nodes that are neither voters nor learners) keep polling, so that the leader can add them
+ * later. A member polls while it has no leader, to detect that the other nodes are gone.
  */
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { founding, joining, type Restored } from "@distri/raft/Restored"
@@ -24,10 +25,16 @@ import type { PollResult } from "./pollPeers.ts"
 import { holds, meshMax } from "./pure/PollTargets.ts"
 import { nodeOf, votersWanted } from "./pure/VoterPolicy.ts"
 
-/** The poll interval of a node that has yet to join a small cloud. All other nodes use `pollMs`. */
+/**
+ * The poll interval of a node that has yet to join a cloud of up to `meshMax` nodes. All other nodes use
+ * `pollMs`.
+ */
 const eagerPollMs = 150
 const pollMs = 500
-/** For this long after a start, polls withdraw any leave that the previous process announced. */
+/**
+ * For this long after a start, polls state that this node is staying: before a restart, it may have
+ * announced that it is leaving.
+ */
 const rejoinMs = 3000
 /** If every address refuses connections for this long, this node considers itself alone. */
 const aloneAfterMs = 2000
@@ -50,8 +57,9 @@ interface Options {
   readonly id: string
   readonly durability: JoinQuestion["durability"]
   readonly votersMax: number
-  readonly peers: RaftTransport["Service"]
+  readonly transport: RaftTransport["Service"]
   readonly raftNode: () => RaftNode | undefined
+  /** Assigns this node's storage to `log`, and starts Raft from the state `restored`. */
   readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void>
   /** Abandons the current log. Returns false instead if data of the log has arrived in the meantime. */
   readonly abandon: Effect.Effect<boolean>
@@ -68,14 +76,14 @@ export interface Bootstrap {
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { begin, raftNode, durability, abandon, id, isLeaving, nowMs, peers } = options
+  const { begin, raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
   const startedMs = nowMs()
   const isRejoining = () => nowMs() - startedMs < rejoinMs
   const { resetWait, poll } = yield* PollPeers.make(
-    peers,
-    () => question(options, isRejoining()),
+    transport,
+    () => buildRequest(options, isRejoining()),
     nowMs
   )
   const detector = new AbandonedLogDetector()
@@ -84,72 +92,74 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const abandonedLogs = new Set<LogId>()
   let peerView: PeerView = toPeerView([], [])
   /** The times of the first and the latest consecutive round in which every address refused. */
-  let refusedMs: readonly [number, number] | undefined
+  let refusedSpanMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
     const result = yield* poll({
       id,
       log: raftNode()?.log,
-      // After a start, poll all members: any of them may be the next leader and must know of the return.
+      // After a start, poll all members: any of them may be the next leader and must know that this node is
+      // back.
       leader: isRejoining() ? undefined : peerView.leader,
       members: membersOf(raftNode())
     })
-    const { answers, isRefused, silent } = result
-    const own = raftNode()
-    const empty = own?.isEmpty === true ? LogId.make(own.log) : undefined
-    const found = own === undefined ? logToJoin(answers, abandonedLogs) : empty
+    const { replies, isRefused, silent } = result
+    const ownNode = raftNode()
+    const emptyLog = ownNode?.isEmpty === true ? LogId.make(ownNode.log) : undefined
+    const found = ownNode === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
     const isSuperseded =
-      own !== undefined && !own.isEmpty && majorityMovedOn(own, lastMembers, answers)
-    // Once this node has a log, it ignores replies about other logs, unless its own is superseded.
-    const followed = isSuperseded ? undefined : (found ?? own?.log)
+      ownNode !== undefined && !ownNode.isEmpty && majorityMovedOn(ownNode, lastMembers, replies)
+    // Once this node has a log, it ignores replies about other logs, unless the cloud was recreated.
+    const followed = isSuperseded ? undefined : (found ?? ownNode?.log)
     peerView = toPeerView(
-      followed === undefined ? answers : answers.filter(({ log }) => log === followed),
+      followed === undefined ? replies : replies.filter(({ log }) => log === followed),
       silent
     )
     if (!isSuperseded && peerView.members.length > 0) lastMembers = peerView.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
-    if (detector.isAbandoned(durability === "memory" ? empty : undefined, result, nowMs())) {
-      if (yield* abandon) abandonedLogs.add(empty!)
-      return yield* Effect.logWarning(founderLost)
+    refusedSpanMs = isRefused ? [refusedSpanMs?.[0] ?? nowMs(), nowMs()] : undefined
+    if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
+      if (yield* abandon) abandonedLogs.add(emptyLog!)
+      return yield* Effect.logWarning(founderLostWarning)
     }
-    if (own !== undefined) {
-      const other = answers.find(({ log }) => log !== undefined && log !== own.log)
+    if (ownNode !== undefined) {
+      const other = replies.find(({ log }) => log !== undefined && log !== ownNode.log)
       if (other !== undefined)
-        return yield* warn(isSuperseded ? cloudRecreated(other) : foreignLog(other))
-      const hasLeader = own.hasLeader || peerView.leader !== undefined
-      return yield* hasLeader ? Effect.void : warn(leaderless(silent, durability))
+        return yield* warn(isSuperseded ? cloudRecreatedWarning(other) : foreignLogWarning(other))
+      const hasLeader = ownNode.hasLeader || peerView.leader !== undefined
+      return yield* hasLeader ? Effect.void : warn(noLeaderWarning(silent, durability))
     }
     if (isLeaving()) return undefined
-    const mismatch = answers.find((answer) => answer.durability !== durability)
-    if (mismatch !== undefined) return yield* warn(durabilityMismatch(mismatch, durability))
+    const mismatch = replies.find((reply) => reply.durability !== durability)
+    if (mismatch !== undefined) return yield* warn(durabilityMismatchWarning(mismatch, durability))
     if (found !== undefined) return yield* begin(found, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
-    const isFirst = answers.every((other) => nodeOf(id) < nodeOf(other.id))
-    const isNew = answers.every(({ log }) => log === undefined)
-    if (isFirst && isNew && silent.length === 0) return yield* foundCloud(options, random, answers)
-    yield* warn(isFirst ? waitsToFound(silent) : waitsToJoin(silent))
+    const isFirst = replies.every((other) => nodeOf(id) < nodeOf(other.id))
+    const isNew = replies.every(({ log }) => log === undefined)
+    if (isFirst && isNew && silent.length === 0) return yield* createCloud(options, random, replies)
+    yield* warn(isFirst ? waitingToFoundWarning(silent) : waitingToJoinWarning(silent))
   })
 
   const run = Effect.gen(function* () {
     if (isMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
-      refusedMs = undefined
+      refusedSpanMs = undefined
       resetWait()
       return yield* pause(pollMs)
     }
     yield* round
-    const isEager = raftNode() === undefined && (yield* peers.known).length < meshMax
+    const isEager = raftNode() === undefined && (yield* transport.known).length < meshMax
     const pauseMs = isEager ? eagerPollMs : pollMs
     // Jitter keeps nodes that started together from polling in lockstep.
     yield* Effect.sleep(pauseMs * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isAlone = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= aloneAfterMs
+  const isAlone = () =>
+    refusedSpanMs !== undefined && refusedSpanMs[1] - refusedSpanMs[0] >= aloneAfterMs
   return { run, peerView: () => peerView, isAlone } satisfies Bootstrap
 })
 
 /** Builds the poll request. A leaving node polls too, because it keeps serving for a while. */
-const question = (
+const buildRequest = (
   { cluster, raftNode, durability, id, isLeaving }: Options,
   isRejoining: boolean
 ): JoinQuestion => ({
@@ -168,7 +178,7 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
 const isMember = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
 
-const foundCloud = Effect.fnUntraced(function* (
+const createCloud = Effect.fnUntraced(function* (
   { begin, cluster, id, votersMax }: Options,
   random: typeof SecureRandom.SecureRandom.Service,
   others: ReadonlyArray<JoinAnswer>
@@ -185,11 +195,11 @@ const foundCloud = Effect.fnUntraced(function* (
 
 /** If the replies name several logs, chooses one that has a leader. */
 const logToJoin = (
-  answers: ReadonlyArray<JoinAnswer>,
+  replies: ReadonlyArray<JoinAnswer>,
   abandonedLogs: ReadonlySet<LogId>
 ): LogId | undefined => {
-  const eligible = answers.filter(({ log }) => log !== undefined && !abandonedLogs.has(log))
-  const held = eligible.filter((answer) => holds(answer, answer.log!))
+  const eligible = replies.filter(({ log }) => log !== undefined && !abandonedLogs.has(log))
+  const held = eligible.filter((reply) => holds(reply, reply.log!))
   const logs = new Set(held.map(({ log }) => log))
   return logs.size === 1 ? held[0]!.log : held.find(({ leader }) => leader !== undefined)?.log
 }
@@ -205,54 +215,54 @@ const makeWarn = (nowMs: () => number) => {
     })
 }
 
-const waitsToFound = (silent: ReadonlyArray<string>) =>
+const waitingToFoundWarning = (silent: ReadonlyArray<string>) =>
   `this node founds the cloud once all known nodes have answered; ${silent.join(", ")} did not`
 
-const waitsToJoin = (silent: ReadonlyArray<string>) =>
-  `this node looks for a cloud to join; ${silent.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${silent.join(", ")} did not answer`}`
+const waitingToJoinWarning = (silent: ReadonlyArray<string>) =>
+  `this node looks for a cloud to join; ${silent.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${silent.join(", ")} did not reply`}`
 
-const durabilityMismatch = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
-  `${nodeOf(id)} keeps its log ${place(theirs)}, and this node ${place(ours)}; give all nodes of a cloud a folder for data, or none`
+const durabilityMismatchWarning = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
+  `${nodeOf(id)} keeps its log ${describeStorage(theirs)}, and this node ${describeStorage(ours)}; give all nodes of a cloud a folder for data, or none`
 
-const place = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
+const describeStorage = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
 
-const leaderless = (silent: ReadonlyArray<string>, durability: string) =>
+const noLeaderWarning = (silent: ReadonlyArray<string>, durability: string) =>
   `no node leads the log now; ${
     silent.length > 0
-      ? `${silent.join(", ")} did not answer: start them again`
+      ? `${silent.join(", ")} did not reply: start them again`
       : durability === "memory"
         ? "if this lasts, too many voters have lost their in-memory log: restart all nodes to create a new, empty cloud"
         : "if this lasts, too many voters have lost their data folders: restore the folders"
   }`
 
-const founderLost =
+const founderLostWarning =
   "the node that founded the cloud is gone, and no other node holds data of its log; the cloud is founded anew"
 
 /** The operator has to act, because a node never abandons a log on disk automatically. */
-const howToFollow =
+const restartAdvice =
   "restart this node to follow it, with another folder if it has one (data): data that only this node holds stays in the old folder"
 
 /** For a node that was unreachable while its cloud was recreated, and still follows the old log. */
-const cloudRecreated = ({ id }: JoinAnswer) =>
-  `${nodeOf(id)} has another log than this node: the cloud was recreated; ${howToFollow}`
+const cloudRecreatedWarning = ({ id }: JoinAnswer) =>
+  `${nodeOf(id)} has another log than this node: the cloud was recreated; ${restartAdvice}`
 
-const foreignLog = ({ id }: JoinAnswer) =>
-  `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${howToFollow}`
+const foreignLogWarning = ({ id }: JoinAnswer) =>
+  `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${restartAdvice}`
 
 const toPeerView = (
-  answers: ReadonlyArray<JoinAnswer>,
+  replies: ReadonlyArray<JoinAnswer>,
   silent: ReadonlyArray<string>
 ): PeerView => {
   // Prefer the leader's reply, then the reply of a node that knows the leader.
   const best =
-    answers.find(({ wanted }) => wanted !== undefined) ??
-    answers.find(({ leader }) => leader !== undefined) ??
-    answers.find(({ members }) => members.length > 0)
+    replies.find(({ wanted }) => wanted !== undefined) ??
+    replies.find(({ leader }) => leader !== undefined) ??
+    replies.find(({ members }) => members.length > 0)
   return { leader: best?.leader, members: best?.members ?? [], wanted: best?.wanted, silent }
 }
 
 /** How long all nodes must keep reporting that they hold no data of the log. */
-const certainAfterMs = 3000
+const abandonAfterMs = 3000
 
 /**
  * Detects that no node holds data of the log that this node joined, because the founder died before it
@@ -267,12 +277,12 @@ export class AbandonedLogDetector {
 
   /** Records a poll result. `log` is this node's log if it is still empty here, and otherwise undefined. */
   isAbandoned(log: string | undefined, poll: PollResult, nowMs: number): boolean {
-    const { answers, askedMs, silent } = poll
+    const { replies, askedMs, silent } = poll
     const isGone =
-      log !== undefined && silent.length === 0 && !answers.some((answer) => holds(answer, log))
+      log !== undefined && silent.length === 0 && !replies.some((reply) => holds(reply, log))
     if (!isGone || log !== this.#log) this.#sinceMs = nowMs
     this.#log = isGone ? log : undefined
-    return isGone && nowMs - this.#sinceMs >= certainAfterMs && askedMs > this.#sinceMs
+    return isGone && nowMs - this.#sinceMs >= abandonAfterMs && askedMs > this.#sinceMs
   }
 }
 
@@ -284,12 +294,12 @@ export class AbandonedLogDetector {
 export const majorityMovedOn = (
   { log, view }: Pick<RaftNode, "log" | "view">,
   lastMembers: ReadonlyArray<string>,
-  answers: ReadonlyArray<JoinAnswer>
+  replies: ReadonlyArray<JoinAnswer>
 ): boolean => {
   const { voters } = view.configuration
   const nodes = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
   const elsewhere = new Set(
-    answers.flatMap((other) =>
+    replies.flatMap((other) =>
       other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]
     )
   )

@@ -38,6 +38,7 @@ export const handOver = ({
     if (current === undefined || !current.leads) return Effect.void
     const { configuration, progress } = current.view
     const now = nowMs()
+    // `match` is the highest index that the voter is known to have.
     const successors = progress
       .filter(({ id }) => id !== current.id && configuration.voters.includes(id))
       .filter(({ id }) => now - (current.lastContactMs.get(id) ?? -Infinity) < presentMs)

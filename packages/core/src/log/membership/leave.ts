@@ -1,8 +1,9 @@
 /**
- * Removes a node from the members of the log without losing the quorum.
+ * Removes a node from the members of the log (its voters and learners) without losing the quorum.
  *
- * The leaving node notifies its peers, transfers leadership if it is the leader, and sends `LeaveLog` to
- * the leader, which runs `remove`. A sole voter first waits until the autopilot has promoted a successor.
+ * The leaving node notifies the other nodes, transfers leadership if it is the leader, and sends `LeaveLog`
+ * to the leader, which runs `remove`. A sole voter first waits until `autopilot.ts` has promoted a
+ * successor.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { members } from "@distri/raft/membership/Configuration"
@@ -30,59 +31,62 @@ interface Options {
   /** The name of the leader, if known. */
   readonly leader: () => string | undefined
   readonly nowMs: () => number
-  readonly peers: RaftTransport["Service"]
+  readonly transport: RaftTransport["Service"]
   readonly autopilot: Autopilot
   /** Whether every known address refuses connections. */
   readonly isAlone: () => boolean
-  /** Sets whether this node's polls announce that it is leaving. */
+  /** Sets whether this node's `JoinLog` requests (polls) announce that it is leaving. */
   readonly setLeaving: (isLeaving: boolean) => void
 }
 
 const unavailable = (reason: Unavailable["reason"]) => Effect.fail(new Unavailable({ reason }))
 
-/** On the leader, marks every incarnation of the node `gone` for removal and waits until all are removed. */
+/**
+ * On the leader, marks every member id of `nodeName` for removal and waits until all are removed. A node
+ * gets a new id whenever it starts with empty storage.
+ */
 export const remove = (
   { raftNode, autopilot }: Pick<Options, "raftNode" | "autopilot">,
-  gone: string
+  nodeName: string
 ): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const current = raftNode()
     if (current === undefined || !current.leads) return unavailable("NoLeader")
     const { voters } = current.view.configuration
-    const ids = () => membersOf(current, gone)
+    const ids = () => memberIdsOf(current, nodeName)
     if (voters.length === 1 && ids().includes(voters[0]!)) return unavailable("NoQuorum")
-    for (const member of ids()) autopilot.leaving(member)
+    for (const member of ids()) autopilot.markLeaving(member)
     return until(() => ids().length === 0 || !current.leads).pipe(
       Effect.timeoutOrElse({ duration: removeTimeout, orElse: () => unavailable("NoQuorum") }),
       Effect.andThen(() => (ids().length === 0 ? Effect.void : unavailable("NoLeader")))
     )
   })
 
-const membersOf = ({ view }: RaftNode, node: string): ReadonlyArray<IncarnationId> =>
+const memberIdsOf = ({ view }: RaftNode, node: string): ReadonlyArray<IncarnationId> =>
   members(view.configuration).filter((member) => nodeOf(member) === node)
 
 /**
- * Removes this node from the members, with retries. On failure the node remains a member, and notifies its
- * peers that it is no longer leaving.
+ * Removes this node from the members, with retries. On failure the node remains a member, and notifies the
+ * other nodes that it is no longer leaving.
  */
 export const leave = (options: Options): Effect.Effect<void, Unavailable> =>
-  Effect.tapError(end(options), () =>
+  Effect.tapError(leaveForShutdown(options), () =>
     Effect.suspend(() => {
       options.setLeaving(false)
-      options.autopilot.stays(options.id)
-      return notifyPeers(options, false)
+      options.autopilot.unmarkLeaving(options.id)
+      return announceLeaving(options, false)
     })
   )
 
 /** Like `leave`, for a node that stops regardless: a failure does not withdraw the request to leave. */
-export const end = (options: Options): Effect.Effect<void, Unavailable> =>
+export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const { raftNode, id, setLeaving } = options
     const voters = raftNode()?.view.configuration.voters ?? []
-    const isOnly = voters.length === 1 && voters[0] === id
+    const isSoleVoter = voters.length === 1 && voters[0] === id
     const sinceMs = options.nowMs()
     setLeaving(true)
-    if (voters.length === 0) return notifyPeers(options, true)
+    if (voters.length === 0) return announceLeaving(options, true)
     const requestRemoval = Effect.andThen(
       Effect.ignore(handOver(options)),
       askToLeave(options)
@@ -90,17 +94,17 @@ export const end = (options: Options): Effect.Effect<void, Unavailable> =>
       Effect.retry({
         schedule: Schedule.spaced("100 millis"),
         times: 50,
-        while: () => !options.isAlone() && (isOnly || hasOthers(options))
+        while: () => !options.isAlone() && (isSoleVoter || hasStayingNode(options))
       })
     )
-    return notifyPeers(options, true).pipe(
-      Effect.andThen(isOnly ? replaceOnlyVoter(options, sinceMs) : Effect.void),
+    return announceLeaving(options, true).pipe(
+      Effect.andThen(isSoleVoter ? replaceSoleVoter(options, sinceMs) : Effect.void),
       Effect.andThen(requestRemoval)
     )
   })
 
 /** Whether any live node is staying. If not, no node can commit the removal and retrying is pointless. */
-const hasOthers = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
+const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
   const current = raftNode()
   const voters = current?.view.configuration.voters ?? []
   const isPresent = (voter: IncarnationId) =>
@@ -112,11 +116,11 @@ const hasOthers = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
 }
 
 /** Waits until the autopilot has replaced this node, the sole voter, with another node. */
-const replaceOnlyVoter = (options: Options, sinceMs: number): Effect.Effect<void, Unavailable> =>
+const replaceSoleVoter = (options: Options, sinceMs: number): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const { raftNode, id, autopilot } = options
-    autopilot.leaving(id)
-    const isMember = () => membersOf(raftNode()!, nodeOf(id)).includes(id)
+    autopilot.markLeaving(id)
+    const isMember = () => memberIdsOf(raftNode()!, nodeOf(id)).includes(id)
     return awaitSuccessor(options, sinceMs).pipe(
       Effect.andThen(until(() => !isMember() || !autopilot.hasSuccessor)),
       Effect.timeoutOption(replaceTimeout),
@@ -124,33 +128,39 @@ const replaceOnlyVoter = (options: Options, sinceMs: number): Effect.Effect<void
     )
   })
 
-/** Waits only with in-memory storage, where the data would be lost: an absent node may be restarting. */
+/**
+ * With in-memory storage, the data is lost without a successor, and an absent node may only be restarting.
+ * So this waits until a successor appears, or all other nodes are down or stopping. With a disk it returns
+ * at once.
+ */
 const awaitSuccessor = (
-  { durability, isAlone, peers, autopilot }: Options,
+  { durability, isAlone, transport, autopilot }: Options,
   sinceMs: number
 ): Effect.Effect<void> =>
-  Effect.flatMap(durability === "memory" ? peers.known : Effect.succeed([]), (awaited) => {
+  Effect.flatMap(durability === "memory" ? transport.known : Effect.succeed([]), (awaited) => {
     const allStop = () =>
-      awaited.every((address) => autopilot.stopsToo(nodeAt(peers, address) ?? address, sinceMs))
+      awaited.every((address) => autopilot.stopsToo(nodeAt(transport, address) ?? address, sinceMs))
     return until(() => autopilot.hasSuccessor || isAlone() || allStop())
   })
 
 /**
  * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
- * re-add a node that left or remove one that stayed. In a large cloud only connected nodes are notified,
- * because only they were polled recently.
+ * re-add a node that left or remove one that stayed. In a cloud of more than `meshMax` nodes, only connected
+ * nodes are notified, because only they were polled recently.
  */
-const notifyPeers = (
-  { cluster, durability, id, peers }: Options,
+const announceLeaving = (
+  { cluster, durability, id, transport }: Options,
   leaves: boolean
 ): Effect.Effect<void> =>
-  Effect.flatMap(peers.known, (addresses) =>
+  Effect.flatMap(transport.known, (addresses) =>
     Effect.forEach(
       addresses.filter(
-        (at) => addresses.length < meshMax || peers.isConnected?.(nodeAt(peers, at) ?? at) !== false
+        (at) =>
+          addresses.length < meshMax ||
+          transport.isConnected?.(nodeAt(transport, at) ?? at) !== false
       ),
       (address) =>
-        callAt(peers, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
+        callAt(transport, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
           Effect.timeoutOption(notifyTimeout),
           Effect.ignore
         ),
@@ -163,18 +173,18 @@ const askToLeave = ({
   raftNode,
   id,
   leader,
-  peers
+  transport
 }: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend((): Effect.Effect<void, Unavailable> => {
     const current = raftNode()
     if (current === undefined) return Effect.void
     const node = nodeOf(id)
     const reported = leader()
-    // Stale replies may still name this node as the leader. In that case, try the first voter.
+    // Stale poll replies may still name this node as the leader. In that case, try the first voter.
     const [successor = id] = current.view.configuration.voters
     const to = reported === undefined || reported === node ? nodeOf(successor) : reported
     if (to === node) return unavailable("NoLeader")
-    return peers
+    return transport
       .call(to)(LeaveLog, { cluster, log: LogId.make(current.log), node })
       .pipe(
         Effect.catchTag("LinkFailed", () => unavailable("NoLeader")),

@@ -1,6 +1,7 @@
 /**
  * Implements the `LogMember` service: reports the log's status, decodes incoming Raft frames and answers
- * `JoinLog` polls. It delegates the rest to `leave.ts` and `leadershipTransfer.ts`.
+ * polls (the `JoinLog` requests with which other nodes announce themselves). It delegates the rest to
+ * `leave.ts` and `leadershipTransfer.ts`.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
@@ -22,11 +23,13 @@ interface Options {
   readonly id: IncarnationId
   readonly durability: JoinAnswer["durability"]
   readonly raftNode: () => RaftNode | undefined
+  /** The leader and the members, as the other nodes last reported them. */
   readonly peerView: () => PeerView
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
-  readonly peers: RaftTransport["Service"]
+  readonly transport: RaftTransport["Service"]
   readonly autopilot: Autopilot
+  /** Whether every known address refuses connections. */
   readonly isAlone: () => boolean
   /** Sets whether this node's polls announce that it is leaving. */
   readonly setLeaving: (isLeaving: boolean) => void
@@ -34,28 +37,29 @@ interface Options {
 
 export const make = (options: Options): LogMember["Service"] => {
   const { raftNode, peerView, id, local, nowMs } = options
+  /** Whether this node is a voter, or the leader has replied that it is not needed as a member. */
   const isSettled = () => {
     const current = raftNode()
     if (current === undefined) return false
-    const votes = current.view.configuration.voters.includes(id)
-    return votes || (!current.hasLeader && peerView().wanted === false)
+    const isVoter = current.view.configuration.voters.includes(id)
+    return isVoter || (!current.hasLeader && peerView().wanted === false)
   }
-  const departing = { ...options, leader: () => leaderOf(options) }
+  const leaveOptions = { ...options, leader: () => leaderOf(options) }
   return {
     local,
     status: Effect.sync(() => status(raftNode(), peerView(), id, nowMs())),
     missing: () => (raftNode() === undefined ? peerView().silent : []),
     receive: (from, bytes) => receive(raftNode(), from, bytes),
-    join: (question) => Effect.sync(() => join(options, question)),
+    join: (request) => Effect.sync(() => join(options, request)),
     fetched: (member) => raftNode()?.transfers.fetched(member, nowMs()),
     alone: until(options.isAlone),
     settled: until(isSettled),
-    handOver: handOver(departing),
+    handOver: handOver(leaveOptions),
     // To remove itself, the leader must first transfer leadership, which `leave` does.
     remove: (node) =>
-      node === nodeOf(id) ? Leave.leave(departing) : Leave.remove(departing, node),
-    leave: Leave.leave(departing),
-    end: Leave.end(departing)
+      node === nodeOf(id) ? Leave.leave(leaveOptions) : Leave.remove(leaveOptions, node),
+    leave: Leave.leave(leaveOptions),
+    end: Leave.leaveForShutdown(leaveOptions)
   }
 }
 
@@ -71,30 +75,31 @@ const leaderOf = ({
 const receive = (raftNode: RaftNode | undefined, from: string, bytes: Uint8Array): Received => {
   const frame = Frame.decode(bytes)
   if ("issue" in frame) return frame
-  // Dropping the frame is safe, because Raft resends. An empty frame is a ping.
+  // Dropping the frame is safe, because Raft resends.
   if (raftNode === undefined || frame.log !== raftNode.log) return undefined
+  // An empty frame is a ping, with which a follower asks for the commit index.
   if (frame.messages.length === 0) raftNode.flushTo(from)
   else raftNode.receive(frame.messages.filter((message) => nodeOf(message.from) === from))
   return undefined
 }
 
-const join = (options: Options, question: JoinQuestion): JoinAnswer => {
-  const { raftNode, durability, peerView, id, peers, autopilot } = options
+const join = (options: Options, request: JoinQuestion): JoinAnswer => {
+  const { raftNode, durability, peerView, id, transport, autopilot } = options
   const current = raftNode()
   // Members must share one durability, or an in-memory copy would count in a quorum like one on disk.
-  if (question.durability === durability) {
-    // Followers record this too, because any of them may be the next leader.
-    if (question.leaves === false) autopilot.stays(question.id)
-    if (question.leaves === true) autopilot.leaving(question.id)
-    // A node with a different log is not a candidate: it would drop this log's messages.
-    else if (question.log === undefined || question.log === current?.log)
-      autopilot.addCandidate(question.id)
+  if (request.durability === durability) {
+    // Followers also record which nodes leave or could join, because any of them may be the next leader.
+    if (request.leaves === false) autopilot.unmarkLeaving(request.id)
+    if (request.leaves === true) autopilot.markLeaving(request.id)
+    // A node with a different log cannot become a member: it would drop this log's messages.
+    else if (request.log === undefined || request.log === current?.log)
+      autopilot.addCandidate(request.id)
   }
-  peers.heard(nodeOf(question.id))
+  transport.heard(nodeOf(request.id))
   if (current === undefined) return { id, durability, members: [] }
   const { learners, voters } = current.view.configuration
   const leader = leaderOf(options)
-  const wanted = autopilot.wants(question.id)
+  const wanted = autopilot.wants(request.id)
   return {
     id,
     durability,
@@ -124,15 +129,15 @@ const status = (
       survives: -1
     }
   const { configuration, log, role, term } = raftNode.view
-  // A replica has no configuration of its own, so it reports the members that its peers named.
+  // A replica has no configuration of its own, so it reports the members that the other nodes named.
   const { learners, voters } =
     raftNode.hasLeader || configuration.voters.length > 0
       ? configuration
       : { voters: peerView.members, learners: [] as ReadonlyArray<string> }
-  const answers = (voter: IncarnationId) =>
+  const isResponsive = (voter: IncarnationId) =>
     voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < presentMs
   // A follower receives messages only from the leader, so it assumes that all voters are up.
-  const present = role === "leader" ? voters.filter(answers).length : voters.length
+  const responsiveCount = role === "leader" ? voters.filter(isResponsive).length : voters.length
   return {
     role:
       role === "leader"
@@ -150,7 +155,7 @@ const status = (
     retainedBytes: raftNode.committed.retainedBytes,
     survives:
       raftNode.hasLeader || peerView.leader !== undefined
-        ? present - (Math.floor(voters.length / 2) + 1)
+        ? responsiveCount - (Math.floor(voters.length / 2) + 1)
         : -1
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Polls other nodes with `JoinLog` and collects their recent replies for `bootstrap.ts`.
+ * Polls the other nodes of the cloud (here called peers) with `JoinLog` and collects their recent replies
+ * for `bootstrap.ts`.
  *
- * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies are
- * sufficient. `pure/PollTargets.ts` chooses the addresses.
+ * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies show
+ * that this node must neither found a cloud nor abandon its log. `pure/PollTargets.ts` chooses the
+ * addresses.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -13,16 +15,16 @@ import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
 /** The timeout of a request, and also how long its reply stays valid. */
-const answerMaxMs = 3000
+const replyMaxMs = 3000
 /** How long a stage waits for replies. Slower replies count in a later round. */
-const roundMs = 150
+const stageWaitMs = 150
 /** A leader that has not replied for this long may have been replaced. */
-const leaderMaxMs = 1200
+const leaderSilenceMaxMs = 1200
 
 /** The recent replies of the polled nodes. */
 export interface PollResult {
   /** One reply for each other node, even if it has several addresses. */
-  readonly answers: ReadonlyArray<JoinAnswer>
+  readonly replies: ReadonlyArray<JoinAnswer>
   /** The addresses without a reply, except those whose node has replied at another address. */
   readonly silent: ReadonlyArray<string>
   /** Whether every address refused the connection. A node that only times out may be alive and hold data. */
@@ -31,8 +33,9 @@ export interface PollResult {
   readonly askedMs: number
 }
 
-interface Reply {
-  readonly answer: Result.Result<JoinAnswer, unknown>
+/** The result of one request, when it was sent (`askedMs`) and when it ended (`atMs`). */
+interface Outcome {
+  readonly reply: Result.Result<JoinAnswer, unknown>
   readonly askedMs: number
   readonly atMs: number
 }
@@ -42,20 +45,24 @@ type LocalState = Pick<PollTargets.Situation, "id" | "leader" | "log" | "members
 export interface PollPeers {
   /** Runs one round. */
   readonly poll: (own: LocalState) => Effect.Effect<PollResult>
-  /** Resets the time spent without a leader, which drives the rotation through other addresses. */
+  /**
+   * Resets the time spent without a leader, from which `PollTargets.subset` chooses further addresses to
+   * try.
+   */
   readonly resetWait: () => void
 }
 
 export const make = Effect.fnUntraced(function* (
-  peers: RaftTransport["Service"],
-  question: () => JoinQuestion,
+  transport: RaftTransport["Service"],
+  buildRequest: () => JoinQuestion,
   nowMs: () => number
 ) {
-  const ask = yield* makePoller(peers, question, nowMs)
-  let answers: PollResult["answers"] = []
+  const ask = yield* makePoller(transport, buildRequest, nowMs)
+  let replies: PollResult["replies"] = []
   let log: string | undefined
   let sinceMs = nowMs()
   let roundAtMs = sinceMs
+  /** The time since `sinceMs` that was spent in rounds with insufficient replies. */
   let silentMs = 0
   const resetWait = () => {
     sinceMs = roundAtMs = nowMs()
@@ -63,26 +70,31 @@ export const make = Effect.fnUntraced(function* (
   }
 
   const pollInStages = Effect.fnUntraced(function* (situation: PollTargets.Situation) {
-    const ofLeader = yield* ask(PollTargets.ofLeader(situation))
-    if (hasLeader(ofLeader) && nowMs() - ofLeader.lastAnsweredMs < leaderMaxMs) return ofLeader
+    const ofLeader = yield* ask(PollTargets.leaderAddresses(situation))
+    if (hasLeader(ofLeader) && nowMs() - ofLeader.lastReplyMs < leaderSilenceMaxMs) return ofLeader
     const ofSubset = yield* ask(PollTargets.subset(situation))
     // While a reply from the subset is outstanding, polling all nodes could not decide anything either.
-    if (ofSubset.mayAnswer || PollTargets.areEnough(situation, ofSubset.answers)) return ofSubset
+    if (
+      ofSubset.isReplyOutstanding ||
+      PollTargets.areRepliesSufficient(situation, ofSubset.replies)
+    )
+      return ofSubset
     return yield* ask(Array.from(situation.known.keys()))
   })
   const hasLeader = (result: PollResult) =>
-    result.answers.some((answer) => PollTargets.leads(answer, log))
+    result.replies.some((reply) => PollTargets.isFromLeader(reply, log))
 
   const poll = Effect.fnUntraced(function* (own: LocalState) {
     if (own.log !== log) resetWait()
     log = own.log
-    const known = new Map((yield* peers.known).map((at) => [at, nodeAt(peers, at) ?? at]))
-    const situation = { ...own, answers, known, silentMs, waitedMs: nowMs() - sinceMs }
+    const known = new Map((yield* transport.known).map((at) => [at, nodeAt(transport, at) ?? at]))
+    const situation = { ...own, replies, known, silentMs, waitedMs: nowMs() - sinceMs }
     const result = yield* pollInStages(situation)
-    if (!PollTargets.areEnough(situation, result.answers)) silentMs += nowMs() - roundAtMs
+    if (!PollTargets.areRepliesSufficient(situation, result.replies))
+      silentMs += nowMs() - roundAtMs
     roundAtMs = nowMs()
     if (hasLeader(result)) resetWait()
-    if (result.answers.length > 0) answers = result.answers
+    if (result.replies.length > 0) replies = result.replies
     return result
   })
   return { resetWait, poll } satisfies PollPeers
@@ -93,12 +105,12 @@ export const make = Effect.fnUntraced(function* (
  * most one request in flight, and a slow node does not delay the others.
  */
 const makePoller = Effect.fnUntraced(function* (
-  peers: RaftTransport["Service"],
-  question: () => JoinQuestion,
+  transport: RaftTransport["Service"],
+  buildRequest: () => JoinQuestion,
   nowMs: () => number
 ) {
   const scope = yield* Effect.scope
-  const replies = new Map<string, Reply>()
+  const outcomes = new Map<string, Outcome>()
   const inFlight = new Set<string>()
   const idle = yield* Latch.make()
 
@@ -107,12 +119,12 @@ const makePoller = Effect.fnUntraced(function* (
       const askedMs = nowMs()
       inFlight.add(address)
       idle.closeUnsafe()
-      return callAt(peers, address)(JoinLog, question()).pipe(
-        Effect.timeoutOption(answerMaxMs),
-        Effect.flatMap((answer) => Effect.fromOption(answer)),
+      return callAt(transport, address)(JoinLog, buildRequest()).pipe(
+        Effect.timeoutOption(replyMaxMs),
+        Effect.flatMap((reply) => Effect.fromOption(reply)),
         Effect.result,
-        Effect.map((answer) => {
-          replies.set(address, { answer, askedMs, atMs: nowMs() })
+        Effect.map((reply) => {
+          outcomes.set(address, { reply, askedMs, atMs: nowMs() })
           inFlight.delete(address)
           if (inFlight.size === 0) idle.openUnsafe()
         })
@@ -120,47 +132,45 @@ const makePoller = Effect.fnUntraced(function* (
     })
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
-    for (const [address, { atMs }] of replies)
-      if (nowMs() - atMs > answerMaxMs) replies.delete(address)
-    const free = addresses.filter((address) => !inFlight.has(address))
-    yield* Effect.forEach(free, (address) => Effect.forkIn(askOne(address), scope), {
+    for (const [address, { atMs }] of outcomes)
+      if (nowMs() - atMs > replyMaxMs) outcomes.delete(address)
+    const idleAddresses = addresses.filter((address) => !inFlight.has(address))
+    yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(askOne(address), scope), {
       discard: true
     })
     if (addresses.length > 0) {
       yield* Effect.yieldNow
-      yield* Effect.timeoutOption(idle.await, roundMs)
+      yield* Effect.timeoutOption(idle.await, stageWaitMs)
     }
     const recent = addresses.flatMap((address) => {
-      const last = replies.get(address)
-      return last === undefined || nowMs() - last.atMs > answerMaxMs ? [] : [{ address, ...last }]
+      const last = outcomes.get(address)
+      return last === undefined || nowMs() - last.atMs > replyMaxMs ? [] : [{ address, ...last }]
     })
-    const answering = recent.flatMap(({ address, answer, atMs }) =>
-      Result.isSuccess(answer) ? [{ address, answer: answer.success, atMs }] : []
+    const succeeded = recent.flatMap(({ address, reply, atMs }) =>
+      Result.isSuccess(reply) ? [{ address, reply: reply.success, atMs }] : []
     )
-    const byId = new Map(answering.map(({ answer }) => [answer.id, answer]))
-    const responders = new Set(answering.map(({ answer }) => nodeOf(answer.id)))
+    const byId = new Map(succeeded.map(({ reply }) => [reply.id, reply]))
+    const responders = new Set(succeeded.map(({ reply }) => nodeOf(reply.id)))
     const isSilent = (address: string) =>
-      !answering.some((other) => other.address === address) &&
-      !responders.has(nodeAt(peers, address) ?? "")
+      !succeeded.some((other) => other.address === address) &&
+      !responders.has(nodeAt(transport, address) ?? "")
     // One of the addresses may be an alias of this node.
-    byId.delete(question().id)
+    byId.delete(buildRequest().id)
     const poll: PollResult = {
-      answers: Array.from(byId.values()),
+      replies: Array.from(byId.values()),
       silent: addresses.filter(isSilent),
       isRefused:
-        recent.length === addresses.length && recent.every(({ answer }) => isRefused(answer)),
+        recent.length === addresses.length && recent.every(({ reply }) => isRefused(reply)),
       askedMs: Math.min(...recent.map(({ askedMs }) => askedMs))
     }
-    const refusing = recent.filter(({ answer }) => isRefused(answer)).map(({ address }) => address)
+    const refusing = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
     return {
       ...poll,
-      lastAnsweredMs: Math.max(...answering.map(({ atMs }) => atMs)),
-      mayAnswer: poll.silent.some((address) => !refusing.includes(address))
+      lastReplyMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
+      isReplyOutstanding: poll.silent.some((address) => !refusing.includes(address))
     }
   })
 })
 
-const isRefused = (answer: Result.Result<JoinAnswer, unknown>): boolean =>
-  Result.isFailure(answer) &&
-  answer.failure instanceof LinkFailed &&
-  answer.failure.refused === true
+const isRefused = (reply: Result.Result<JoinAnswer, unknown>): boolean =>
+  Result.isFailure(reply) && reply.failure instanceof LinkFailed && reply.failure.refused === true

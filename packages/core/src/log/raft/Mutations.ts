@@ -1,18 +1,18 @@
 /**
- * Deliberate bugs for mutation testing. A test enables one and expects the simulator to detect the violated
- * rule. All are off by default, and only tests may enable them.
+ * Deliberate bugs for mutation testing. A test enables one and expects the simulator (`packages/simulation`)
+ * to detect the violated rule. All are off by default, and only tests may enable them.
  */
 import * as Context from "effect/Context"
 
 /** @category models */
 export interface Mutations {
-  /** Reports a batch as durable before it is written (RL2). */
+  /** Reports a batch of entries as durable before it is written (RL2). */
   readonly acknowledgeBeforeSync?: boolean
   /** Skips deduplication, so that a retried write is applied again (ST7). */
   readonly skipSessions?: boolean
-  /** Serves a linearizable read from local state, without a barrier (RL5). */
+  /** Serves a linearizable read from local state, without asking the leader for its commit index (RL5). */
   readonly readLocally?: boolean
-  /** Lets a read join a ReadIndex round that has already started (RL5). */
+  /** Lets a read join a leadership check (`internal/readIndex.ts`) that has already started (RL5). */
   readonly joinRunningRound?: boolean
 }
 

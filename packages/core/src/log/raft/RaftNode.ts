@@ -1,8 +1,9 @@
 /**
  * Owns this node's Raft state and drives the pure state machine of `@distri/raft`.
  *
- * Messages, proposals, reads and ticks are queued. A *turn* is one synchronous call that steps Raft with
- * the queued input, passes the output to `OutputHandler`, and then replies to waiting callers.
+ * Messages, proposals, reads and ticks are queued. A *turn* is one synchronous call that steps Raft with the
+ * queued input, passes the output to `OutputHandler`, and then replies to waiting callers. A *reader*
+ * consumes committed entries, as the database does. A *peer* is another Raft member.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -36,22 +37,23 @@ import { checkHeartbeat } from "./pure/staleFolder.ts"
 /** Bounds the length of a turn, so that replies are not delayed for long. */
 const eventsPerTurnMax = 1024
 const inboxMax = 4096
-/** While this many batches wait for the disk, entries and snapshots from the leader are dropped. */
-const writesMax = 1024
+/** While this many writes wait for the disk, entries and snapshots from the leader are dropped. */
+const pendingWritesMax = 1024
 /** The maximum size of one batch of proposals. */
 const proposedMaxBytes = 1024 * 1024
 
 /** Shared, to avoid allocating an error for each rejection under overload. */
-const full = new Overloaded({ retryAfterMs: 500, reason: "log" })
+const logFullError = new Overloaded({ retryAfterMs: 500, reason: "log" })
 
 export interface Options {
   readonly id: IncarnationId
+  /** The id of the log. */
   readonly log: string
   readonly restored: Restored
   readonly storage: LogStorage["Service"]
   readonly senders: PeerSenders
   readonly random: () => number
-  /** Monotonic. */
+  /** A monotonic clock. */
   readonly nowMs: () => number
   readonly clock: LogClock
   readonly retainedMaxBytes: number
@@ -84,10 +86,13 @@ export class RaftNode {
   readonly #snapshots: Snapshots
   #isTickDue = false
   readonly #turns: TurnScheduler
+  /**
+   * Raft's output names a proposal by its token. Membership changes count down from -1, appends up from 1.
+   */
   #changeToken = 0
   #steppedDownMs = 0
   #isClosed = false
-  #isCopied = false
+  #hasReplicaData = false
   readonly #monitor: LeaderMonitor
   /** Completes when the leader changes or is lost, or when the log is closed. */
   readonly leaderChanged: Effect.Effect<void>
@@ -124,7 +129,7 @@ export class RaftNode {
       proposalsMax: 10_000,
       proposalsMaxBytes: config.uncommittedMaxBytes
     })
-    // Start at a random token, so that late replies from before a restart match no round.
+    // Start at a random token, so that late replies from before a restart match no read.
     this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, mutations)
     this.#output = new OutputHandler(this, {
       ...options,
@@ -165,12 +170,12 @@ export class RaftNode {
 
   /** Whether this node has never held data of this log, either through Raft or as a replica. */
   get isEmpty(): boolean {
-    return this.view.log.lastIndex === 0 && !this.#isCopied
+    return this.view.log.lastIndex === 0 && !this.#hasReplicaData
   }
 
   /** Records that this node has pulled data of this log as a replica, bypassing Raft. */
   markCopied(): void {
-    this.#isCopied = true
+    this.#hasReplicaData = true
   }
 
   /** The newest complete snapshot, not counting the empty one that a cloud starts with. */
@@ -194,8 +199,8 @@ export class RaftNode {
   }
 
   /** Records that the storage holds `snapshot` and has compacted the entries before `keepFrom`. */
-  taken(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
-    this.#snapshots.taken(snapshot)
+  recordSnapshot(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
+    this.#snapshots.recordSnapshot(snapshot)
     this.committed.hasChanges = true
     this.input({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
@@ -214,7 +219,7 @@ export class RaftNode {
   /** Reports that a send to `peer` has failed. */
   unreachable(peer: IncarnationId): void {
     this.input({ _tag: "PeerUnreachable", peer })
-    if (this.#monitor.sendFailed(peer)) this.input({ _tag: "LeaderForgotten" })
+    if (this.#monitor.onSendFailed(peer)) this.input({ _tag: "LeaderForgotten" })
   }
 
   /** Asks the leader to send its commit index now, because a local reader is waiting. */
@@ -222,7 +227,7 @@ export class RaftNode {
     if (this.#monitor.requestCommitIndex()) this.#turns.schedule()
   }
 
-  /** Sends the delayed commit index to `node`, in response to its `hurry`. */
+  /** Answers the `hurry` of `node`: sends the commit index that `PeerSenders` was delaying. */
   flushTo(node: string): void {
     this.#options.senders.release(node)
     this.#turns.schedule()
@@ -232,7 +237,7 @@ export class RaftNode {
   receive(messages: ReadonlyArray<Message>): void {
     const now = this.#options.nowMs()
     for (const message of messages) {
-      this.#monitor.received(message.from, now)
+      this.#monitor.onMessage(message.from, now)
       if (this.#inbox.length >= inboxMax || this.#isBacklogged(message)) continue
       if (
         message._tag === "Snap" &&
@@ -240,7 +245,7 @@ export class RaftNode {
         !this.#options.hasSnapshot(message)
       )
         continue
-      this.#options.clock.received(message)
+      this.#options.clock.observe(message)
       this.#inbox.push({ _tag: "Received", message })
     }
     // A follower defers the turn, so that entries share a disk write. A leader gains nothing by waiting.
@@ -272,17 +277,17 @@ export class RaftNode {
     if (!this.leads || this.view.transferee !== undefined || this.#isOutgoingLeader)
       return new Unavailable({ reason: "NoLeader" })
     if (this.#options.storage.isFull()) return new Unavailable({ reason: "StorageFull" })
-    if (this.isFull) return full
+    if (this.isFull) return logFullError
     return this.#proposals.add(proposal)
   }
 
-  /** Calls `answer` with an index at or after every acknowledged entry. Returns a cancel function. */
-  barrier(answer: (answer: LogIndex | Unavailable) => void): () => void {
+  /** Calls `reply` with an index at or after every acknowledged entry. Returns a cancel function. */
+  barrier(reply: (result: LogIndex | Unavailable) => void): () => void {
     if (this.#isClosed) {
-      answer(new Unavailable({ reason: "Stopping" }))
+      reply(new Unavailable({ reason: "Stopping" }))
       return () => {}
     }
-    const cancel = this.#readIndex.add(this.#options.nowMs(), answer)
+    const cancel = this.#readIndex.add(this.#options.nowMs(), reply)
     this.#turns.schedule()
     return cancel
   }
@@ -312,10 +317,10 @@ export class RaftNode {
     const hadTick = this.#isTickDue
     const events = this.#inbox.splice(0, eventsPerTurnMax)
     if (this.#inbox.length > 0) this.#turns.schedule()
-    this.#output.takeDurable()
+    this.#output.reportDurable()
     for (const event of events) this.#handle(event)
     while (!this.#proposals.isEmpty) this.#proposeQueued()
-    const round = this.#readIndex.round(nowMs())
+    const round = this.#readIndex.startRoundIfDue(nowMs())
     if (round !== undefined) this.#step({ _tag: "ReadRequested", token: round })
     if (this.#isTickDue) this.#onTick(nowMs())
     while (hasOutput(this.#raft)) this.#output.handle(take(this.#raft))
@@ -324,13 +329,13 @@ export class RaftNode {
     // This comes last, because woken fibers run synchronously. Wake the readers before replying, so that
     // callers see a database that has applied the new entries.
     if (this.#output.shouldWakeReaders(hadTick)) this.committed.wakeIfChanged()
-    this.#output.answer()
+    this.#output.sendReplies()
   }
 
   readonly #step = (event: Event): void => {
-    const led = this.leads
+    const wasLeader = this.leads
     step(this.#raft, event, this.#options)
-    if (led && !this.leads) this.#steppedDownMs = this.#options.nowMs()
+    if (wasLeader && !this.leads) this.#steppedDownMs = this.#options.nowMs()
   }
 
   #handle(event: Event): void {
@@ -356,7 +361,7 @@ export class RaftNode {
     const { tickMs, raft } = this.#options
     this.#step({ _tag: "Ticked" })
     this.#monitor.pingIfSilent(nowMs)
-    if (this.#monitor.loss.isDue(this.view.role) && !this.hasLeader)
+    if (this.#monitor.loss.tick(this.view.role) && !this.hasLeader)
       this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
     this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
@@ -383,7 +388,7 @@ export class RaftNode {
    */
   #isBacklogged(message: Message): boolean {
     if (message._tag !== "App" && message._tag !== "Snap") return false
-    if (this.disk.pending >= writesMax) return true
+    if (this.disk.pending >= pendingWritesMax) return true
     const hasEntries = message._tag === "App" && message.entries.length > 0
     return hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
   }

@@ -1,5 +1,6 @@
 /**
- * Implements `LogStorage` in a data folder on disk.
+ * Implements `LogStorage` in a data folder on disk. The folder's incarnation is a random id: under a new
+ * one, Raft treats the node as a new member. A snapshot's reference is its name in the storage.
  *
  * ```
  * identity                    the cloud, node and incarnation that own the folder
@@ -8,8 +9,9 @@
  * damaged-<n>/                the files of a damaged log, kept for inspection
  * ```
  *
- * A batch with `mustSync` is durable when `write` returns. Any other batch only advances the commit
- * index, which may safely lag, so it becomes durable with the next batch that has `mustSync`.
+ * A batch is one write that Raft asks for. A batch with `mustSync` is durable when `write` returns. Any
+ * other batch only advances the commit index, which may safely lag, so it becomes durable with the next
+ * batch that has `mustSync`.
  *
  * **Gotchas**
  *
@@ -41,9 +43,9 @@ export interface Options {
   /** The name of the cloud. */
   readonly cluster: string
   /**
-   * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries
-   * need. Smaller segments fill up sooner, and each new segment costs two syncs. More than 1 GiB counts as
-   * 1 GiB, because recovery reads a segment into memory.
+   * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries need.
+   * Smaller segments fill up sooner, and each new segment costs extra syncs. More than 1 GiB counts as 1
+   * GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
   /** Deliberate bugs, for tests only. */

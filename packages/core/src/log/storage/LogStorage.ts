@@ -36,7 +36,8 @@ export class StorageFailed extends Schema.TaggedError<StorageFailed>()("StorageF
 }
 
 /**
- * The log that the storage contained when it was opened.
+ * The log that the storage contained when it was opened: the id given to `begin`, and the state that Raft
+ * restarts from.
  *
  * @category models
  * @since 0.1.0
@@ -47,7 +48,8 @@ export interface Begun {
 }
 
 /**
- * A complete snapshot, `bytes` long. `digest`: SHA-256 as hexadecimal digits.
+ * A complete snapshot, `bytes` long. `reference` is its name in the storage, and `digest` its SHA-256 in
+ * hexadecimal.
  *
  * @category models
  * @since 0.1.0
@@ -75,11 +77,14 @@ export class LogStorage extends Context.Service<
 
     /**
      * Assigns the storage to `log`, and durably stores `restored` as the initial state. Call it once.
-     * Memory storage allows another call if it has stored nothing of the previous log.
+     * `MemoryStorage` allows another call if it has stored nothing of the previous log.
      */
     readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void, StorageFailed>
 
-    /** Stores the batches in order, as one group commit. They are durable when this returns. */
+    /**
+     * Stores Raft's batches (entries, term and vote) in order, with as few syncs as possible. They are
+     * durable when this returns.
+     */
     readonly write: (batches: ReadonlyArray<Batch>) => Effect.Effect<void, StorageFailed>
 
     /**

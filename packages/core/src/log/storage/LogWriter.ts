@@ -1,8 +1,9 @@
 /**
- * Implements `begin`, `write` and `compact` of `DiskStorage`: encodes Raft's batches as records, and
- * appends them to the `WriteAheadLog`.
+ * Implements `begin`, `write` and `compact` of `DiskStorage`: encodes Raft's batches (the entries and state
+ * that it asks to store) as records, and appends them to the `WriteAheadLog`.
  *
- * The writer also tracks the current `LogState`, because every new segment starts with a copy of it.
+ * The writer also tracks the current `LogState` (everything but the entries), because every new segment file
+ * starts with a copy of it, the head record.
  */
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -55,37 +56,38 @@ export const make = Effect.fnUntraced(function* (
       log.compact(keepFrom)
     )
 
-  let failed: StorageFailed | undefined
-  /** Runs `body` uninterruptibly. After one failure, all later calls fail without any I/O (WA7). */
-  const guarded = (what: string, body: () => Effect.Effect<void, DiskFailed>) =>
+  let failure: StorageFailed | undefined
+  /** Runs `operation` uninterruptibly. After one failure, all later calls fail without any I/O (WA7). */
+  const runUnlessFailed = (what: string, operation: () => Effect.Effect<void, DiskFailed>) =>
     Effect.suspend((): Effect.Effect<void, StorageFailed> =>
-      failed === undefined
-        ? Effect.mapError(body(), (cause) => (failed = new StorageFailed({ what, cause })))
-        : Effect.fail(failed)
+      failure === undefined
+        ? Effect.mapError(operation(), (cause) => (failure = new StorageFailed({ what, cause })))
+        : Effect.fail(failure)
     ).pipe(Effect.uninterruptible)
 
   return {
     isFull: log.isFull,
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
-      guarded("the log could not be initialized", () => {
+      runUnlessFailed("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log begins once")
         const last = (entries[0]?.index ?? snapshot.index + 1) - 1
         const head: LogState = { log: id, hardState, snapshot, replaced: "", last }
         const first = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
-        state = expectConsistent(afterBatch(head, first))
+        state = assertConsistent(afterBatch(head, first))
         return log.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.last))
       }),
 
     write: (batches: ReadonlyArray<Batch>) =>
-      guarded("the log could not be written", () => {
+      runUnlessFailed("the log could not be written", () => {
+        // At most the commit index has changed. It is written with the next record.
         if (!batches.some(({ mustSync }) => mustSync)) {
           for (const { hardState } of batches)
-            state = expectConsistent(withHardState(currentState(), hardState))
+            state = assertConsistent(withHardState(currentState(), hardState))
           return Effect.void
         }
         const written = Effect.forEach(
           mergeBatches(batches),
-          (merged) => append(merged, merged.batches.reduce(advance, currentState())),
+          (merged) => append(merged, merged.batches.reduce(applyBatch, currentState())),
           { discard: true }
         )
         return batches.some(({ snapshot }) => snapshot !== undefined)
@@ -94,20 +96,20 @@ export const make = Effect.fnUntraced(function* (
       }),
 
     compact: (snapshot: SnapshotMeta, keepFrom: LogIndex) =>
-      guarded("the log could not be compacted", () => {
+      runUnlessFailed("the log could not be compacted", () => {
         const compaction = { hardState: currentState().hardState, snapshot, keepFrom }
-        const next = expectConsistent(afterCompaction(currentState(), compaction))
+        const next = assertConsistent(afterCompaction(currentState(), compaction))
         const body = WriteAheadLog.bodyOf("compact", encodeCompaction(compaction))
         return Effect.andThen(append(body, next), removeObsoleteFiles(keepFrom))
       })
   }
 })
 
-const advance = (state: LogState, batch: Batch): LogState =>
-  expectConsistent(afterBatch(state, batch))
+const applyBatch = (state: LogState, batch: Batch): LogState =>
+  assertConsistent(afterBatch(state, batch))
 
 /** Unwraps a state transition. Raft's output is always consistent, so an error string here is a bug. */
-const expectConsistent = (next: LogState | string): LogState => {
+const assertConsistent = (next: LogState | string): LogState => {
   invariant(
     typeof next !== "string",
     `WA11: each record is consistent with the previous ones: ${next as string}`

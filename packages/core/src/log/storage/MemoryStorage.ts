@@ -1,6 +1,7 @@
 /**
- * Implements `LogStorage` without persistence: each start is empty and has a new incarnation. The Raft
- * state already holds the entries in memory, so this module stores only snapshots.
+ * Implements `LogStorage` without persistence: each start is empty and has a new incarnation (a random id,
+ * under which Raft treats the node as a new member). The Raft state already holds the entries in memory, so
+ * this module stores only snapshots.
  *
  * An acknowledged entry survives as long as fewer than half of the voters are lost at once.
  */
@@ -10,11 +11,11 @@ import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
 import { type Corrupt, Unavailable } from "../ReplicatedLog.ts"
-import { expectSnapshot } from "./internal/expectSnapshot.ts"
+import { verifySnapshot } from "./internal/verifySnapshot.ts"
 import { LogStorage, type StoredSnapshot } from "./LogStorage.ts"
 import {
   withPending,
-  evicted,
+  snapshotsToDelete,
   withReferenced,
   type SnapshotRetention
 } from "./pure/SnapshotRetention.ts"
@@ -67,26 +68,26 @@ export const make = Effect.fnUntraced(function* (options: Options = {}) {
 
 interface MemorySnapshot {
   readonly stored: StoredSnapshot
-  /** The data, in the chunks in which it was written. */
+  /** The data, in the pieces in which it was written. */
   readonly pieces: ReadonlyArray<Uint8Array>
 }
 
-/** Stores snapshots of up to `maxBytes` each. */
+/** Stores snapshots of up to `maxBytes` each, by reference (their name). The reference "" means no data. */
 const makeSnapshots = (maxBytes: number) => {
   const snapshots = new Map<string, MemorySnapshot>()
-  let kept: SnapshotRetention = { referenced: [], pending: [] }
+  let retention: SnapshotRetention = { referenced: [], pending: [] }
   const updateRetention = (next: SnapshotRetention) => {
-    for (const reference of evicted(kept, next)) snapshots.delete(reference)
-    kept = next
+    for (const reference of snapshotsToDelete(retention, next)) snapshots.delete(reference)
+    retention = next
   }
 
   return {
     /** Records that the log now refers to this snapshot. The previous one is retained too. */
     retain: (reference: string) => {
-      const [newest, ...rest] = kept.referenced
+      const [newest, ...rest] = retention.referenced
       if (reference === newest || reference === "") return
       updateRetention(
-        withReferenced(kept, [reference, ...(newest === undefined ? rest : [newest])])
+        withReferenced(retention, [reference, ...(newest === undefined ? rest : [newest])])
       )
     },
 
@@ -95,9 +96,11 @@ const makeSnapshots = (maxBytes: number) => {
       data: Stream.Stream<Uint8Array, E>,
       expected?: Pick<StoredSnapshot, "bytes" | "digest">
     ) {
-      const referenced = kept.referenced.includes(reference) ? snapshots.get(reference) : undefined
+      const referenced = retention.referenced.includes(reference)
+        ? snapshots.get(reference)
+        : undefined
       if (referenced !== undefined) {
-        yield* expectSnapshot(referenced.stored, expected)
+        yield* verifySnapshot(referenced.stored, expected)
         return referenced.stored
       }
       const pieces: Array<Uint8Array> = []
@@ -111,10 +114,10 @@ const makeSnapshots = (maxBytes: number) => {
         return Effect.void
       })
       const stored: StoredSnapshot = { reference, bytes, digest: hex(hash.digest()) }
-      yield* expectSnapshot(stored, expected)
+      yield* verifySnapshot(stored, expected)
       // The rest is synchronous, so the snapshot appears atomically (RL11).
       snapshots.set(reference, { stored, pieces })
-      updateRetention(withPending(kept, reference))
+      updateRetention(withPending(retention, reference))
       return stored
     }),
 

@@ -1,17 +1,18 @@
 /**
- * Opens a data folder at startup: checks its identity, replays the write-ahead log, and cleans up after a
- * crash so that appending can resume.
+ * Opens a data folder at startup: checks which node it belongs to, replays the write-ahead log (a series of
+ * segment files, of which the last is the active one), and cleans up after a crash so that appending can
+ * resume.
  *
  * If a sync failed before the restart, the data that recovery reads may exist only in the page cache.
  * Recovery therefore copies the last segment to a new file and syncs the copy before relying on it (WA8).
- * The copy also omits the remains of a torn record.
+ * The copy also omits the remains of a torn (partly written) record.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
 import type { Mutations } from "./internal/mutations.ts"
 import {
-  isPart,
+  isTempFile,
   isSegment,
   isSnapshot,
   pathOf,
@@ -55,6 +56,7 @@ const damage = (file: string, offset: number, problem: string): Damage => ({
 
 /** A segment file, loaded into memory. */
 interface LoadedSegment extends SealedSegment {
+  /** The random seed of the checksums in this segment. */
   readonly salt: number
   readonly bytes: Uint8Array
   /** The offset after the last record. Equals `pageBytes` if the segment has no records. */
@@ -76,14 +78,16 @@ export interface Recovered {
 
 /** A data folder that is ready for writing. `recovered` is undefined if the folder has no log yet. */
 export interface OpenedFolder {
+  /** The random id of this storage. Under a new one, Raft treats the node as a new member. */
   readonly incarnation: string
   readonly recovered: Recovered | undefined
   readonly tail: WalTail
 }
 
 /**
- * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, sets
- * its files aside, or fails with `LogDamaged` if no other voter is known (WA6).
+ * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, moves
+ * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). `mutations` are
+ * deliberate bugs, which only tests enable.
  */
 export const openFolder = Effect.fnUntraced(function* (
   folder: Folder,
@@ -98,10 +102,10 @@ export const openFolder = Effect.fnUntraced(function* (
     identity = yield* finishSettingAside(folder, identity)
   }
   const names = yield* folder.disk.list(folder.directory)
-  const isUsed = names.some((name) => isSegment(name) || isSnapshot(name))
+  const hasLogFiles = names.some((name) => isSegment(name) || isSnapshot(name))
   let recovered: Recovered | Damage | undefined
   if (identity !== undefined) recovered = yield* replaySegments(folder, names, mutations)
-  else if (isUsed) recovered = damage("identity", 0, "it cannot be read")
+  else if (hasLogFiles) recovered = damage("identity", 0, "it cannot be read")
   if (recovered?._tag === "Damage") {
     yield* failIfSoleVoter(folder, owner, names, recovered)
     yield* Effect.logError(
@@ -151,12 +155,12 @@ const replaySegments = Effect.fnUntraced(function* (
     if (segment.stop) break
   }
   if (active === undefined || replay.state === undefined) {
-    // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A
-    // node that has lost its votes must not vote again under the same incarnation.
+    // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A node
+    // that has lost the record of its votes must not vote again under the same incarnation.
     const snapshot = names.find(isSnapshot)
     return snapshot === undefined ? undefined : damage(snapshot, 0, "the log segments are missing")
   }
-  const restored = replay.restored()
+  const restored = replay.finish()
   if (typeof restored === "string") return damage(active.name, active.end, restored)
   const { reference } = restored.snapshot
   const problem =
@@ -189,7 +193,7 @@ const removeLeftovers = Effect.fnUntraced(function* (
           ...keptSnapshots(recovered.state).map(snapshotName)
         ]
   for (const name of names) {
-    const isLogFile = isPart(name) || isSegment(name) || isSnapshot(name)
+    const isLogFile = isTempFile(name) || isSegment(name) || isSnapshot(name)
     if (isLogFile && !kept.includes(name)) yield* removeFile(folder, name)
   }
   yield* folder.disk.syncDirectory(folder.directory)
@@ -235,14 +239,15 @@ const readSegment = Effect.fnUntraced(function* (
   const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
   const header = decodeSegmentHeader(bytes)
   if (header === undefined) return damage(name, 0, "invalid segment header")
-  if ("newer" in header) return yield* newer(folder, name, header.newer)
-  // The header has 32 bits for the length, and earlier releases made longer segments.
+  if ("newer" in header) return yield* failNewerFormat(folder, name, header.newer)
+  // The header has 32 bits for the length, and earlier releases allowed segments of 4 GiB or more.
   if (header.bytes !== bytes.length % 2 ** 32)
     return damage(name, bytes.length, "the file size differs from the segment header")
   const { found, ending } = scanSegment(bytes, header.salt, mutations.tornTailAccepted)
   replay.highestIndex = 0
   for (const record of found) {
-    if (record.header.format > format) return yield* newer(folder, name, record.header.format)
+    if (record.header.format > format)
+      return yield* failNewerFormat(folder, name, record.header.format)
     const matchesFileName = record.at > pageBytes || segmentName(record.header.number) === name
     const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"
     if (problem !== undefined) return damage(name, record.at, problem)
@@ -259,5 +264,5 @@ const readSegment = Effect.fnUntraced(function* (
   return { _tag: "Loaded", loaded, stop: !isEnd } as const
 })
 
-const newer = (folder: Folder, name: string, found: number) =>
+const failNewerFormat = (folder: Folder, name: string, found: number) =>
   Effect.fail(new NewerFormat({ file: pathOf(folder, name), found, known: format }))

@@ -1,5 +1,7 @@
 /**
- * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete.
+ * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete. It is
+ * named after the snapshot's `reference`, and holds pieces, each after a 4-byte checksum, and a footer
+ * (`pure/SnapshotLayout.ts`).
  *
  * A snapshot is written before the log record that refers to it, so the latest few unreferenced files are
  * retained too. Recovery removes them at the next start.
@@ -10,12 +12,12 @@ import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
 import { Corrupt, Unavailable } from "../ReplicatedLog.ts"
 import type { DiskFailed, DiskFile } from "./Disk.ts"
-import { expectSnapshot } from "./internal/expectSnapshot.ts"
+import { verifySnapshot } from "./internal/verifySnapshot.ts"
 import { pathOf, removeFile, snapshotName, type Folder } from "./internal/dataFolder.ts"
 import { type LogStorage, StorageFailed, type StoredSnapshot } from "./LogStorage.ts"
 import {
   withPending,
-  evicted,
+  snapshotsToDelete,
   withReferenced,
   type SnapshotRetention
 } from "./pure/SnapshotRetention.ts"
@@ -35,12 +37,12 @@ export interface SnapshotFiles extends Snapshots {
  * @category constructors
  */
 export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles => {
-  let kept: SnapshotRetention = { referenced: state ? keptSnapshots(state) : [], pending: [] }
-  let count = 0
+  let retention: SnapshotRetention = { referenced: state ? keptSnapshots(state) : [], pending: [] }
+  let tempFileCount = 0
 
   const updateRetention = Effect.fnUntraced(function* (next: SnapshotRetention) {
-    const unwanted = evicted(kept, next)
-    kept = next
+    const unwanted = snapshotsToDelete(retention, next)
+    retention = next
     if (unwanted.length === 0) return
     for (const reference of unwanted) yield* removeFile(folder, snapshotName(reference))
     yield* folder.disk.syncDirectory(folder.directory)
@@ -55,27 +57,34 @@ export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles
       if (!isReference(reference)) {
         return yield* new Corrupt({ what: "the name of a snapshot", where: reference })
       }
-      if (kept.referenced.includes(reference)) return yield* existing(folder, reference, expected)
-      count += 1
+      if (retention.referenced.includes(reference))
+        return yield* verifyExisting(folder, reference, expected)
+      tempFileCount += 1
       const name = snapshotName(reference)
-      const written = yield* writeFile(folder, name, `${name}.${count}.part`, data, expected)
-      yield* Effect.mapError(updateRetention(withPending(kept, reference)), removeFailed)
+      const written = yield* writeFile(
+        folder,
+        name,
+        `${name}.${tempFileCount}.part`,
+        data,
+        expected
+      )
+      yield* Effect.mapError(updateRetention(withPending(retention, reference)), toRemoveError)
       return { reference, ...written } satisfies StoredSnapshot
     }),
 
     read: (reference: string, offset = 0): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
       Stream.unwrap(
         Effect.gen(function* () {
-          if (!isReference(reference)) return yield* gone
+          if (!isReference(reference)) return yield* failGone
           const file = yield* folder.disk.open(pathOf(folder, snapshotName(reference)), "read")
           const footer = yield* readFooter(file)
-          if (footer === undefined) return yield* corrupt(reference, "its footer")
+          if (footer === undefined) return yield* failCorrupt(reference, "its footer")
           return readPieces(file, reference, footer.bytes, offset)
-        }).pipe(Effect.catchTag("DiskFailed", (error) => unreadable(reference, error)))
+        }).pipe(Effect.catchTag("DiskFailed", (error) => failUnreadable(reference, error)))
       ),
 
-    retain: (now: LogState) =>
-      Effect.suspend(() => updateRetention(withReferenced(kept, keptSnapshots(now))))
+    retain: (current: LogState) =>
+      Effect.suspend(() => updateRetention(withReferenced(retention, keptSnapshots(current))))
   }
 }
 
@@ -86,7 +95,7 @@ const isReference = (reference: string): boolean => /^[A-Za-z0-9-]+$/.test(refer
  * Returns a snapshot that the log already refers to. Its file is never rewritten: after a crash, the new
  * contents might not match the log's record.
  */
-const existing = Effect.fnUntraced(function* (
+const verifyExisting = Effect.fnUntraced(function* (
   folder: Folder,
   reference: string,
   expected: Pick<StoredSnapshot, "bytes" | "digest"> | undefined
@@ -96,8 +105,8 @@ const existing = Effect.fnUntraced(function* (
   ).pipe(
     Effect.mapError((cause) => new StorageFailed({ what: "a snapshot could not be read", cause }))
   )
-  if (footer === undefined) return yield* corrupt(reference, "its footer")
-  yield* expectSnapshot(footer, expected)
+  if (footer === undefined) return yield* failCorrupt(reference, "its footer")
+  yield* verifySnapshot(footer, expected)
   return { reference, ...footer } satisfies StoredSnapshot
 })
 
@@ -135,28 +144,28 @@ const readPieces = (file: DiskFile, reference: string, bytes: number, offset: nu
       if (from >= bytes) return [[], Option.none<number>()] as const
       const { number, at, length } = Layout.pieceAt(from, bytes)
       const piece = yield* Effect.catchTag(file.readAt(at, length), "DiskFailed", (error) =>
-        unreadable(reference, error)
+        failUnreadable(reference, error)
       )
       if (!Layout.isPieceIntact(piece, number, length)) {
-        return yield* corrupt(reference, `piece ${number}`)
+        return yield* failCorrupt(reference, `piece ${number}`)
       }
       const begin = number * Layout.pieceBytes
       return [[piece.subarray(4 + from - begin)], Option.some(begin + length - 4)] as const
     })
   )
 
-const corrupt = (reference: string, where: string) =>
+const failCorrupt = (reference: string, where: string) =>
   Effect.fail(new Corrupt({ what: `the snapshot ${reference}`, where }))
 
-const gone = Effect.fail(new Unavailable({ reason: "SnapshotGone" }))
+const failGone = Effect.fail(new Unavailable({ reason: "SnapshotGone" }))
 
-const unreadable = (
+const failUnreadable = (
   reference: string,
   error: DiskFailed
 ): Effect.Effect<never, Corrupt | Unavailable> =>
-  error.reason === "NotFound" ? gone : corrupt(reference, error.message)
+  error.reason === "NotFound" ? failGone : failCorrupt(reference, error.message)
 
-const removeFailed = (cause: DiskFailed) =>
+const toRemoveError = (cause: DiskFailed) =>
   new StorageFailed({ what: "a snapshot could not be removed", cause })
 
 /** The writer syncs after this many pieces, because one long sync would delay the syncs of the log. */
@@ -173,12 +182,12 @@ const writeFile = <E>(
   Effect.gen(function* () {
     const file = yield* Effect.mapError(
       folder.disk.open(pathOf(folder, part), "create"),
-      writeFailed
+      toWriteError
     )
     const footer = yield* writePieces(file, data)
-    yield* expectSnapshot(footer, expected)
+    yield* verifySnapshot(footer, expected)
     yield* Effect.uninterruptible(
-      Effect.mapError(syncAndRename(folder, file, name, part), writeFailed)
+      Effect.mapError(syncAndRename(folder, file, name, part), toWriteError)
     )
     return footer
   }).pipe(
@@ -215,7 +224,7 @@ const writePieces = Effect.fnUntraced(function* <E>(
     number += 1
     filled = 4
     if (number % unsyncedPiecesMax === 0) yield* file.sync
-  }, Effect.mapError(writeFailed))
+  }, Effect.mapError(toWriteError))
 
   yield* Stream.runForEach(
     data,
@@ -232,11 +241,11 @@ const writePieces = Effect.fnUntraced(function* <E>(
   )
   if (filled > 4) yield* flush()
   const footer = { bytes: at - 4 * number, digest: Layout.hex(hash.digest()) }
-  yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), writeFailed)
+  yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), toWriteError)
   return footer
 })
 
-const writeFailed = (cause: DiskFailed): Unavailable | StorageFailed =>
+const toWriteError = (cause: DiskFailed): Unavailable | StorageFailed =>
   cause.reason === "NoSpace"
     ? new Unavailable({ reason: "StorageFull" })
     : new StorageFailed({ what: "a snapshot could not be written", cause })

@@ -18,8 +18,8 @@ export class LogDamaged extends Schema.TaggedError<LogDamaged>()("LogDamaged", {
 }
 
 /**
- * The folder belongs to another cloud or another node. `expected` is the configured name, and `found` is
- * the name stored in the folder.
+ * The folder belongs to another cloud or another node; `of` says which. `expected` is the configured name,
+ * and `found` is the name stored in the folder.
  *
  * @category errors
  * @since 0.1.0
@@ -31,16 +31,17 @@ export class ForeignFolder extends Schema.TaggedError<ForeignFolder>()("ForeignF
   found: Schema.String
 }) {
   override get message() {
-    const cure =
+    const remedy =
       this.of === "cloud"
         ? "correct the name"
         : `if this is the same node at a new address, start it with name: "${this.found}" (DISTRI_NAME if it is configured by environment variables)`
-    return `${this.directory} belongs to the ${this.of} "${this.found}", not to "${this.expected}"; choose another folder, or ${cure}`
+    return `${this.directory} belongs to the ${this.of} "${this.found}", not to "${this.expected}"; choose another folder, or ${remedy}`
   }
 }
 
 /**
- * A newer release wrote the file, in a format that this release cannot read.
+ * A newer release wrote the file, in a format that this release cannot read. `found` is the file's format
+ * version, and `known` the newest that this release reads.
  *
  * @category errors
  * @since 0.1.0

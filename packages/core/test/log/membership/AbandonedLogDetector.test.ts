@@ -20,8 +20,8 @@ describe("[LM19] a log counts as abandoned", () => {
 
   it.each<[string, PollResult]>([
     ["is silent", { ...nothing(2000), silent: ["c"] }],
-    ["holds data of the log", { ...nothing(2000), answers: [answer("log", true)] }],
-    ["omits `holds`, as earlier releases do", { ...nothing(2000), answers: [answer("log")] }]
+    ["holds data of the log", { ...nothing(2000), replies: [reply("log", true)] }],
+    ["omits `holds`, as earlier releases do", { ...nothing(2000), replies: [reply("log")] }]
   ])("[LM20] not if one node %s, which restarts the timer", (_, other) => {
     const detector = new AbandonedLogDetector()
     detector.isAbandoned("log", nothing(0), 0)
@@ -41,13 +41,13 @@ describe("[LM19] a log counts as abandoned", () => {
 
   it("if a node holds data of a different log only", () => {
     const detector = new AbandonedLogDetector()
-    const elsewhere = { ...nothing(2000), answers: [answer("other", true)] }
+    const elsewhere = { ...nothing(2000), replies: [reply("other", true)] }
     detector.isAbandoned("log", elsewhere, 1000)
     assert.isTrue(detector.isAbandoned("log", elsewhere, 4000))
   })
 })
 
-const answer = (log: string, holds?: boolean): PollResult["answers"][number] => ({
+const reply = (log: string, holds?: boolean): PollResult["replies"][number] => ({
   id: "b/1",
   durability: "memory",
   log: LogId.make(log),
@@ -56,7 +56,7 @@ const answer = (log: string, holds?: boolean): PollResult["answers"][number] => 
 })
 
 const nothing = (askedMs: number): PollResult => ({
-  answers: [answer("log", false)],
+  replies: [reply("log", false)],
   silent: [],
   isRefused: false,
   askedMs

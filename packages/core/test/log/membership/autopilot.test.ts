@@ -68,7 +68,7 @@ it.effect("[LM6] a node in a crash loop is re-added at most six times a minute",
 it.effect("[LM8] a delayed poll does not re-add a node that left", () =>
   Effect.gen(function* () {
     const { changes, autopilot } = yield* make(["a/1"])
-    autopilot.leaving("b/1")
+    autopilot.markLeaving("b/1")
     for (const id of ["b/1", "c/1", "d/1"]) autopilot.addCandidate(id)
     yield* TestClock.adjust("100 millis")
     assert.deepStrictEqual(changes[0], { kind: "AddLearner", node: "c/1" })

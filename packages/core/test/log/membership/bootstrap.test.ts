@@ -105,7 +105,7 @@ const joining = Effect.fnUntraced(function* () {
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    peers: RaftTransport.of({
+    transport: RaftTransport.of({
       known: Effect.succeed(["b"]),
       call: () => (_: unknown, asked: unknown) => call(asked as JoinQuestion),
       post: () => Effect.void,

@@ -18,7 +18,7 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    peers: RaftTransport.of({
+    transport: RaftTransport.of({
       known: Effect.succeed(Object.keys(told)),
       call: (node) => () => Effect.succeed(answer(node)) as never,
       post: () => Effect.void,

@@ -87,7 +87,7 @@ const joining = Effect.fnUntraced(function* (options: {
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    peers: RaftTransport.of({
+    transport: RaftTransport.of({
       known: Effect.succeed(["b", "c"]),
       call: () => () => answer,
       post: () => refused,

@@ -46,7 +46,7 @@ const make = () => {
   }
   const autopilot = {
     addCandidate: (id: string) => void asked.push(id),
-    leaving: () => {},
+    markLeaving: () => {},
     wants: () => undefined
   }
   const member = LogMember.make({
@@ -57,7 +57,7 @@ const make = () => {
     peerView: () => ({ leader: "n", members: ["n/1"], wanted: undefined, silent: [] }),
     local: {} as ReplicatedLog["Service"],
     nowMs: () => 0,
-    peers: { heard: () => {} } as unknown as RaftTransport["Service"],
+    transport: { heard: () => {} } as unknown as RaftTransport["Service"],
     autopilot: autopilot as unknown as Autopilot,
     isAlone: () => false,
     setLeaving: () => {}

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scheduler from "effect/Scheduler"
 import { RaftNode } from "../../../src/log/raft/RaftNode.ts"
-import type { Answer } from "../../../src/log/raft/internal/proposals.ts"
+import type { Outcome } from "../../../src/log/raft/internal/proposals.ts"
 import { LogClock } from "../../../src/log/raft/pure/LogClock.ts"
 import { Ambiguous } from "../../../src/log/ReplicatedLog.ts"
 import type { LogStorage } from "../../../src/log/storage/LogStorage.ts"
@@ -21,9 +21,9 @@ it.effect(
       yield* receives(granted("PreVoteResp"))
       yield* receives(granted("VoteResp"))
       assert.isTrue(raftNode.leads)
-      const told: Array<Answer> = []
-      const answer = (what: Answer) => void told.push(what)
-      raftNode.propose({ id: "w", data: new Uint8Array(1), deadlineMs: 60_000, answer })
+      const told: Array<Outcome> = []
+      const reply = (what: Outcome) => void told.push(what)
+      raftNode.propose({ id: "w", data: new Uint8Array(1), deadlineMs: 60_000, reply })
       yield* receives()
       // No peer replies, so the leader steps down on a tick.
       for (let tick = 0; tick < 40 && raftNode.leads; tick += 1) yield* passes(100)

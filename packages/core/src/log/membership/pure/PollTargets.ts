@@ -1,28 +1,36 @@
 /**
- * Chooses which nodes to poll about the log. There are three stages: the leader, a subset, all nodes. A
- * round stops at the first stage with sufficient replies, so traffic grows linearly with the number of
- * nodes.
+ * Chooses which nodes to poll, that is, to ask with `JoinLog` what they know about the log. There are three
+ * stages: the leader, a subset, all nodes. A round stops at the first stage with sufficient replies, so
+ * traffic grows linearly with the number of nodes.
  *
  * The replies of an early stage suffice only if they rule out founding a cloud and abandoning a log. Those
- * two decisions need a reply from every address (LM1, LM19).
+ * two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
  */
 import type { JoinAnswer } from "../../LogServices.ts"
 import { nodeOf } from "./VoterPolicy.ts"
 
 /** In a cloud of up to this many nodes, each node keeps a connection to every other. */
 export const meshMax = 7
-/** Every node polls this many of the lowest addresses, so nodes with the same list find each other. */
+/**
+ * Every node polls this many of the addresses that sort first, so nodes with the same address list find each
+ * other.
+ */
 const rendezvousCount = 3
 /**
  * The subset may be unreachable or outdated, so while there is no leader the other addresses are added in
- * rotation. Polling all of them at once would add load to nodes that may be silent from overload.
+ * rotation, `perRotation` of them per interval of this length. Polling all of them at once would add load to
+ * nodes that may be silent from overload.
  */
 const rotationMs = 3000
 const perRotation = 2
-/** Used while the subset replies: its nodes are probably about to elect a leader or found the cloud. */
+/**
+ * Replaces `rotationMs` while the subset replies: its nodes are probably about to elect a leader or found
+ * the cloud.
+ */
 const slowRotationMs = 20_000
 
 export interface Situation {
+  /** This node's member id. `nodeOf` extracts the node name from such an id. */
   readonly id: string
   /** The log that this node has joined. */
   readonly log: string | undefined
@@ -33,7 +41,7 @@ export interface Situation {
   /** The ids of the members according to this node's own log. */
   readonly members: ReadonlyArray<string>
   /** The replies of the last round that had any. */
-  readonly answers: ReadonlyArray<JoinAnswer>
+  readonly replies: ReadonlyArray<JoinAnswer>
   /** The time since this node last had contact with a leader, joined its log, or started. */
   readonly waitedMs: number
   /** The part of `waitedMs` during which the replies were insufficient. */
@@ -41,38 +49,48 @@ export interface Situation {
 }
 
 /** Whether the responder holds data of `log`. If the reply omits `holds`, assumes that it does. */
-export const holds = (answer: JoinAnswer, log: string): boolean =>
-  answer.log === log && answer.holds !== false
+export const holds = (reply: JoinAnswer, log: string): boolean =>
+  reply.log === log && reply.holds !== false
 
 /**
  * Whether the responder is the leader of `log`. Only a leader sets `wanted`. The `leader` field is not
- * proof: a restarted node repeats what its peers report, and they may still name it as the leader.
+ * proof: a restarted node repeats what other nodes report, and they may still name it as the leader.
  */
-export const leads = (answer: JoinAnswer, log: string | undefined): boolean =>
-  log !== undefined && holds(answer, log) && answer.wanted !== undefined
+export const isFromLeader = (reply: JoinAnswer, log: string | undefined): boolean =>
+  log !== undefined && holds(reply, log) && reply.wanted !== undefined
 
 /** The addresses of the leader. If empty, this stage is skipped. */
-export const ofLeader = ({ known, leader, log }: Situation): ReadonlyArray<string> =>
+export const leaderAddresses = ({ known, leader, log }: Situation): ReadonlyArray<string> =>
   log === undefined || leader === undefined ? [] : addressesOf(known, [leader])
 
-/** The addresses of the members, the likely founder and a few others. Empty in a small cloud: poll all. */
+/**
+ * The addresses of the members, the likely founder and a few others. Empty in a cloud of up to `meshMax`
+ * nodes, which skips this stage.
+ */
 export const subset = (situation: Situation): ReadonlyArray<string> => {
-  const { answers, known, members } = situation
+  const { replies, known, members } = situation
   if (known.size < meshMax) return []
-  const ids = [...members, ...answers.flatMap((answer) => answer.members)]
-  const founder = answers
+  const ids = [...members, ...replies.flatMap((reply) => reply.members)]
+  const founder = replies
     .map(({ id }) => nodeOf(id))
     .toSorted()
     .slice(0, 1)
   const sorted = Array.from(known.keys()).toSorted()
   const likely = addressesOf(known, [...ids.map(nodeOf), ...founder])
   return [
-    ...new Set([...likely, ...sorted.slice(0, rendezvousCount), ...rotating(situation, sorted)])
+    ...new Set([
+      ...likely,
+      ...sorted.slice(0, rendezvousCount),
+      ...addressesInRotation(situation, sorted)
+    ])
   ]
 }
 
 /** Each node starts at a different offset in the list, so that they do not all dial the same address. */
-const rotating = ({ id, known, silentMs, waitedMs }: Situation, sorted: ReadonlyArray<string>) => {
+const addressesInRotation = (
+  { id, known, silentMs, waitedMs }: Situation,
+  sorted: ReadonlyArray<string>
+) => {
   const rotation = Math.floor(silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs) - 1
   if (rotation < 0) return []
   const offset = Array.from(known.values()).filter((node) => node < nodeOf(id)).length
@@ -80,11 +98,17 @@ const rotating = ({ id, known, silentMs, waitedMs }: Situation, sorted: Readonly
   return [...sorted, ...sorted].slice(from, from + perRotation)
 }
 
-/** Whether a responder has the log, or takes precedence over this node as the founder. */
-export const areEnough = ({ id, log }: Situation, answers: ReadonlyArray<JoinAnswer>): boolean =>
-  answers.some((answer) => {
-    if (log !== undefined) return holds(answer, log)
-    return answer.log !== undefined || nodeOf(answer.id) < nodeOf(id)
+/**
+ * Whether a responder has the log, or would found the cloud instead of this node because its name sorts
+ * earlier.
+ */
+export const areRepliesSufficient = (
+  { id, log }: Situation,
+  replies: ReadonlyArray<JoinAnswer>
+): boolean =>
+  replies.some((reply) => {
+    if (log !== undefined) return holds(reply, log)
+    return reply.log !== undefined || nodeOf(reply.id) < nodeOf(id)
   })
 
 const addressesOf = (known: Situation["known"], nodes: ReadonlyArray<string>) =>

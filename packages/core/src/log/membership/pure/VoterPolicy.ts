@@ -28,7 +28,10 @@ export interface Member {
   readonly missedMs: number
 }
 
-/** A node that polls the leader and could become a member. Not a candidate in a Raft election. */
+/**
+ * A node that polls the leader (with `JoinLog` requests) and could become a member. Not a candidate in a
+ * Raft election.
+ */
 export interface Candidate {
   readonly id: IncarnationId
   readonly silentMs: number
@@ -81,26 +84,26 @@ const silentLearnerMs = 30_000
  * A shrinking cloud keeps up to this many voters even if `votersWanted` is lower: two full copies are safer
  * than one.
  */
-const shrunkMin = 3
+const votersKeptWhenShrinking = 3
 
 /** Replicas poll only the leader, so a new leader needs this long to learn the size of the cloud. */
-const countedAfterMs = 15_000
+const sizeKnownAfterMs = 15_000
 
 /** Extracts the node name from `node/incarnation`. */
 export const nodeOf = (id: IncarnationId): string => id.slice(0, id.lastIndexOf("/"))
 
 /** The number of voters for a cloud of `nodes`. Odd, because one more would tolerate no further failure. */
 export const votersWanted = (nodes: number, votersMax: number): number => {
-  const wanted = nodes < 3 ? 1 : nodes < 7 ? 3 : 5
-  return Math.min(wanted, votersMax)
+  const count = nodes < 3 ? 1 : nodes < 7 ? 3 : 5
+  return Math.min(count, votersMax)
 }
 
 /** The next change, or undefined if none is needed or possible now. */
 export const next = (situation: Situation): ConfChangeStep | undefined => {
   const { votersOutgoing } = situation.configuration
-  // Joint consensus is in progress. Raft leaves it automatically.
+  // A change of several voters (joint consensus) is in progress. Raft completes it automatically.
   if (votersOutgoing.length > 0) return undefined
-  return remove(situation) ?? promote(situation) ?? admit(situation)
+  return nextRemoval(situation) ?? nextPromotion(situation) ?? nextAddition(situation)
 }
 
 /** Whether `id` is a member, or will be asked to become one. */
@@ -112,10 +115,10 @@ export const isWanted = (situation: Situation, id: IncarnationId): boolean => {
   // An older incarnation of the same node is about to be removed, so it does not count.
   const others = all.filter((member) => nodeOf(member) !== nodeOf(id))
   const candidates = [...situation.candidates, { id, silentMs: 0 }]
-  return others.length < wanted({ ...situation, candidates })
+  return others.length < targetVoterCount({ ...situation, candidates })
 }
 
-const remove = (situation: Situation): ConfChangeStep | undefined => {
+const nextRemoval = (situation: Situation): ConfChangeStep | undefined => {
   const { configuration, leaving, ledMs = Infinity, limits, members, self } = situation
   const { learners, voters } = configuration
   const present = presentCandidates(situation)
@@ -127,8 +130,11 @@ const remove = (situation: Situation): ConfChangeStep | undefined => {
     missedMs(id) >= limits.silentVoterMs && present.some(({ id: other }) => !isMember(other))
   const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
 
-  const kept = Math.min(ledMs < countedAfterMs ? Infinity : shrunkMin, limits.votersMax)
-  const surplus = voters.length > Math.max(wanted(situation), kept)
+  const votersKept = Math.min(
+    ledMs < sizeKnownAfterMs ? Infinity : votersKeptWhenShrinking,
+    limits.votersMax
+  )
+  const hasSurplus = voters.length > Math.max(targetVoterCount(situation), votersKept)
   // Remove the longest-silent voter first. On a tie, remove the last by name.
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
@@ -138,32 +144,36 @@ const remove = (situation: Situation): ConfChangeStep | undefined => {
     // Free the slot for a responsive node. The learner can rejoin later.
     learners.find((id) => missedMs(id) >= silentLearnerMs) ??
     // The learner is no longer needed, for example because the voter it was to replace has stayed.
-    (staying(situation).length >= wanted(situation) ? learners.at(-1) : undefined)
+    (stayingVoters(situation).length >= targetVoterCount(situation) ? learners.at(-1) : undefined)
   if (learner !== undefined) return { kind: "Remove", node: learner }
-  const removable = (id: IncarnationId) => id !== self && canLose(situation, id)
+  const isRemovable = (id: IncarnationId) => id !== self && canLose(situation, id)
   const voter =
-    bySilence.find((id) => removable(id) && (leaving.has(id) || isReplaced(id))) ??
-    bySilence.find((id) => removable(id) && (surplus || isLost(id)))
+    bySilence.find((id) => isRemovable(id) && (leaving.has(id) || isReplaced(id))) ??
+    bySilence.find((id) => isRemovable(id) && (hasSurplus || isLost(id)))
   return voter === undefined ? undefined : { kind: "Remove", node: voter }
 }
 
 /** Whether a majority of the voters is responsive, both with and without `id`. */
 const canLose = ({ configuration, limits, members, self }: Situation, id: IncarnationId) => {
   const { voters } = configuration
-  const answers = (voter: IncarnationId) =>
+  const isResponsive = (voter: IncarnationId) =>
     voter === self || (members.get(voter)?.silentMs ?? Infinity) < limits.presentMs
   const remaining = voters.filter((voter) => voter !== id)
-  const isMajority = (of: ReadonlyArray<IncarnationId>) => of.filter(answers).length * 2 > of.length
+  const isMajority = (of: ReadonlyArray<IncarnationId>) =>
+    of.filter(isResponsive).length * 2 > of.length
   return remaining.length > 0 && isMajority(remaining) && isMajority(voters)
 }
 
-/** Leaving voters do not count, so that a successor is added first. A sole voter depends on this. */
-const staying = ({ configuration, leaving }: Situation) =>
+/**
+ * Only these voters count towards the target, so a successor can be added while a leaving voter is still
+ * there. A sole voter could not leave otherwise.
+ */
+const stayingVoters = ({ configuration, leaving }: Situation) =>
   configuration.voters.filter((id) => !leaving.has(id))
 
-const promote = (situation: Situation): ConfChangeStep | undefined => {
+const nextPromotion = (situation: Situation): ConfChangeStep | undefined => {
   const { configuration, lastIndex, limits, members } = situation
-  if (staying(situation).length >= wanted(situation)) return undefined
+  if (stayingVoters(situation).length >= targetVoterCount(situation)) return undefined
   const node = configuration.learners.find((id) => {
     const member = members.get(id)
     return (
@@ -181,7 +191,7 @@ const promote = (situation: Situation): ConfChangeStep | undefined => {
  * The steps to propose atomically with `step`. A leaving sole voter is removed in the change that promotes
  * its successor: with two voters in between, the failure of either would stop the log.
  */
-export const inOneChange = (
+export const atomicSteps = (
   { configuration: { voters }, leaving }: Situation,
   step: ConfChangeStep
 ): ReadonlyArray<ConfChangeStep> =>
@@ -189,11 +199,12 @@ export const inOneChange = (
     ? [step, { kind: "Remove", node: voters[0]! }]
     : [step]
 
-const admit = (situation: Situation): ConfChangeStep | undefined => {
+const nextAddition = (situation: Situation): ConfChangeStep | undefined => {
   const { learners, voters } = situation.configuration
-  if (staying(situation).length + learners.length >= wanted(situation)) return undefined
-  const taken = new Set([...voters, ...learners].map(nodeOf))
-  const candidate = presentCandidates(situation).find(({ id }) => !taken.has(nodeOf(id)))
+  if (stayingVoters(situation).length + learners.length >= targetVoterCount(situation))
+    return undefined
+  const memberNodes = new Set([...voters, ...learners].map(nodeOf))
+  const candidate = presentCandidates(situation).find(({ id }) => !memberNodes.has(nodeOf(id)))
   return candidate === undefined ? undefined : { kind: "AddLearner", node: candidate.id }
 }
 
@@ -203,8 +214,11 @@ const presentCandidates = ({ candidates, leaving, limits }: Situation) =>
     .filter(({ id, silentMs }) => silentMs < limits.presentMs && !leaving.has(id))
     .toSorted((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0))
 
-/** The target number of voters. Nodes that left recently still count: most return, and this avoids churn. */
-const wanted = ({ candidates, configuration, leaving, limits }: Situation): number => {
+/**
+ * The target number of voters. Nodes that left recently still count: most return, and counting them avoids
+ * needless changes.
+ */
+const targetVoterCount = ({ candidates, configuration, leaving, limits }: Situation): number => {
   const { learners, voters } = configuration
   const ids = [...voters, ...learners, ...leaving, ...candidates.map(({ id }) => id)]
   return votersWanted(new Set(ids.map(nodeOf)).size, limits.votersMax)

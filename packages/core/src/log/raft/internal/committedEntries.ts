@@ -1,4 +1,7 @@
-/** The committed part of the Raft log: the entries that readers may see, and the membership at each index. */
+/**
+ * The committed part of the Raft log: the entries that readers (such as the database) may see, and the
+ * membership at each index.
+ */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Configuration } from "@distri/raft/membership/Configuration"
@@ -16,7 +19,7 @@ export class CommittedEntries {
   readonly #log: LogView
   /** The index of the last readable entry. */
   last: LogIndex
-  /** Whether entries, snapshots or the Raft status have changed since the last `wake`. */
+  /** Whether entries, snapshots or Raft's role, leader or term have changed since the last `wake`. */
   hasChanges = false
   /** The number of entries added since the last `wake`. */
   unread = 0
@@ -31,7 +34,10 @@ export class CommittedEntries {
     for (let at = log.firstIndex; at <= this.last; at += 1) this.#bytes += bytesAt(log, at)
   }
 
-  /** The first readable index. A cloud's initial empty snapshot, at index 1, reads as an internal entry. */
+  /**
+   * The first readable index. A cloud's initial empty snapshot, at index 1, reads as an entry without a
+   * command.
+   */
   get first(): LogIndex {
     const { firstIndex, snapshot } = this.#log
     return firstIndex === 2 && snapshot.index === 1 ? 1 : firstIndex
@@ -68,7 +74,7 @@ export class CommittedEntries {
   wake(): void {
     this.hasChanges = false
     this.unread = 0
-    for (const listen of this.listeners) listen()
+    for (const listener of this.listeners) listener()
     const signal = this.#signal
     this.#signal = Deferred.makeUnsafe()
     Deferred.doneUnsafe(signal, Effect.void)
@@ -96,14 +102,14 @@ const bytesAt = (log: LogView, index: LogIndex): number => {
   return entry === undefined ? 0 : entryBytes(entry.data)
 }
 
-const nothing = new Uint8Array()
+const noData = new Uint8Array()
 
 const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry =>
   ({
     index,
     time: entry?.time ?? 0,
     kind: entry?.kind === "command" ? "command" : "internal",
-    data: entry?.kind === "command" ? entry.data : nothing
+    data: entry?.kind === "command" ? entry.data : noData
   }) as LogEntry
 
 /**

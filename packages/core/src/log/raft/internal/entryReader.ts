@@ -1,6 +1,6 @@
 /**
- * Reads committed entries for `replicatedLog.ts`. A member reads its own Raft log. A replica, or a member
- * that has lost its leader, pulls the entries from a random member.
+ * Reads committed entries for `replicatedLog.ts`. A member (a voter or learner) reads its own Raft log. A
+ * replica, or a member that has lost its leader, pulls the entries from a random member.
  */
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Effect from "effect/Effect"
@@ -29,6 +29,7 @@ export interface ReaderOptions {
   readonly id: string
   readonly remote: LogClient
   readonly raftNode: () => RaftNode | undefined
+  /** The leader and the members, as the other nodes last reported them. */
   readonly peerView: () => PeerView
   readonly isClosed: () => boolean
   /** Waits until the `RaftNode` exists or the log is closed. */
@@ -49,7 +50,7 @@ export const readBatch = (
     if (current === undefined) return Effect.andThen(begun, retry)
     const { hasLeader, committed } = current
     if (from <= committed.last)
-      return from >= committed.first ? Effect.succeed(committed.from(from)) : compacted(current)
+      return from >= committed.first ? Effect.succeed(committed.from(from)) : failCompacted(current)
     const target = hasLeader ? undefined : randomMember(options)
     if (target === undefined) {
       const changed = Effect.timeoutOption(
@@ -63,7 +64,8 @@ export const readBatch = (
       // This node may become a member during the request.
       Effect.raceFirst(Effect.as(committed.changed, [])),
       Effect.flatMap((entries) => {
-        // Discard the entries if their log was abandoned during the request.
+        // Discard the entries if this node gave up their log (see `membership/bootstrap.ts`) during the
+        // request.
         if (entries.length === 0 || raftNode() !== current) return retry
         current.markCopied()
         return Effect.succeed(entries)
@@ -81,34 +83,37 @@ export const consume = (
   const { raftNode, isClosed } = options
   return <E>(from: LogIndex, take: Take<E>) => {
     let next = from
-    const takeSome = (entries: ReadonlyArray<LogEntry>) => {
+    const deliver = (entries: ReadonlyArray<LogEntry>) => {
       next = (next + entries.length) as LogIndex
       return take(entries)
     }
-    /** The effect that `take` returned. It runs outside the race, because its entries are not redelivered. */
+    /**
+     * The effect that `take` returned. It runs after `listen`, where `leaderLost` cannot interrupt it,
+     * because its entries are not delivered again.
+     */
     let pending: ReturnType<Take<E>>
-    const finish = Effect.suspend(() => {
+    const runPending = Effect.suspend(() => {
       const rest = pending ?? Effect.void
       pending = undefined
       return rest
     })
-    /** The fast path. Completes when the fiber has to take over. */
+    /** The fast path. Completes when `readBatch` or a `pending` effect has to run. */
     const listen = Effect.callback<void>((resume) => {
       const current = raftNode()
       if (current?.hasLeader !== true) return resume(Effect.void)
       const { committed } = current
-      const onNew = () => {
+      const onCommitted = () => {
         if (next > committed.last && !isClosed()) return
         const isLocal = next >= committed.first && !isClosed()
-        pending = isLocal ? takeSome(committed.from(next)) : Effect.void
+        pending = isLocal ? deliver(committed.from(next)) : Effect.void
         // Keep listening only if caught up and still a member: a removed node receives no more entries.
         if (pending === undefined && next > committed.last && current.hasLeader) return
-        committed.listeners.delete(onNew)
+        committed.listeners.delete(onCommitted)
         resume(pending === undefined ? Effect.yieldNow : Effect.void)
       }
-      committed.listeners.add(onNew)
-      onNew()
-      return Effect.sync(() => committed.listeners.delete(onNew))
+      committed.listeners.add(onCommitted)
+      onCommitted()
+      return Effect.sync(() => committed.listeners.delete(onCommitted))
     })
     /** Completes when this node has no leader, in which case other nodes may have newer entries. */
     const leaderLost = Effect.sync(() => raftNode()?.hasLeader !== true).pipe(
@@ -117,9 +122,9 @@ export const consume = (
       Effect.asVoid
     )
     return Effect.suspend(() => readBatch(options, next)).pipe(
-      Effect.flatMap((entries) => takeSome(entries) ?? Effect.void),
+      Effect.flatMap((entries) => deliver(entries) ?? Effect.void),
       Effect.andThen(Effect.raceFirst(listen, leaderLost)),
-      Effect.andThen(finish),
+      Effect.andThen(runPending),
       Effect.forever
     )
   }
@@ -135,7 +140,7 @@ export const readLocalBatch = (
     const raftNode = options.raftNode()
     if (raftNode === undefined) return Effect.andThen(options.begun, readLocalBatch(options, from))
     const { committed } = raftNode
-    if (from < committed.first) return compacted(raftNode)
+    if (from < committed.first) return failCompacted(raftNode)
     if (from > committed.last)
       return Effect.andThen(committed.changed, readLocalBatch(options, from))
     return Effect.succeed(committed.from(from))
@@ -158,7 +163,7 @@ export const randomMember = ({
 }
 
 /** Fails with `Compacted`, which names the snapshot that the reader must restart from. */
-const compacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Unavailable> =>
+const failCompacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Unavailable> =>
   Effect.flatMap(raftNode.awaitSnapshot, () => {
     const { latestSnapshot, committed } = raftNode
     return Effect.fail(

@@ -1,9 +1,10 @@
 /**
- * Persists Raft's batches with group commit. One write and sync runs at a time, and batches that arrive
- * meanwhile share the next write. Writes therefore grow with the load, and a single batch never waits.
+ * Persists Raft's batches (the entries and state that it asks to store) with group commit. One write and
+ * sync runs at a time, and batches that arrive meanwhile share the next write. Writes therefore grow with
+ * the load, and no batch waits for others to arrive.
  *
- * Jobs run in arrival order. A local snapshot is never recorded before the entries that it covers, and
- * never replaces a newer snapshot from the leader.
+ * Jobs (batches and compactions) run in arrival order. A local snapshot is never recorded before the entries
+ * that it covers, and never replaces a newer snapshot from the leader.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Message } from "@distri/raft/Message"
@@ -22,7 +23,7 @@ interface Compaction {
 }
 
 /** The disk counts as slow after this many slow writes within `slowWithinMs`. */
-const slowMax = 3
+const slowWritesMax = 3
 const slowWithinMs = 60_000
 /** A write counts as hung after this multiple of `slowAfterMs`. */
 const hungFactor = 3
@@ -38,6 +39,7 @@ export interface Durable {
 export class GroupCommit {
   readonly #storage: LogStorage["Service"]
   readonly #onDurable: (durable: Durable) => void
+  /** Deliberate bugs, which only tests enable. */
   readonly #mutations: Mutations
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
@@ -45,11 +47,12 @@ export class GroupCommit {
   readonly #jobs: Array<Batch | Compaction> = []
   /** Batches that are not durable yet. */
   #pending = 0
-  #slowMs: ReadonlyArray<number> = []
+  /** When the last few slow writes ended. */
+  #slowWritesAtMs: ReadonlyArray<number> = []
   /** The start time of the write in progress. */
   #writingSinceMs: number | undefined = undefined
   /** The index of the newest snapshot passed to the storage. */
-  #newest: LogIndex = 0
+  #newestSnapshotIndex: LogIndex = 0
 
   constructor(
     storage: LogStorage["Service"],
@@ -88,7 +91,9 @@ export class GroupCommit {
   get isSlow(): boolean {
     const now = this.#nowMs()
     const isHung = now - (this.#writingSinceMs ?? now) > hungFactor * this.#slowAfterMs
-    return isHung || this.#slowMs.filter((at) => at > now - slowWithinMs).length >= slowMax
+    return (
+      isHung || this.#slowWritesAtMs.filter((at) => at > now - slowWithinMs).length >= slowWritesMax
+    )
   }
 
   /** Durably records `snapshot` and compacts the log. Returns false instead if a newer snapshot exists. */
@@ -102,12 +107,12 @@ export class GroupCommit {
   }
 
   /** Processes jobs until interrupted. If the storage fails, this fails too and the node must stop. */
-  readonly run: Effect.Effect<never, StorageFailed> = Effect.suspend(() => this.#next()).pipe(
+  readonly run: Effect.Effect<never, StorageFailed> = Effect.suspend(() => this.#runNextJob()).pipe(
     Effect.forever({ disableYield: true })
   )
 
   /** Runs the next job, or waits for one. Consecutive batches share one write. */
-  #next(): Effect.Effect<unknown, StorageFailed> {
+  #runNextJob(): Effect.Effect<unknown, StorageFailed> {
     const jobs = this.#jobs
     if (jobs.length === 0) {
       this.#wake.closeUnsafe()
@@ -120,7 +125,7 @@ export class GroupCommit {
 
   #write(batches: ReadonlyArray<Batch>): Effect.Effect<void, StorageFailed> {
     const snapshot = batches.findLast((batch) => batch.snapshot !== undefined)?.snapshot
-    if (snapshot !== undefined) this.#newest = snapshot.index
+    if (snapshot !== undefined) this.#newestSnapshotIndex = snapshot.index
     const durable: Durable = {
       batch: batches.at(-1)!.batch,
       messages: batches.flatMap(({ afterPersist }) => afterPersist),
@@ -135,7 +140,7 @@ export class GroupCommit {
     const acknowledge = Effect.sync(() => {
       this.#pending -= batches.length
       this.#writingSinceMs = undefined
-      this.#measure(startedMs)
+      this.#recordIfSlow(startedMs)
       this.#onDurable(durable)
     })
     return this.#mutations.acknowledgeBeforeSync === true
@@ -143,15 +148,15 @@ export class GroupCommit {
       : Effect.andThen(written, acknowledge)
   }
 
-  #measure(startedMs: number): void {
+  #recordIfSlow(startedMs: number): void {
     const now = this.#nowMs()
     if (now - startedMs > this.#slowAfterMs)
-      this.#slowMs = [...this.#slowMs.slice(1 - slowMax), now]
+      this.#slowWritesAtMs = [...this.#slowWritesAtMs.slice(1 - slowWritesMax), now]
   }
 
   #compact({ done, keepFrom, snapshot }: Compaction): Effect.Effect<unknown, StorageFailed> {
-    if (snapshot.index < this.#newest) return Deferred.succeed(done, false)
-    this.#newest = snapshot.index
+    if (snapshot.index < this.#newestSnapshotIndex) return Deferred.succeed(done, false)
+    this.#newestSnapshotIndex = snapshot.index
     return this.#storage.compact(snapshot, keepFrom).pipe(
       Effect.tap(() => Deferred.succeed(done, true)),
       Effect.tapError((error) => Deferred.fail(done, error))

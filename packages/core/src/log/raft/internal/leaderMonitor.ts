@@ -1,6 +1,6 @@
 /**
- * Watches the leader for `RaftNode`: records when each peer last sent a message, detects a crashed leader
- * before the election timeout, and signals leader changes.
+ * Watches the leader for `RaftNode`: records when each peer (another Raft member) last sent a message,
+ * detects a crashed leader before the election timeout, and signals leader changes.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Role } from "@distri/raft/Output"
@@ -28,7 +28,7 @@ export class LeaderMonitor {
     this.#options = options
   }
 
-  received(from: IncarnationId, nowMs: number): void {
+  onMessage(from: IncarnationId, nowMs: number): void {
     this.lastContactMs.set(from, nowMs)
     if (from === this.#options.view.leader) this.loss.reset()
   }
@@ -40,11 +40,11 @@ export class LeaderMonitor {
   }
 
   /** Returns true if `peer` is the leader and is now considered dead. */
-  sendFailed(peer: IncarnationId): boolean {
+  onSendFailed(peer: IncarnationId): boolean {
     const { id, nowMs, view } = this.#options
     if (peer !== this.#remoteLeader) return false
     const others = view.configuration.voters.filter((voter) => voter !== peer)
-    return this.loss.failed(nowMs(), others.indexOf(id))
+    return this.loss.onSendFailed(nowMs(), others.indexOf(id))
   }
 
   /** A follower normally only replies. Without this ping, no send to a dead leader would ever fail. */
@@ -56,7 +56,10 @@ export class LeaderMonitor {
     if (silentMs > 1.5 * heartbeatMs || senders.isDisconnected(leader)) senders.ping(leader)
   }
 
-  /** Pings the leader for its commit index, once until `commitAdvanced`. Returns whether it queued a ping. */
+  /**
+   * Pings the leader for its commit index, unless it has done so since the commit index last advanced.
+   * Returns whether it queued a ping.
+   */
   requestCommitIndex(): boolean {
     const leader = this.#remoteLeader
     if (this.#isCommitRequested || leader === undefined) return false
@@ -65,7 +68,7 @@ export class LeaderMonitor {
     return true
   }
 
-  commitAdvanced(): void {
+  onCommitAdvanced(): void {
     this.#isCommitRequested = false
   }
 
@@ -76,7 +79,7 @@ export class LeaderMonitor {
 }
 
 /** The leader is considered dead after sends to it have failed for this long. */
-const goneAfterMs = 100
+const deadAfterMs = 100
 /** Voters start campaigning this many ticks apart, to avoid split votes. */
 const staggerTicks = 2
 /** If the vote is split anyway, a candidate campaigns once more after this many ticks. */
@@ -86,7 +89,8 @@ const campaignTicks = 10
 
 /**
  * Detects a crashed leader from failed sends, and schedules an early election. The voters start campaigning
- * one after another. Each retries on every tick, because peers reject it until they notice the loss too.
+ * one after another. Each retries on every tick, because the others reject its campaign until they notice
+ * the loss too.
  *
  * A false alarm is harmless: voters that are still in contact with the leader reject the campaign.
  */
@@ -105,15 +109,15 @@ export class LeaderLossDetector {
    * Records a failed send. Returns true once, when the leader is declared dead. `rank` is the number of
    * voters that campaign before this one.
    */
-  failed(nowMs: number, rank: number): boolean {
+  onSendFailed(nowMs: number, rank: number): boolean {
     this.#failedSinceMs ??= nowMs
-    if (this.#ticks !== undefined || nowMs - this.#failedSinceMs < goneAfterMs) return false
+    if (this.#ticks !== undefined || nowMs - this.#failedSinceMs < deadAfterMs) return false
     this.#ticks = -rank * staggerTicks
     return true
   }
 
   /** Advances one tick, and returns whether this node should campaign now. */
-  isDue(role: Role): boolean {
+  tick(role: Role): boolean {
     if (this.#ticks === undefined) return false
     const ticks = this.#ticks++
     // A candidate retries only once: votes wait for disk syncs, and a new campaign invalidates them.
@@ -124,7 +128,7 @@ export class LeaderLossDetector {
 /** A non-member that has been silent for this long is not expected to return with the same id. */
 const forgetAfterMs = 600_000
 
-/** When each incarnation last sent a message, in monotonic ms. */
+/** When each peer last sent a message, in monotonic ms. */
 export class LastContact {
   readonly #atMs = new Map<IncarnationId, number>()
 
@@ -136,7 +140,7 @@ export class LastContact {
     this.#atMs.set(id, nowMs)
   }
 
-  /** Bounds the map: an in-memory node has a new incarnation id after each restart. */
+  /** Bounds the map: a node without a disk has a new id after each restart. */
   prune(isMember: (id: IncarnationId) => boolean, nowMs: number): void {
     for (const [id, atMs] of this.#atMs)
       if (nowMs - atMs > forgetAfterMs && !isMember(id)) this.#atMs.delete(id)

@@ -1,6 +1,8 @@
 /**
  * The client of `LogServices`: forwards appends and barriers to other nodes, and downloads entries and
  * snapshots from them. It adds timeouts and maps connection failures to the errors of `ReplicatedLog`.
+ *
+ * A barrier returns the log index that a linearizable read must wait for.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -53,7 +55,10 @@ export interface LogClient {
     from: LogIndex
   ) => Effect.Effect<ReadonlyArray<LogEntry>, EntriesError | LinkFailed>
   readonly latest: (target: Target) => Effect.Effect<Option.Option<SnapshotRef>, Unavailable>
-  /** Downloads a snapshot. A member passes its id as `member`, so that the leader sees the progress. */
+  /**
+   * Downloads a snapshot. A voter or learner passes its id as `member`, so that the leader sees the
+   * progress.
+   */
   readonly snapshot: (
     target: Target,
     ref: SnapshotRef,
@@ -62,13 +67,13 @@ export interface LogClient {
   ) => Stream.Stream<Uint8Array, Unavailable | Corrupt>
 }
 
-export const make = (peers: RaftTransport["Service"], cluster: ClusterId): LogClient => {
-  const origin = ({ log }: Target) => ({ cluster, log })
+export const make = (transport: RaftTransport["Service"], cluster: ClusterId): LogClient => {
+  const logIdentity = ({ log }: Target) => ({ cluster, log })
 
   const append: LogClient["append"] = (target, data, { deadline, id }) => {
     const deadlineMs = Duration.toMillis(deadline)
-    return peers
-      .call(target.node)(AppendEntry, { ...origin(target), id, data, deadlineMs })
+    return transport
+      .call(target.node)(AppendEntry, { ...logIdentity(target), id, data, deadlineMs })
       .pipe(
         Effect.map(({ index }) => index),
         (call) => withTimeout(call, deadlineMs),
@@ -79,28 +84,28 @@ export const make = (peers: RaftTransport["Service"], cluster: ClusterId): LogCl
       )
   }
 
-  const barrierBy = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
+  const requestBarrier = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
     withTimeout(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
-  const barrier = ({ log, node }: Target) => barrierBy(peers.call(node), log)
-  const barrierAt = (address: string, log: LogId) => barrierBy(callAt(peers, address), log)
+  const barrier = ({ log, node }: Target) => requestBarrier(transport.call(node), log)
+  const barrierAt = (address: string, log: LogId) => requestBarrier(callAt(transport, address), log)
 
   const entries: LogClient["entries"] = (target, from) =>
     withTimeout(
-      peers.call(target.node)(ReadEntries, { ...origin(target), from, waitMs }),
+      transport.call(target.node)(ReadEntries, { ...logIdentity(target), from, waitMs }),
       waitMs + replyTimeoutMs
-    ).pipe(Effect.flatMap((answer) => contiguous(from, answer.log, answer.entries)))
+    ).pipe(Effect.flatMap((reply) => checkContiguous(from, reply.log, reply.entries)))
 
   const latest = (target: Target) =>
     withTimeout(
-      peers.call(target.node)(ReadSnapshot, { ...origin(target), offset: 0 }),
+      transport.call(target.node)(ReadSnapshot, { ...logIdentity(target), offset: 0 }),
       replyTimeoutMs
     ).pipe(
-      Effect.map((answer) => Option.fromUndefinedOr(answer.latest)),
+      Effect.map((reply) => Option.fromUndefinedOr(reply.latest)),
       Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       // This request reads no snapshot data, so `Corrupt` can only come from a faulty reply.
       Effect.catchTag("Corrupt", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
@@ -109,8 +114,8 @@ export const make = (peers: RaftTransport["Service"], cluster: ClusterId): LogCl
 
   const snapshot: LogClient["snapshot"] = (target, ref, offset, member) =>
     fetchChunks(ref, offset, (at) => {
-      const request = { ...origin(target), snapshot: ref, offset: at }
-      return peers.call(target.node)(
+      const request = { ...logIdentity(target), snapshot: ref, offset: at }
+      return transport.call(target.node)(
         ReadSnapshot,
         member === undefined ? request : { ...request, member }
       )
@@ -160,7 +165,7 @@ const toUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
   Effect.fail(new Unavailable({ reason: _tag }))
 
 /** Validates that the entries from another node start at `from` and have no gaps. */
-const contiguous = (
+const checkContiguous = (
   from: LogIndex,
   log: LogId,
   entries: ReadonlyArray<LogEntry>

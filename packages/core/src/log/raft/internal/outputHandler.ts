@@ -2,6 +2,9 @@
  * Carries out Raft's output for `RaftNode`: sends messages, queues disk writes, publishes committed
  * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside `RaftNode`'s turn,
  * the synchronous call that processes all queued input.
+ *
+ * A *read* is a request for the index that a linearizable read must wait for. A *reader* consumes committed
+ * entries, as the database does. A *batch* is one write that Raft asks for.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
@@ -28,6 +31,7 @@ interface Options {
   readonly readIndex: ReadIndex
   readonly snapshots: Snapshots
   readonly monitor: LeaderMonitor
+  /** Whether the log is stored only in memory. */
   readonly isMemory: boolean
   readonly nowMs: () => number
   /** Steps Raft immediately, whereas `RaftNode.input` queues the event for the next turn. */
@@ -39,7 +43,7 @@ export class OutputHandler {
   readonly #options: Options
   /** Batches that have become durable since the last turn. */
   #durable: Array<Durable> = []
-  /** The entries committed and the reads confirmed in this turn, kept until `answer`. */
+  /** The entries committed and the reads confirmed in this turn, kept until `sendReplies`. */
   #commits: ReadonlyArray<Entry> = []
   #reads: Array<Output["reads"][number]> = []
 
@@ -60,35 +64,38 @@ export class OutputHandler {
     const { senders } = this.#options
     senders.post(output.messages.filter((message) => this.#canSend(message)))
     for (const { first, term, token } of output.proposed) {
-      if (token > 0) this.#options.proposals.accepted(token, first, term)
+      if (token > 0) this.#options.proposals.onAccepted(token, first, term)
     }
-    for (const { reason, token } of output.refused) this.#refused(token, reason)
+    for (const { reason, token } of output.refused) this.#onRefused(token, reason)
     if (output.persist !== undefined) {
       const { afterPersist: messages, batch, mustSync, snapshot } = output.persist
-      // In-memory storage is involved only for snapshots. On disk, a change of only the commit index is
-      // written with the next entries.
+      // In-memory storage holds only snapshots, because Raft has the entries. On disk, a change of only the
+      // commit index is written with the next entries.
       const needsDisk = this.#options.isMemory ? snapshot !== undefined : mustSync
-      if (!needsDisk && this.#node.disk.isIdle) this.#persisted({ batch, messages, snapshot })
+      if (!needsDisk && this.#node.disk.isIdle) this.#onPersisted({ batch, messages, snapshot })
       else this.#node.disk.add(output.persist)
       // Report completed batches to Raft before it produces the next one.
-      this.takeDurable()
+      this.reportDurable()
     }
     this.#apply(output.commits)
     this.#reads.push(...output.reads)
     if (output.status !== undefined) this.#node.committed.hasChanges = true
   }
 
+  /**
+   * False if `message` offers a snapshot that is not written yet. Raft is then told that the offer failed.
+   */
   #canSend(message: Message): boolean {
     if (message._tag !== "Snap" || this.#options.snapshots.tryOffer(message)) return true
     this.#node.input({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
     return false
   }
 
-  #refused(token: number, reason: Output["refused"][number]["reason"]): void {
-    // Negative tokens are membership changes, which the autopilot retries. Rejected reads match no
-    // proposal, and `ReadIndex` retries them.
+  #onRefused(token: number, reason: Output["refused"][number]["reason"]): void {
+    // A token identifies a request to Raft. Negative ones are membership changes, which `autopilot.ts`
+    // retries. Rejected reads match no proposal, and `ReadIndex` retries them.
     if (token < 0) return
-    this.#options.proposals.refused(
+    this.#options.proposals.onRefused(
       token,
       reason === "Overloaded"
         ? new Overloaded({ retryAfterMs: 50, reason: "log" })
@@ -96,14 +103,15 @@ export class OutputHandler {
     )
   }
 
-  takeDurable(): void {
+  /** Reports the completed writes to Raft, and sends the messages that waited for them. */
+  reportDurable(): void {
     const durable = this.#durable
     if (durable.length === 0) return
     this.#durable = []
-    for (const each of durable) this.#persisted(each)
+    for (const each of durable) this.#onPersisted(each)
   }
 
-  #persisted({ batch, messages, snapshot }: Durable): void {
+  #onPersisted({ batch, messages, snapshot }: Durable): void {
     this.#options.senders.post(messages)
     this.#options.step({ _tag: "Persisted", batch })
     if (snapshot !== undefined) this.#install(snapshot)
@@ -111,7 +119,7 @@ export class OutputHandler {
 
   /** A snapshot from the leader has replaced the log. Readers must restart from it. */
   #install(snapshot: SnapshotMeta): void {
-    this.#options.proposals.skipped(snapshot.index)
+    this.#options.proposals.onSnapshotInstalled(snapshot.index)
     this.#node.configurations.reset(snapshot.index, snapshot.configuration)
     this.#node.committed.reset(snapshot.index)
   }
@@ -133,7 +141,7 @@ export class OutputHandler {
     }
     this.#options.step({ _tag: "Applied", index: last.index })
     this.#node.committed.add(commits)
-    this.#options.monitor.commitAdvanced()
+    this.#options.monitor.onCommitAdvanced()
     // Not `push(...commits)`: after a restart, there can be more entries than a call accepts as arguments.
     this.#commits = this.#commits.concat(commits)
   }
@@ -149,12 +157,12 @@ export class OutputHandler {
     return isUrgent || this.#node.committed.unread >= unreadMax || this.#node.disk.isIdle
   }
 
-  answer(): void {
+  sendReplies(): void {
     const commits = this.#commits
     const reads = this.#reads
     this.#commits = []
     this.#reads = []
-    for (const entry of commits) this.#options.proposals.committed(entry)
-    for (const { index, token } of reads) this.#options.readIndex.answered(token, index)
+    for (const entry of commits) this.#options.proposals.onCommitted(entry)
+    for (const { index, token } of reads) this.#options.readIndex.completeRound(token, index)
   }
 }

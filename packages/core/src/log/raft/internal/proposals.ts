@@ -10,7 +10,8 @@ import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import { Overloaded } from "../../../rpc/RpcError.ts"
 import { Ambiguous, Unavailable } from "../../ReplicatedLog.ts"
 
-export type Answer = number | Overloaded | Unavailable | Ambiguous
+/** The index of the committed entry, or an error. `Ambiguous` means that the outcome is unknown. */
+export type Outcome = number | Overloaded | Unavailable | Ambiguous
 
 /** A pending append. */
 export interface Proposal {
@@ -18,7 +19,7 @@ export interface Proposal {
   readonly data: Uint8Array
   readonly deadlineMs: number
   /** The reply callback. Undefined after the reply, or if the caller has cancelled. */
-  answer: ((answer: Answer) => void) | undefined
+  reply: ((outcome: Outcome) => void) | undefined
 }
 
 interface Batch {
@@ -37,12 +38,13 @@ export interface Limits {
   readonly proposalsMaxBytes: number
 }
 
-/** The retry delay is about one or two group commits. Shared, to avoid an allocation for each rejection. */
+/** The retry delay is about one or two disk writes. Shared, to avoid an allocation for each rejection. */
 const overloaded = new Overloaded({ retryAfterMs: 50, reason: "log" })
 
 export class Proposals {
   readonly #limits: Limits
   #queued: Array<Proposal> = []
+  /** The batches that Raft has not yet accepted or rejected, by token. */
   readonly #proposed = new Map<number, ReadonlyArray<Proposal>>()
   /** If several terms have proposed at the same index, holds the latest proposal. */
   readonly #accepted = new Map<LogIndex, Accepted>()
@@ -80,16 +82,16 @@ export class Proposals {
    */
   take(maxBytes: number): Batch | undefined {
     let bytes = 0
-    const wanted = this.#queued.filter((proposal) => {
-      if (proposal.answer === undefined) this.#settle(proposal, undefined)
-      return proposal.answer !== undefined
+    const live = this.#queued.filter((proposal) => {
+      if (proposal.reply === undefined) this.#settle(proposal, undefined)
+      return proposal.reply !== undefined
     })
-    const over = wanted.findIndex((proposal, at) => {
+    const over = live.findIndex((proposal, at) => {
       bytes += sizeOf(proposal)
       return at > 0 && bytes > maxBytes
     })
-    const batch = over === -1 ? wanted : wanted.slice(0, over)
-    this.#queued = over === -1 ? [] : wanted.slice(over)
+    const batch = over === -1 ? live : live.slice(0, over)
+    this.#queued = over === -1 ? [] : live.slice(over)
     if (batch.length === 0) return undefined
     this.#token += 1
     this.#proposed.set(this.#token, batch)
@@ -97,7 +99,7 @@ export class Proposals {
   }
 
   /** Records that Raft has appended the batch, starting at the index `first`. */
-  accepted(token: number, first: LogIndex, term: Term): void {
+  onAccepted(token: number, first: LogIndex, term: Term): void {
     const batch = this.#proposed.get(token) ?? []
     this.#proposed.delete(token)
     for (const [at, proposal] of batch.entries()) {
@@ -108,13 +110,13 @@ export class Proposals {
   }
 
   /** Fails a batch that Raft has rejected without storing any of it. */
-  refused(token: number, error: Overloaded | Unavailable): void {
+  onRefused(token: number, error: Overloaded | Unavailable): void {
     for (const proposal of this.#proposed.get(token) ?? []) this.#settle(proposal, error)
     this.#proposed.delete(token)
   }
 
   /** Replies to the proposal at the entry's index. If the terms differ, the proposal is certainly lost. */
-  committed(entry: Entry): void {
+  onCommitted(entry: Entry): void {
     const accepted = this.#accepted.get(entry.index)
     if (accepted === undefined) return
     this.#accepted.delete(entry.index)
@@ -125,17 +127,17 @@ export class Proposals {
   }
 
   /** Called when a snapshot replaces the entries up to `index`. Their proposals fail with `Ambiguous`. */
-  skipped(index: LogIndex): void {
+  onSnapshotInstalled(index: LogIndex): void {
     for (const at of this.#accepted.keys()) if (at <= index) this.#settleAsAmbiguous(at)
   }
 
   /** Fails the proposals whose deadline has passed. Entries that Raft has accepted may still be committed. */
   expire(nowMs: number): void {
     for (const { proposal } of this.#accepted.values())
-      if (proposal.deadlineMs <= nowMs) this.#answer(proposal, ambiguous(proposal))
+      if (proposal.deadlineMs <= nowMs) this.#reply(proposal, ambiguousError(proposal))
     for (const proposal of this.#queued)
       if (proposal.deadlineMs <= nowMs)
-        this.#answer(proposal, new Unavailable({ reason: "NoQuorum" }))
+        this.#reply(proposal, new Unavailable({ reason: "NoQuorum" }))
   }
 
   /** Fails all accepted proposals with `Ambiguous`. Called after a grace period when leadership is lost. */
@@ -149,7 +151,7 @@ export class Proposals {
     for (const proposal of this.#queued) this.#settle(proposal, error)
     this.#queued = []
     for (const batch of this.#proposed.values())
-      for (const proposal of batch) this.#settle(proposal, ambiguous(proposal))
+      for (const proposal of batch) this.#settle(proposal, ambiguousError(proposal))
     this.#proposed.clear()
     this.abandon()
   }
@@ -158,26 +160,27 @@ export class Proposals {
     const accepted = this.#accepted.get(index)
     if (accepted === undefined) return
     this.#accepted.delete(index)
-    this.#settle(accepted.proposal, ambiguous(accepted.proposal))
+    this.#settle(accepted.proposal, ambiguousError(accepted.proposal))
   }
 
-  #settle(proposal: Proposal, answer: Answer | undefined): void {
+  /** Stops counting the proposal towards the limits, and replies if there is an outcome. */
+  #settle(proposal: Proposal, outcome: Outcome | undefined): void {
     this.#count -= 1
     this.#bytes -= sizeOf(proposal)
-    if (answer !== undefined) this.#answer(proposal, answer)
+    if (outcome !== undefined) this.#reply(proposal, outcome)
   }
 
-  #answer(proposal: Proposal, answer: Answer): void {
-    const callback = proposal.answer
-    proposal.answer = undefined
-    callback?.(answer)
+  #reply(proposal: Proposal, outcome: Outcome): void {
+    const callback = proposal.reply
+    proposal.reply = undefined
+    callback?.(outcome)
   }
 }
 
-const ambiguous = ({ id }: Proposal) => new Ambiguous({ id })
+const ambiguousError = ({ id }: Proposal) => new Ambiguous({ id })
 
-const sizeOf = ({ data }: Proposal): number => emptyBytes + data.length
-const emptyBytes = entryBytes({
+const sizeOf = ({ data }: Proposal): number => entryOverheadBytes + data.length
+const entryOverheadBytes = entryBytes({
   term: 0,
   index: 0,
   kind: "command",

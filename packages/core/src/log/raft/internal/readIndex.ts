@@ -1,6 +1,6 @@
 /**
  * Batches linearizable reads into rounds of Raft's ReadIndex protocol, in which the leader confirms its
- * commit index with a quorum. Each round has a token, which increases.
+ * commit index with a quorum. Rounds are numbered in order; the number is called a token.
  *
  * A read that arrives during a round waits for the next one: the running round may have started before a
  * write that the read must see (RL5).
@@ -9,13 +9,13 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import { Unavailable } from "../../ReplicatedLog.ts"
 import type { Mutations } from "../Mutations.ts"
 
-export type Answer = LogIndex | Unavailable
+export type Outcome = LogIndex | Unavailable
 
 interface PendingRead {
   readonly sinceMs: number
   /** The first round that starts after the read arrived. That round or any later one can serve the read. */
   readonly token: number
-  readonly answer: (answer: Answer) => void
+  readonly reply: (result: Outcome) => void
 }
 
 /** If a round gets no reply within this time, another one starts. */
@@ -38,23 +38,24 @@ export class ReadIndex {
   }
 
   /** Adds a read to the next round. Returns a cancel function. */
-  add(nowMs: number, answer: (answer: Answer) => void): () => void {
+  add(nowMs: number, reply: (result: Outcome) => void): () => void {
+    // A deliberate bug, which only tests enable.
     const joins = this.#mutations.joinRunningRound === true && this.#running.size > 0
-    const waiting: PendingRead = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), answer }
-    ;(joins ? this.#running : this.#next).add(waiting)
+    const read: PendingRead = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), reply }
+    ;(joins ? this.#running : this.#next).add(read)
     return () => {
-      this.#running.delete(waiting)
-      this.#next.delete(waiting)
+      this.#running.delete(read)
+      this.#next.delete(read)
     }
   }
 
   /** Starts a round if one is due, and returns its token. */
-  round(nowMs: number): number | undefined {
+  startRoundIfDue(nowMs: number): number | undefined {
     const isIdle = this.#running.size === 0
     if (!isIdle && nowMs - this.#startedMs < roundMaxMs) return undefined
     if (isIdle && this.#next.size === 0) return undefined
     // The new round also serves the reads whose round is lost or slow.
-    for (const waiting of this.#next) this.#running.add(waiting)
+    for (const read of this.#next) this.#running.add(read)
     this.#next.clear()
     this.#startedMs = nowMs
     this.#token += 1
@@ -62,7 +63,7 @@ export class ReadIndex {
   }
 
   /** Completes a round. Late replies count too, or reads would starve when every round is slow. */
-  answered(token: number, index: LogIndex): void {
+  completeRound(token: number, index: LogIndex): void {
     // The token is from before a restart.
     if (token > this.#token) return
     this.#resolve(({ token: first }) => first <= token, index)
@@ -78,12 +79,12 @@ export class ReadIndex {
     this.#resolve(() => true, new Unavailable({ reason }))
   }
 
-  #resolve(matches: (waiting: PendingRead) => boolean, result: Answer): void {
+  #resolve(matches: (read: PendingRead) => boolean, result: Outcome): void {
     const resolved = [...this.#running, ...this.#next].filter(matches)
-    for (const waiting of resolved) {
-      this.#running.delete(waiting)
-      this.#next.delete(waiting)
+    for (const read of resolved) {
+      this.#running.delete(read)
+      this.#next.delete(read)
     }
-    for (const { answer } of resolved) answer(result)
+    for (const { reply } of resolved) reply(result)
   }
 }

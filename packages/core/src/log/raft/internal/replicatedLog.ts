@@ -3,6 +3,8 @@
  *
  * `makeLocal` serves requests from this node alone; `LogServices` exposes it to other nodes. `make` wraps
  * the local log for this node's database, and forwards the requests that cannot be served locally.
+ *
+ * A member is a voter or learner. A barrier returns the log index that a linearizable read must wait for.
  */
 import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -36,7 +38,7 @@ import {
   toRef
 } from "./entryReader.ts"
 import type { Target } from "./logClient.ts"
-import type { Answer, Proposal } from "./proposals.ts"
+import type { Outcome, Proposal } from "./proposals.ts"
 
 type Log = ReplicatedLog["Service"]
 
@@ -64,7 +66,7 @@ export const make = (options: Options): Log => {
     consume: consume(options),
     snapshots: {
       ...local.snapshots,
-      latest: latest(options),
+      latest: findLatestSnapshot(options),
       read: (ref, offset = 0) =>
         local.snapshots.read(ref, offset).pipe(
           Stream.catchTag("Unavailable", (error) => {
@@ -78,8 +80,11 @@ export const make = (options: Options): Log => {
   }
 }
 
-/** The leader according to Raft or, failing that, to the peers. Undefined if it is unknown or this node. */
-const leader = ({ raftNode, peerView, id }: Options): Target | undefined => {
+/**
+ * The leader according to Raft or, failing that, to the other nodes' reports (`peerView`). Undefined if it
+ * is unknown or this node.
+ */
+const remoteLeader = ({ raftNode, peerView, id }: Options): Target | undefined => {
   const current = raftNode()
   if (current === undefined) return undefined
   const own = current.hasLeader ? current.view.leader : undefined
@@ -96,7 +101,7 @@ const append =
       // The local log rejects an oversized entry, whether or not there is a leader.
       const isLocal = current?.leads === true || isClosed() || data.length > entryMaxBytes
       if (isLocal) return local.append(data, { id, deadline })
-      const target = leader(options)
+      const target = remoteLeader(options)
       if (current === undefined || target === undefined)
         return Effect.fail(
           new Unavailable({ reason: current === undefined ? "Joining" : "NoLeader" })
@@ -113,14 +118,15 @@ const barrier = (options: Options): Log["barrier"] =>
     const { raftNode, isClosed, local, remote } = options
     const current = raftNode()
     if (current === undefined || current.hasLeader || isClosed()) return local.barrier
-    const target = leader(options) ?? randomMember(options)
+    const target = remoteLeader(options) ?? randomMember(options)
     const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
     return target === undefined
       ? noLeader
       : Effect.raceFirst(remote.barrier(target), Effect.andThen(current.leaderChanged, noLeader))
   })
 
-const latest = (options: Options): Log["snapshots"]["latest"] =>
+/** The newest snapshot. A node that no leader replicates to also asks a member. */
+const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
   Effect.flatMap(options.local.snapshots.latest, (own) => {
     const { raftNode, remote } = options
     const current = raftNode()
@@ -129,11 +135,11 @@ const latest = (options: Options): Log["snapshots"]["latest"] =>
     return Effect.flatMap(remote.latest(target), (theirs) => {
       if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
       if (Option.isSome(theirs)) current.markCopied()
-      return Effect.succeed(newer(own, theirs))
+      return Effect.succeed(newerSnapshot(own, theirs))
     })
   })
 
-const newer = (
+const newerSnapshot = (
   own: Option.Option<SnapshotRef>,
   theirs: Option.Option<SnapshotRef>
 ): Option.Option<SnapshotRef> => {
@@ -149,6 +155,7 @@ interface LocalOptions {
   readonly isClosed: () => boolean
   /** Waits until the `RaftNode` exists or the log is closed. */
   readonly begun: Effect.Effect<void>
+  /** Stops this node if the given effect dies. */
   readonly guard: Halt["Service"]["guard"]
   /** Signalled when another node needs a snapshot that is not written yet. */
   readonly wanted: Latch.Latch
@@ -182,7 +189,8 @@ export const makeLocal = (options: LocalOptions): Log => {
             propose(raftNode, data, id, nowMs() + Duration.toMillis(deadline))
           ).pipe(
             Effect.tapErrorTag("Overloaded", () =>
-              // `full` triggers compaction. After a mere burst of appends, that would only add load.
+              // `full` triggers compaction. If the cause is too many pending appends, compaction would only
+              // add load.
               options.raftNode()?.isFull === true ? full.release : Effect.void
             )
           ),
@@ -190,8 +198,8 @@ export const makeLocal = (options: LocalOptions): Log => {
       const raftNode = isClosed() ? undefined : options.raftNode()
       if (raftNode?.leads !== true) return undefined
       const appended = proposeAll(raftNode, entries, nowMs() + Duration.toMillis(deadline))
-      return Effect.tap(appended, (answers) =>
-        raftNode.isFull && answers.some(isOverloaded) ? full.release : Effect.void
+      return Effect.tap(appended, (outcomes) =>
+        raftNode.isFull && outcomes.some(isOverloaded) ? full.release : Effect.void
       )
     },
     barrier: withNode(localBarrier),
@@ -232,9 +240,9 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
       id,
       data,
       deadlineMs,
-      answer: (answer) =>
+      reply: (outcome) =>
         resume(
-          typeof answer === "number" ? Effect.succeed(answer as LogIndex) : Effect.fail(answer)
+          typeof outcome === "number" ? Effect.succeed(outcome as LogIndex) : Effect.fail(outcome)
         )
     }
     const refused = raftNode.propose(proposal)
@@ -242,12 +250,12 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
     // Copy the data before Raft reads it, because the caller may reuse its buffer.
     proposal.data = data.slice()
     return Effect.sync(() => {
-      proposal.answer = undefined
+      proposal.reply = undefined
     })
   })
 
-const isOverloaded = (answer: Answer | TooLarge) =>
-  typeof answer !== "number" && answer._tag === "Overloaded"
+const isOverloaded = (outcome: Outcome | TooLarge) =>
+  typeof outcome !== "number" && outcome._tag === "Overloaded"
 
 const proposeAll = (
   raftNode: RaftNode,
@@ -255,29 +263,31 @@ const proposeAll = (
   deadlineMs: number
 ) =>
   Effect.callback<ReadonlyArray<LogIndex | AppendError>>((resume) => {
-    const answers: Array<LogIndex | AppendError> = Array.from({ length: entries.length })
+    const outcomes: Array<LogIndex | AppendError> = Array.from({ length: entries.length })
     let waiting = entries.length
-    const answered = (at: number, answer: Answer | TooLarge) => {
-      answers[at] = answer as LogIndex | AppendError
+    const recordOutcome = (at: number, outcome: Outcome | TooLarge) => {
+      outcomes[at] = outcome as LogIndex | AppendError
       waiting -= 1
-      if (waiting === 0) resume(Effect.succeed(answers))
+      if (waiting === 0) resume(Effect.succeed(outcomes))
     }
     const proposals: Array<Proposal> = []
     for (const [at, { data, id }] of entries.entries())
       if (data.length > entryMaxBytes)
-        answered(at, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
-      else proposals.push({ id, data, deadlineMs, answer: (answer) => answered(at, answer) })
+        recordOutcome(at, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
+      else proposals.push({ id, data, deadlineMs, reply: (outcome) => recordOutcome(at, outcome) })
     for (const [at, refused] of raftNode.proposeAll(proposals).entries())
-      if (refused !== undefined) proposals[at]!.answer?.(refused)
+      if (refused !== undefined) proposals[at]!.reply?.(refused)
     return Effect.sync(() => {
-      for (const proposal of proposals) proposal.answer = undefined
+      for (const proposal of proposals) proposal.reply = undefined
     })
   })
 
 const localBarrier = (raftNode: RaftNode) =>
   Effect.callback<LogIndex, Unavailable>((resume) => {
-    const cancel = raftNode.barrier((answer) =>
-      resume(typeof answer === "number" ? Effect.succeed(answer as LogIndex) : Effect.fail(answer))
+    const cancel = raftNode.barrier((outcome) =>
+      resume(
+        typeof outcome === "number" ? Effect.succeed(outcome as LogIndex) : Effect.fail(outcome)
+      )
     )
     return Effect.sync(cancel)
   })
@@ -331,6 +341,6 @@ const compact = (
     const isNew = snapshot !== raftNode.latestSnapshot
     if (!isNew && keepFrom <= raftNode.view.log.firstIndex) return Effect.void
     return Effect.map(Effect.orDie(raftNode.disk.compact(snapshot, keepFrom)), (isNewest) => {
-      if (isNewest) raftNode.taken(snapshot, keepFrom)
+      if (isNewest) raftNode.recordSnapshot(snapshot, keepFrom)
     })
   })

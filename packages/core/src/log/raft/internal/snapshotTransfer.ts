@@ -1,7 +1,7 @@
 /**
- * Both ends of a snapshot transfer to a lagging member. The leader sends only an offer (Raft's `Snap`
- * message), and the member downloads the data. `makeReceiver` is the member's side, and `OutgoingTransfers`
- * is the leader's.
+ * Both ends of a snapshot transfer to a lagging member (a voter or learner; `peer` is its id). The leader
+ * sends only an offer (Raft's `Snap` message), and the member downloads the data. `makeReceiver` is the
+ * member's side, and `OutgoingTransfers` is the leader's.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -42,9 +42,12 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   const oneAtATime = yield* Semaphore.make(1)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  /** The last snapshot that was stored completely. The storage may have deleted earlier ones. */
-  let complete = restored.reference
-  let fetching: Snap | undefined
+  /**
+   * The reference (name in the storage) of the last snapshot that was stored completely. The storage may
+   * have deleted earlier ones.
+   */
+  let storedReference = restored.reference
+  let activeOffer: Snap | undefined
   let lastChunkMs = 0
 
   const fetch = (offer: Snap) =>
@@ -57,7 +60,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
         Effect.sync(() => (lastChunkMs = nowMs()))
       )
       yield* storage.snapshots.write(reference, chunks, { bytes, digest })
-      complete = reference
+      storedReference = reference
       onComplete(offer)
     }).pipe(
       Effect.catchTag("StorageFailed", Effect.die),
@@ -67,7 +70,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
       ),
       Effect.ensuring(
         Effect.sync(() => {
-          if (fetching === offer) fetching = undefined
+          if (activeOffer === offer) activeOffer = undefined
         })
       ),
       oneAtATime.withPermit,
@@ -77,10 +80,11 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   /** Returns whether the snapshot is stored. If not, starts a download unless one is in progress. */
   return (offer: Snap): boolean => {
     const { reference } = offer.snapshot
-    if (reference === "" || reference === complete) return true
-    const isStalled = fetching !== undefined && nowMs() - lastChunkMs >= stalledAfterMs
-    if (fetching === undefined || (isStalled && fetching.term < offer.term)) {
-      fetching = offer
+    // The empty snapshot that a cloud starts with has the reference "", and no data to download.
+    if (reference === "" || reference === storedReference) return true
+    const isStalled = activeOffer !== undefined && nowMs() - lastChunkMs >= stalledAfterMs
+    if (activeOffer === undefined || (isStalled && activeOffer.term < offer.term)) {
+      activeOffer = offer
       lastChunkMs = nowMs()
       fork(fetch(offer))
     }
@@ -121,15 +125,15 @@ export class OutgoingTransfers {
   ): ReadonlyArray<{ readonly peer: IncarnationId; readonly index: LogIndex }> {
     if (this.#byPeer.size === 0) return []
     for (const peer of this.#byPeer.keys()) {
-      const waits = progress.some(({ id, state }) => id === peer && state === "snapshot")
-      if (!waits) this.#byPeer.delete(peer)
+      const isAwaited = progress.some(({ id, state }) => id === peer && state === "snapshot")
+      if (!isAwaited) this.#byPeer.delete(peer)
     }
-    const late = Array.from(this.#byPeer, ([peer, { index, lastMs }]) => ({
+    const idle = Array.from(this.#byPeer, ([peer, { index, lastMs }]) => ({
       peer,
       index,
       lastMs
     })).filter(({ lastMs }) => nowMs - lastMs >= idleMaxMs)
-    for (const { peer } of late) this.#byPeer.delete(peer)
-    return late
+    for (const { peer } of idle) this.#byPeer.delete(peer)
+    return idle
   }
 }

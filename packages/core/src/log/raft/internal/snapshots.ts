@@ -11,8 +11,8 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { ConfigurationHistory } from "./committedEntries.ts"
 import type { OutgoingTransfers } from "./snapshotTransfer.ts"
 
-/** The reference of a placeholder snapshot, which has no data. */
-const unwritten = "unwritten"
+/** The reference (name in the storage) of a placeholder snapshot, which has no data. */
+const placeholderReference = "unwritten"
 
 interface Options {
   readonly log: LogView
@@ -25,28 +25,28 @@ interface Options {
 
 export class Snapshots {
   readonly #options: Options
-  #taken: SnapshotMeta | undefined = undefined
+  #lastWritten: SnapshotMeta | undefined = undefined
 
   constructor(options: Options) {
     this.#options = options
   }
 
-  /** The newest complete snapshot, not counting the empty one that a cloud starts with. */
+  /** The newest complete snapshot, not counting the empty one that a cloud starts with (reference ""). */
   get latest(): SnapshotMeta | undefined {
     const { snapshot } = this.#options.log
-    const isWritten = snapshot.reference !== "" && snapshot.reference !== unwritten
-    const isNewer = isWritten && snapshot.index > (this.#taken?.index ?? 0)
-    return isNewer ? snapshot : this.#taken
+    const isWritten = snapshot.reference !== "" && snapshot.reference !== placeholderReference
+    const isNewer = isWritten && snapshot.index > (this.#lastWritten?.index ?? 0)
+    return isNewer ? snapshot : this.#lastWritten
   }
 
   /** Records that the storage holds `snapshot`. */
-  taken(snapshot: SnapshotMeta): void {
-    this.#taken = snapshot
+  recordSnapshot(snapshot: SnapshotMeta): void {
+    this.#lastWritten = snapshot
   }
 
   /**
-   * Plans the compaction of the entries up to `through`: returns Raft's new base snapshot and the first
-   * index to keep. Returns undefined if there is nothing to compact.
+   * Plans the compaction of the entries up to `through`: returns the snapshot that replaces them in Raft and
+   * the first index to keep. Returns undefined if there is nothing to compact.
    */
   compactionThrough(
     through: LogIndex
@@ -57,21 +57,24 @@ export class Snapshots {
     const entry = log.entry(index)
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined
-    this.#taken = this.latest
+    this.#lastWritten = this.latest
     const keepFrom = index + 1
     // Prefer a real snapshot if it covers the compacted entries.
-    if (this.#taken !== undefined && this.#taken.index >= index)
-      return { snapshot: this.#taken, keepFrom }
+    if (this.#lastWritten !== undefined && this.#lastWritten.index >= index)
+      return { snapshot: this.#lastWritten, keepFrom }
     const { term, time } = entry
-    const bytes = { reference: unwritten, bytes: 0, digest: "" }
-    return { snapshot: { index, term, time, configuration, ...bytes }, keepFrom }
+    const placeholder = { reference: placeholderReference, bytes: 0, digest: "" }
+    return { snapshot: { index, term, time, configuration, ...placeholder }, keepFrom }
   }
 
-  /** Registers the transfer and returns true. For a placeholder, requests a real snapshot and returns false. */
+  /**
+   * Called when Raft offers a snapshot to another node. Registers the transfer and returns true. For a
+   * placeholder, requests a real snapshot and returns false.
+   */
   tryOffer({ snapshot: { index, reference }, to }: Snap): boolean {
     const { nowMs, onSnapshotNeeded, transfers } = this.#options
-    if (reference === unwritten) onSnapshotNeeded()
+    if (reference === placeholderReference) onSnapshotNeeded()
     else transfers.begin(to, index, nowMs())
-    return reference !== unwritten
+    return reference !== placeholderReference
   }
 }

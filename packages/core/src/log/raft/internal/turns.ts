@@ -1,8 +1,8 @@
 /**
- * Schedules the turns of `RaftNode`, and coalesces simultaneous requests into one turn.
+ * Schedules the turns of `RaftNode`, and coalesces calls of `schedule` into one turn.
  *
- * A turn processes the queued input in one synchronous call. Each asynchronous step inside it would add an
- * event loop tick to the latency of every write.
+ * A turn processes the queued Raft messages, proposals and reads in one synchronous call. Each asynchronous
+ * step inside it would add an event loop tick to the latency of every write.
  */
 import * as Effect from "effect/Effect"
 
@@ -10,7 +10,7 @@ export class TurnScheduler {
   readonly #turn: () => void
   /** Schedules a task to run after the work that is already queued. */
   readonly #soon: (task: () => void) => void
-  #isDue = false
+  #isScheduled = false
   #isInTurn = false
   /** Makes `run` die. Undefined while `run` is not active. */
   #fail: ((defect: unknown) => void) | undefined
@@ -23,7 +23,7 @@ export class TurnScheduler {
   /** Enables turns until interrupted. Dies if a turn throws. */
   readonly run: Effect.Effect<never> = Effect.callback((resume) => {
     this.#fail = (defect) => resume(Effect.die(defect))
-    this.#isDue = false
+    this.#isScheduled = false
     this.schedule()
     return Effect.sync(() => {
       this.#fail = undefined
@@ -31,19 +31,19 @@ export class TurnScheduler {
   })
 
   schedule(): void {
-    if (this.#isDue || this.#fail === undefined) return
-    this.#isDue = true
-    this.#soon(this.#take)
+    if (this.#isScheduled || this.#fail === undefined) return
+    this.#isScheduled = true
+    this.#soon(this.#runTurn)
   }
 
   /** Runs a turn immediately. If one is running or already scheduled, behaves like `schedule`. */
   now(): void {
-    if (this.#isDue || this.#isInTurn) this.schedule()
-    else this.#take()
+    if (this.#isScheduled || this.#isInTurn) this.schedule()
+    else this.#runTurn()
   }
 
-  readonly #take = (): void => {
-    this.#isDue = false
+  readonly #runTurn = (): void => {
+    this.#isScheduled = false
     const fail = this.#fail
     if (fail === undefined) return
     this.#isInTurn = true

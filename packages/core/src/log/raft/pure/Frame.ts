@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the frames that carry Raft messages between nodes. Each frame starts with the log id.
+ * Encodes and decodes the frames that carry Raft messages between nodes. Each frame starts with the id of
+ * the log, so that a node can ignore the messages of another log.
  *
  * ```
  *   length u8 | log id | (length u32be | message) ...
@@ -21,14 +22,14 @@ export const encode = (
   messages: ReadonlyArray<Message>,
   maxBytes: number
 ): ReadonlyArray<Uint8Array> => {
-  const name = nameOf(log)
+  const idBytes = encodeLogId(log)
   const frames: Array<Uint8Array> = []
   let parts: Array<Uint8Array> = []
-  let bytes = 1 + name.length
+  let bytes = 1 + idBytes.length
   const finish = () => {
-    if (parts.length > 0) frames.push(join(name, parts, bytes))
+    if (parts.length > 0) frames.push(buildFrame(idBytes, parts, bytes))
     parts = []
-    bytes = 1 + name.length
+    bytes = 1 + idBytes.length
   }
   for (const message of messages) {
     const part = encodeMessage(message)
@@ -42,32 +43,38 @@ export const encode = (
 
 /** A frame without messages, used as a ping. */
 export const empty = (log: string): Uint8Array => {
-  const name = nameOf(log)
-  return join(name, [], 1 + name.length)
+  const idBytes = encodeLogId(log)
+  return buildFrame(idBytes, [], 1 + idBytes.length)
 }
 
+/** Allocates small frames from a shared buffer, which is faster than one buffer each. */
 const slab = new Slab()
 
 /** Caches the last encoded log id, because all frames of a node carry the same one. */
-let last = { log: "", name: new Uint8Array() }
+let cached = { log: "", idBytes: new Uint8Array() }
 
-const nameOf = (log: string): Uint8Array => {
-  if (log !== last.log) last = { log, name: new TextEncoder().encode(log) }
-  return last.name
+const encodeLogId = (log: string): Uint8Array => {
+  if (log !== cached.log) cached = { log, idBytes: new TextEncoder().encode(log) }
+  return cached.idBytes
 }
 
-const logOf = (name: Uint8Array): string => {
-  let isLast = name.length === last.name.length
-  for (let at = 0; isLast && at < name.length; at += 1) isLast = name[at] === last.name[at]
-  return isLast ? last.log : new TextDecoder().decode(name)
+const decodeLogId = (idBytes: Uint8Array): string => {
+  let isCached = idBytes.length === cached.idBytes.length
+  for (let at = 0; isCached && at < idBytes.length; at += 1)
+    isCached = idBytes[at] === cached.idBytes[at]
+  return isCached ? cached.log : new TextDecoder().decode(idBytes)
 }
 
-const join = (name: Uint8Array, parts: ReadonlyArray<Uint8Array>, bytes: number): Uint8Array => {
+const buildFrame = (
+  idBytes: Uint8Array,
+  parts: ReadonlyArray<Uint8Array>,
+  bytes: number
+): Uint8Array => {
   const frame = slab.take(bytes)
   const view = new DataView(frame.buffer, frame.byteOffset)
-  frame[0] = name.length
-  frame.set(name, 1)
-  let at = 1 + name.length
+  frame[0] = idBytes.length
+  frame.set(idBytes, 1)
+  let at = 1 + idBytes.length
   for (const part of parts) {
     view.setUint32(at, part.length)
     frame.set(part, at + 4)
@@ -79,12 +86,12 @@ const join = (name: Uint8Array, parts: ReadonlyArray<Uint8Array>, bytes: number)
 /** Returns an `issue` for a malformed frame. Never throws. */
 export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const nameLength = bytes[0]
-  if (nameLength === undefined || bytes.length < 1 + nameLength)
+  const idLength = bytes[0]
+  if (idLength === undefined || bytes.length < 1 + idLength)
     return { issue: "the log id is cut short" }
-  const log = logOf(bytes.subarray(1, 1 + nameLength))
+  const log = decodeLogId(bytes.subarray(1, 1 + idLength))
   const messages: Array<Message> = []
-  for (let at = 1 + nameLength; at < bytes.length;) {
+  for (let at = 1 + idLength; at < bytes.length;) {
     if (at + 4 > bytes.length) return { issue: "a length is cut short" }
     const end = at + 4 + view.getUint32(at)
     if (end > bytes.length) return { issue: "a message is cut short" }

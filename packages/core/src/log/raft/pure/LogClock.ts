@@ -1,10 +1,10 @@
 /**
  * Chooses the timestamp that a leader gives its entries: the wall clock, protected against forward jumps.
  *
- * Log time never goes back, so a clock that was a day ahead for one second would permanently expire
- * everything that is due by tomorrow. To prevent that, log time advances by at most the elapsed time plus a
- * small allowance. For the first entry after a start, the elapsed time is unknown and the wall clock is
- * trusted.
+ * These timestamps, called log time, decide when documents expire. Log time never goes back, so a clock that
+ * was a day ahead for one second would permanently expire everything that is due by tomorrow. To prevent
+ * that, log time advances by at most the elapsed time plus a small allowance. For the first entry after a
+ * start, the elapsed time is unknown and the wall clock is trusted.
  */
 import type { Message } from "@distri/raft/Message"
 
@@ -16,7 +16,7 @@ const jumpMinMs = 60_000
 export interface Clocks {
   /** The timestamp of the newest entry that this node had when it started. */
   readonly restoredMs: number
-  /** Monotonic. */
+  /** A monotonic clock. */
   readonly nowMs: () => number
   readonly wallMs: () => number
   /**
@@ -29,51 +29,57 @@ export interface Clocks {
 
 export class LogClock {
   readonly #clocks: Clocks
-  #timeMs: number
-  #atMs: number | undefined = undefined
+  #logTimeMs: number
+  /** The monotonic time at which `#logTimeMs` was last set. */
+  #updatedAtMs: number | undefined = undefined
+  /** The unused part of the allowance `catchUpMaxMs`. */
   #catchUpMs = catchUpMaxMs
-  #countedMs: number
+  /** The last value read from `asleepMs`. */
+  #lastAsleepMs: number
   #hasJumped = false
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks
-    this.#timeMs = clocks.restoredMs
-    this.#countedMs = clocks.asleepMs()
+    this.#logTimeMs = clocks.restoredMs
+    this.#lastAsleepMs = clocks.asleepMs()
   }
 
   /** Advances log time to the timestamp of the entries or the snapshot that a leader has sent. */
-  received(message: Message): void {
+  observe(message: Message): void {
     const timeMs = timeOf(message)
-    if (timeMs === undefined || timeMs < this.#timeMs) return
-    this.#timeMs = timeMs
-    this.#atMs = this.#clocks.nowMs()
+    if (timeMs === undefined || timeMs < this.#logTimeMs) return
+    this.#logTimeMs = timeMs
+    this.#updatedAtMs = this.#clocks.nowMs()
   }
 
   /** The time of an entry that is proposed now. */
   next(): number {
     const nowMs = this.#clocks.nowMs()
     const wallMs = this.#clocks.wallMs()
-    if (this.#atMs === undefined) this.#timeMs = Math.max(this.#timeMs, wallMs)
-    else this.#advance(wallMs, nowMs - this.#atMs)
-    this.#atMs = nowMs
-    return Math.floor(this.#timeMs)
+    if (this.#updatedAtMs === undefined) this.#logTimeMs = Math.max(this.#logTimeMs, wallMs)
+    else this.#advance(wallMs, nowMs - this.#updatedAtMs)
+    this.#updatedAtMs = nowMs
+    return Math.floor(this.#logTimeMs)
   }
 
   #advance(wallMs: number, awakeMs: number): void {
     const catchUp = Math.min(catchUpMaxMs, this.#catchUpMs + awakeMs)
-    const awake = this.#timeMs + awakeMs
-    const due = wallMs > awake + catchUp ? awake + this.#newlyAsleepMs() : awake
-    const timeMs = Math.max(this.#timeMs, Math.min(wallMs, due + catchUp))
-    this.#catchUpMs = catchUp - Math.max(0, timeMs - due)
-    this.#timeMs = timeMs
+    const expectedIfAwakeMs = this.#logTimeMs + awakeMs
+    const expectedMs =
+      wallMs > expectedIfAwakeMs + catchUp
+        ? expectedIfAwakeMs + this.#newlyAsleepMs()
+        : expectedIfAwakeMs
+    const timeMs = Math.max(this.#logTimeMs, Math.min(wallMs, expectedMs + catchUp))
+    this.#catchUpMs = catchUp - Math.max(0, timeMs - expectedMs)
+    this.#logTimeMs = timeMs
     this.#reportJump(wallMs - timeMs)
   }
 
   #newlyAsleepMs(): number {
     const asleepMs = this.#clocks.asleepMs()
-    const newly = asleepMs - this.#countedMs
-    this.#countedMs = asleepMs
-    return newly
+    const sinceLastReadMs = asleepMs - this.#lastAsleepMs
+    this.#lastAsleepMs = asleepMs
+    return sinceLastReadMs
   }
 
   #reportJump(aheadMs: number): void {

@@ -12,7 +12,7 @@ export const checkHeartbeat = (
   id: IncarnationId,
   { log, term }: RaftView
 ): void => {
-  // Ignore heartbeats for an earlier incarnation of this node, or from an earlier term.
+  // Ignore heartbeats for an id that this node had with an earlier folder, and those from an earlier term.
   if (message._tag !== "Heartbeat" || message.to !== id || message.term < term) return
   const missing = message.commit - log.lastIndex
   if (missing > 0) throw staleFolderError(missing)

@@ -10,7 +10,7 @@ export interface Folder {
 
 export const pathOf = ({ directory }: Folder, name: string): string => `${directory}/${name}`
 
-/** A segment is named after the sequence number of its first record. */
+/** A segment (one file of the write-ahead log) is named after the sequence number of its first record. */
 export const segmentName = (number: number): string => `${String(number).padStart(16, "0")}.wal`
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
@@ -18,10 +18,13 @@ export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)
 export const isSnapshot = (name: string): boolean => /^snapshot-.*\.snap$/.test(name)
 
 /** Whether `name` is a temporary file. Such a file holds no acknowledged data, so recovery may delete it. */
-export const isPart = (name: string): boolean => name.endsWith(".part")
+export const isTempFile = (name: string): boolean => name.endsWith(".part")
 
-/** Returns `n` for a folder named `damaged-<n>`, and 0 for any other name. */
-export const damagedNumber = (name: string): number =>
+/**
+ * Returns `n` for a folder named `damaged-<n>`, which holds the files of a damaged log. Returns 0 for any
+ * other name.
+ */
+export const damagedFolderNumber = (name: string): number =>
   Number(/^damaged-(\d+)$/.exec(name)?.[1] ?? 0)
 
 /** Returns the contents of the file, or undefined if it does not exist. */

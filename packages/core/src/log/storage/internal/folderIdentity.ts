@@ -1,9 +1,11 @@
 /**
- * Reads and writes the `identity` file, which ties a data folder to a cloud, a node and an incarnation.
- * Also sets a damaged log aside, by moving its files to the subfolder `damaged-<n>`.
+ * Reads and writes the `identity` file, which ties a data folder to a cloud, a node and an incarnation (a
+ * random id; under a new one, Raft treats the node as a new member). Also sets a damaged log aside, by
+ * moving its files to the subfolder `damaged-<n>`.
  *
  * Setting aside first writes a new incarnation, atomically, and only then moves the files. A crash in
- * between therefore never leaves an empty log under an incarnation that has voted.
+ * between therefore never leaves an empty log under an incarnation that has voted, which could then vote
+ * twice in one term.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -12,8 +14,8 @@ import { format } from "../pure/FormatMarker.ts"
 import { hex } from "../pure/SnapshotLayout.ts"
 import { ForeignFolder, NewerFormat } from "../StorageOpenError.ts"
 import {
-  damagedNumber,
-  isPart,
+  damagedFolderNumber,
+  isTempFile,
   isSegment,
   isSnapshot,
   pathOf,
@@ -48,7 +50,10 @@ export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: 
   return identity
 })
 
-/** Writes an identity with a new random incarnation. */
+/**
+ * Writes an identity with a new random incarnation. `settingAside` is the `n` of the `damaged-<n>` that
+ * files are about to move to, or 0.
+ */
 export const createIdentity = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
@@ -67,7 +72,7 @@ export const setAside = Effect.fnUntraced(function* (
   owner: Owner,
   names: ReadonlyArray<string>
 ) {
-  const number = 1 + Math.max(0, ...names.map(damagedNumber))
+  const number = 1 + Math.max(0, ...names.map(damagedFolderNumber))
   const old = yield* readFile(folder, fileName)
   yield* folder.disk.makeDirectory(damagedFolder(folder, number).directory)
   if (old !== undefined) yield* replaceFile(damagedFolder(folder, number), fileName, old)
@@ -78,15 +83,15 @@ export const setAside = Effect.fnUntraced(function* (
 export const finishSettingAside = Effect.fnUntraced(function* (folder: Folder, identity: Identity) {
   const aside = damagedFolder(folder, identity.settingAside)
   for (const name of yield* folder.disk.list(folder.directory)) {
-    if (isSegment(name) || isSnapshot(name) || isPart(name)) {
+    if (isSegment(name) || isSnapshot(name) || isTempFile(name)) {
       yield* folder.disk.rename(pathOf(folder, name), pathOf(aside, name))
     }
   }
   yield* folder.disk.syncDirectory(aside.directory)
   yield* folder.disk.syncDirectory(folder.directory)
-  const settled: Identity = { ...identity, settingAside: 0 }
-  yield* replaceFile(folder, fileName, encodeIdentity(settled))
-  return settled
+  const finished: Identity = { ...identity, settingAside: 0 }
+  yield* replaceFile(folder, fileName, encodeIdentity(finished))
+  return finished
 })
 
 const damagedFolder = ({ disk, directory }: Folder, number: number): Folder => ({

@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs for mutation testing. Each violates a rule of SPEC.md. A test enables one and expects
- * the checks to catch it. All are off by default, and only tests may enable them.
+ * Deliberate bugs for mutation testing. Each violates a rule of SPEC.md. A test enables one and expects the
+ * storage tests to detect the violation. All are off by default, and only tests may enable them.
  *
  * - `tornTailAccepted`: recovery accepts a partly written record (WA5).
  * - `damageSkipped`: recovery treats damage as the end of the log (WA6).

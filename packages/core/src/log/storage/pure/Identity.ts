@@ -5,12 +5,14 @@ import * as Crc32c from "@distri/store/value/Crc32c"
 import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
 
 export interface Identity {
+  /** The name of the cloud. */
   readonly cluster: string
   readonly node: string
+  /** The random id of this storage. Under a new one, Raft treats the node as a new member. */
   readonly incarnation: string
   /**
-   * Normally 0. While a damaged log is being set aside, this is the `n` of the subfolder `damaged-<n>`,
-   * and the other files in the folder still belong to the previous incarnation.
+   * Normally 0. While a damaged log is being moved to the subfolder `damaged-<n>`, this is `n`, and the
+   * other files in the folder still belong to the previous incarnation.
    */
   readonly settingAside: number
 }

@@ -13,9 +13,13 @@ import { pageBytes } from "./SegmentHeader.ts"
 
 export class KnownVoters {
   private snapshot: SnapshotMeta | undefined
+  /** The entries that change the membership, by index. */
   private readonly changes = new Map<number, Entry>()
 
-  /** Reads all intact records of a segment, including those after the damage. */
+  /**
+   * Reads all intact records of a segment (one file of the log), including those after the damage. `salt`
+   * seeds their checksums; see `Record.ts`.
+   */
   scan(bytes: Uint8Array, salt: number): void {
     let at = findRecord(bytes, pageBytes, salt)
     while (at !== undefined) {
@@ -30,14 +34,15 @@ export class KnownVoters {
    * refusing to start only needs an operator, while discarding the only copy loses data.
    */
   isSoleVoter(node: string): boolean {
-    const configuration = this.latest()
+    const configuration = this.latestConfiguration()
     if (configuration === undefined) return true
     const { voters, votersOutgoing } = configuration
     const all = [...voters, ...votersOutgoing]
+    // A voter's id is its node's name, a slash and a random suffix.
     return all.length > 0 && all.every((id) => id.startsWith(`${node}/`))
   }
 
-  private latest(): Configuration | undefined {
+  private latestConfiguration(): Configuration | undefined {
     if (this.snapshot === undefined) return undefined
     let { configuration } = this.snapshot
     for (const { index, data } of [...this.changes.values()].toSorted(

@@ -1,5 +1,6 @@
 /**
- * The state of a stored log apart from its entries, and how each kind of record changes that state.
+ * The state of a stored log apart from its entries, and how each kind of record (see `Record.ts`) changes
+ * that state.
  *
  * Each transition returns the next state, or a string that describes an inconsistency. During recovery an
  * inconsistency means damage (WA11). During writing it means a bug.
@@ -10,10 +11,12 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { Stored } from "@distri/raft/wire/RecordCodec"
 
 export interface LogState {
+  /** The id of the log. */
   readonly log: string
+  /** Raft's term, vote and commit index. */
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
-  /** The reference of the previous snapshot, or "" if there was none. */
+  /** The reference (name in the storage) of the previous snapshot, or "" if there was none. */
   readonly replaced: string
   /** The index of the last entry, or of the snapshot if no entry follows it. */
   readonly last: LogIndex
@@ -26,6 +29,7 @@ export interface LogState {
 export interface Compaction {
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
+  /** The first entry that is not compacted. */
   readonly keepFrom: LogIndex
 }
 
@@ -41,7 +45,7 @@ export const afterBatch = (state: LogState, batch: Stored): LogState | string =>
     if (index !== last + 1) return `entry ${index} cannot follow entry ${last}`
     last = index
   }
-  return withHardState({ ...replace(state, snapshot), last }, batch.hardState)
+  return withHardState({ ...withSnapshot(state, snapshot), last }, batch.hardState)
 }
 
 export const afterCompaction = (
@@ -52,14 +56,14 @@ export const afterCompaction = (
     return `snapshot ${snapshot.index} is older than the current one`
   if (snapshot.index > state.last) return `snapshot ${snapshot.index} is past the last entry`
   if (keepFrom > snapshot.index + 1) return `entries after the snapshot cannot be compacted`
-  return withHardState(replace(state, snapshot), hardState)
+  return withHardState(withSnapshot(state, snapshot), hardState)
 }
 
 /** The references of the snapshots to retain: the latest two. */
 export const keptSnapshots = ({ snapshot, replaced }: LogState): ReadonlyArray<string> =>
   [snapshot.reference, replaced].filter((reference) => reference !== "")
 
-const replace = (state: LogState, snapshot: SnapshotMeta | undefined): LogState => {
+const withSnapshot = (state: LogState, snapshot: SnapshotMeta | undefined): LogState => {
   if (snapshot === undefined) return state
   const { reference } = state.snapshot
   const replaced = reference === snapshot.reference ? state.replaced : reference

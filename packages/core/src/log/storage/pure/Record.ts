@@ -1,14 +1,16 @@
 /**
  * Writes and reads the records of the write-ahead log. A record is a 32-byte header, a body, and zero
- * padding up to the next page. The header's fields, by offset:
+ * padding up to the next 4 KiB page. The header's fields, by offset:
  *
  * ```
  *  0 magic   4 format, kind   8 number   16 length of the body   20 checksum of the record before
  * 24 checksum of the header up to here   28 checksum of the header up to here, and the body
  * ```
  *
- * The header has its own checksum, so the length of a torn (partly written) record can be trusted.
- * Recovery may drop a bad record only if a sector within that length is still all zeros (WA5).
+ * The header has its own checksum, so the length of a torn (partly written) record can be trusted. Recovery
+ * may drop a bad record only if a 512-byte sector within that length is still all zeros (WA5).
+ *
+ * A segment is one file of the log. Its random `salt` seeds the checksums (see `SegmentHeader.ts`).
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
 import { format } from "./FormatMarker.ts"
@@ -134,8 +136,9 @@ export interface Ending {
 /**
  * Returns the records of a segment in order, up to the first offset without an intact record.
  *
- * Only the last record can be torn, since each record is written after the previous one is synced (WA2).
- * If an intact record follows a bad one, the bad one was once acknowledged, so it counts as damage.
+ * Only the last record can be torn, since each record is written after the previous one is synced (WA2). If
+ * an intact record follows a bad one, the bad one was once acknowledged, so it counts as damage.
+ * `acceptTorn` is a deliberate bug, which only tests enable.
  */
 export const scanSegment = (
   bytes: Uint8Array,

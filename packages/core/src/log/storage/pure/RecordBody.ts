@@ -1,4 +1,9 @@
-/** Encodes and decodes the bodies of the three kinds of write-ahead log record (see `Record.ts`). */
+/**
+ * Encodes and decodes the bodies of the three kinds of write-ahead log record (see `Record.ts`).
+ *
+ * A head starts each segment (file) with the log's state. A compaction records a snapshot. A `batches` body
+ * holds the writes that Raft asked for.
+ */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
 import { decodeBatch, encodeBatch, type Stored } from "@distri/raft/wire/RecordCodec"
@@ -79,7 +84,7 @@ export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<Stored> | undefi
 }
 
 /** The batches that share one record. */
-interface Merged {
+interface BatchGroup {
   readonly batches: Array<Batch>
   readonly encoded: Array<Uint8Array>
   bytes: number
@@ -92,23 +97,23 @@ const recordMaxBytes = 1024 * 1024
  * split (WA1), so a larger batch gets a record of its own.
  */
 export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
-  const all: Array<Merged> = []
+  const groups: Array<BatchGroup> = []
   for (const batch of batches) {
     const encoded = encodeBatch(batch)
-    const merged = all.at(-1)
-    if (merged === undefined || merged.bytes + encoded.length > recordMaxBytes) {
-      all.push({ batches: [batch], encoded: [encoded], bytes: encoded.length })
+    const group = groups.at(-1)
+    if (group === undefined || group.bytes + encoded.length > recordMaxBytes) {
+      groups.push({ batches: [batch], encoded: [encoded], bytes: encoded.length })
     } else {
-      merged.batches.push(batch)
-      merged.encoded.push(encoded)
-      merged.bytes += encoded.length
+      group.batches.push(batch)
+      group.encoded.push(encoded)
+      group.bytes += encoded.length
     }
   }
-  return all.map(({ batches: together, encoded }) => ({
-    batches: together,
+  return groups.map(({ batches: grouped, encoded }) => ({
+    batches: grouped,
     kind: "batches" as const,
     length: batchesBytes(encoded),
     write: (buffer: Uint8Array, at: number) => writeBatches(buffer, at, encoded),
-    last: Math.max(0, ...together.map(({ entries }) => entries.at(-1)?.index ?? 0))
+    last: Math.max(0, ...grouped.map(({ entries }) => entries.at(-1)?.index ?? 0))
   }))
 }

@@ -1,9 +1,10 @@
 /**
- * Rebuilds a node's Raft state by applying the records of all segments in order. Rejects any record that
- * is inconsistent with the records before it (WA11).
+ * Rebuilds a node's Raft state by applying the records of all segments (the files of the write-ahead log) in
+ * order. Rejects any record that is inconsistent with the records before it (WA11).
  *
- * Replay starts at the head record of the oldest remaining segment, since compaction has deleted earlier
- * segments. At the end, `restored` checks that the snapshot covers all the deleted entries.
+ * Replay starts at the head record (a copy of the log's state) of the oldest remaining segment, since
+ * compaction has deleted earlier segments. At the end, `finish` checks that the snapshot covers all the
+ * deleted entries.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -33,19 +34,19 @@ export class Replay {
     }
     this.number = header.number
     this.checksum = header.checksum
-    if (header.kind === "head") return this.head(body)
-    if (header.kind === "compact") return this.compact(body)
+    if (header.kind === "head") return this.applyHead(body)
+    if (header.kind === "compact") return this.applyCompaction(body)
     const batches = decodeBatches(body)
     if (batches === undefined) return "malformed record body"
     for (const batch of batches) {
-      const problem = this.batch(batch)
+      const problem = this.applyBatch(batch)
       if (problem !== undefined) return problem
     }
     return undefined
   }
 
   /** Returns the state that Raft restarts from, or a description of what is missing. */
-  restored(): Restored | string {
+  finish(): Restored | string {
     const { state, baseIndex, entries } = this
     if (state === undefined) return "there is no record"
     const { hardState, snapshot } = state
@@ -54,7 +55,7 @@ export class Replay {
     return { hardState: { ...hardState, commit }, snapshot, entries }
   }
 
-  private head(body: Uint8Array): string | undefined {
+  private applyHead(body: Uint8Array): string | undefined {
     const head = decodeHead(body)
     if (head === undefined) return "malformed record body"
     const { state, entries } = head
@@ -76,7 +77,7 @@ export class Replay {
       : "the head record contradicts the records before it"
   }
 
-  private compact(body: Uint8Array): string | undefined {
+  private applyCompaction(body: Uint8Array): string | undefined {
     const compaction = decodeCompaction(body)
     if (compaction === undefined || this.state === undefined) return "malformed record body"
     const compactedCount = compaction.keepFrom - 1 - this.baseIndex
@@ -87,7 +88,7 @@ export class Replay {
     return problem
   }
 
-  private batch(batch: Stored): string | undefined {
+  private applyBatch(batch: Stored): string | undefined {
     if (this.state === undefined) return "the head record is missing"
     const next = afterBatch(this.state, batch)
     if (batch.snapshot !== undefined) {

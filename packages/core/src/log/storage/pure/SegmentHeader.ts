@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the header of a write-ahead log segment, which fills the file's first page.
+ * Encodes and decodes the header of a segment (one file of the write-ahead log). The header fills the file's
+ * first page.
  *
  * The header holds the file's length and a random salt for the checksums of its records. The salt is
  * unpredictable, so neither stale disk contents nor user data can pass as a valid record.
@@ -10,7 +11,10 @@ import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMa
 /** The unit that a disk writes atomically. */
 export const sectorBytes = 512
 
-/** Records start on page boundaries, so a torn write cannot damage an earlier record (WA3). */
+/**
+ * Records start on page boundaries, so a write that a crash interrupts cannot damage an earlier record
+ * (WA3).
+ */
 export const pageBytes = 4096
 
 /** Rounds `bytes` up to a multiple of the page size. */

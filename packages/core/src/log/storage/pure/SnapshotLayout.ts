@@ -1,6 +1,6 @@
 /**
- * The layout of a snapshot file: pieces of 256 KiB, each preceded by its checksum, and then a footer. A
- * reader can start at any offset and still detects corruption before it returns a piece.
+ * The layout of a snapshot file: pieces of 256 KiB, each preceded by its 4-byte checksum, and then a footer.
+ * A reader can start at any offset and still detects corruption before it returns a piece.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
 import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
@@ -9,7 +9,10 @@ export const pieceBytes = 256 * 1024
 const strideBytes = pieceBytes + 4
 const digestBytes = 32
 
-/** The footer holds the format marker, the snapshot's length and SHA-256, and its own checksum. */
+/**
+ * The footer holds the format marker (`FormatMarker.ts`), the snapshot's length and SHA-256, and its own
+ * checksum.
+ */
 export const footerBytes = markerBytes + 8 + digestBytes + 4
 
 export interface Footer {
@@ -18,10 +21,14 @@ export interface Footer {
   readonly digest: string
 }
 
+/** The size of the file for a snapshot that is `bytes` long. */
 export const fileBytes = (bytes: number): number =>
   bytes + 4 * Math.ceil(bytes / pieceBytes) + footerBytes
 
-/** Locates the piece that contains byte `offset` of the snapshot. The range includes the checksum. */
+/**
+ * Locates the piece that contains byte `offset` of a snapshot that is `bytes` long. `at` and `length` are
+ * the piece's range in the file, including its checksum.
+ */
 export const pieceAt = (
   offset: number,
   bytes: number

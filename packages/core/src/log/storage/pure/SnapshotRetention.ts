@@ -1,6 +1,7 @@
 /**
- * Decides which snapshots a storage retains: the latest two that the log refers to, and a few pending
- * ones. A snapshot is pending from when it is fully written until a log record refers to it.
+ * Decides which snapshots a storage retains: the latest two that the log refers to, and a few pending ones.
+ * A snapshot is pending from when it is fully written until a log record refers to it. A snapshot's
+ * reference is its name in the storage.
  */
 
 /** Allows for two snapshots received from other nodes, one taken locally, and one spare. */
@@ -32,11 +33,11 @@ export const withReferenced = (
 ): SnapshotRetention => ({ referenced: references, pending: without(pending, references) })
 
 /** The snapshots to delete: those in `before` but not in `after`. */
-export const evicted = (
+export const snapshotsToDelete = (
   before: SnapshotRetention,
   after: SnapshotRetention
 ): ReadonlyArray<string> =>
   without([...before.referenced, ...before.pending], [...after.referenced, ...after.pending])
 
-const without = (references: ReadonlyArray<string>, gone: ReadonlyArray<string>) =>
-  references.filter((reference) => !gone.includes(reference))
+const without = (references: ReadonlyArray<string>, excluded: ReadonlyArray<string>) =>
+  references.filter((reference) => !excluded.includes(reference))

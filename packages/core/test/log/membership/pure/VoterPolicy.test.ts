@@ -5,7 +5,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as fc from "fast-check"
 import {
   defaultLimits,
-  inOneChange,
+  atomicSteps,
   isWanted,
   type Member,
   next,
@@ -146,10 +146,10 @@ describe("nodes that leave", () => {
 
   it("[LM24] as the sole voter, are removed in the change that promotes the successor", () => {
     const only = situation({ voters: ["a/1"], learners: ["b/1"], leaving: ["a/1"] })
-    assert.deepStrictEqual(inOneChange(only, vote("b/1")), [vote("b/1"), remove("a/1")])
-    assert.deepStrictEqual(inOneChange(only, learn("c/1")), [learn("c/1")])
+    assert.deepStrictEqual(atomicSteps(only, vote("b/1")), [vote("b/1"), remove("a/1")])
+    assert.deepStrictEqual(atomicSteps(only, learn("c/1")), [learn("c/1")])
     const here = situation({ voters: ["a/1"], learners: ["b/1"] })
-    assert.deepStrictEqual(inOneChange(here, vote("b/1")), [vote("b/1")])
+    assert.deepStrictEqual(atomicSteps(here, vote("b/1")), [vote("b/1")])
   })
 
   it("[LM3] have their intended successor removed if they stay after all", () => {

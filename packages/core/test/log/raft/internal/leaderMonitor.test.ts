@@ -16,21 +16,21 @@ it("[LM25] after a split vote, candidates retry once, at different times", () =>
 
 it("[LM25] a message from the leader cancels the early election", () => {
   const loss = new LeaderLossDetector()
-  assert.isFalse(loss.failed(0, 0))
-  assert.isFalse(loss.failed(90, 0))
+  assert.isFalse(loss.onSendFailed(0, 0))
+  assert.isFalse(loss.onSendFailed(90, 0))
   loss.reset()
-  assert.isFalse(loss.failed(110, 0))
-  assert.isTrue(loss.failed(210, 0))
+  assert.isFalse(loss.onSendFailed(110, 0))
+  assert.isTrue(loss.onSendFailed(210, 0))
   loss.reset()
-  assert.isFalse(loss.isDue("follower"))
+  assert.isFalse(loss.tick("follower"))
 })
 
 /** The ticks, of the first twenty, at which the voter of rank `place` campaigns. */
 const asksAt = (place: number, role: Role = "preCandidate"): ReadonlyArray<number> => {
   const loss = new LeaderLossDetector()
-  loss.failed(0, place)
-  assert.isTrue(loss.failed(100, place))
-  return Array.from({ length: 20 }, (_, tick) => tick).filter(() => loss.isDue(role))
+  loss.onSendFailed(0, place)
+  assert.isTrue(loss.onSendFailed(100, place))
+  return Array.from({ length: 20 }, (_, tick) => tick).filter(() => loss.tick(role))
 }
 
 it("[LM6] a non-member is pruned after ten minutes of silence", () => {

@@ -176,7 +176,7 @@ const make = Effect.gen(function* () {
   const received = new Map<string, Array<Message>>()
   const gates = new Map<string, Deferred.Deferred<void, LinkFailed>>()
   const unreachable: Array<string> = []
-  const peers = RaftTransport.of({
+  const transport = RaftTransport.of({
     known: Effect.succeed([]),
     call: () => () => Effect.die("not used") as never,
     heard: () => {},
@@ -194,7 +194,7 @@ const make = Effect.gen(function* () {
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const scope = yield* Effect.scope
   const made = new PeerSenders({
-    peers,
+    transport,
     log: "log",
     nowMs,
     onUnreachable: (peer) => unreachable.push(peer),

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import type { Entry } from "@distri/raft/Entry"
 import {
-  type Answer,
+  type Outcome,
   type Proposal,
   Proposals
 } from "../../../../src/log/raft/internal/proposals.ts"
@@ -16,10 +16,10 @@ it("[RL2] an append is answered with its index once its entry is committed", () 
   const [one, two] = [add(), add()]
   const { data, token } = proposals.take(1000)!
   assert.strictEqual(data.length, 2)
-  proposals.accepted(token, 5, 3)
-  proposals.committed(entry(5, 3))
+  proposals.onAccepted(token, 5, 3)
+  proposals.onCommitted(entry(5, 3))
   assert.deepStrictEqual([one, two], [[5], []])
-  proposals.committed(entry(6, 3))
+  proposals.onCommitted(entry(6, 3))
   assert.deepStrictEqual(two, [6])
   assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
 })
@@ -27,24 +27,24 @@ it("[RL2] an append is answered with its index once its entry is committed", () 
 it("[RL9] an append is refused when another entry is committed in its place", () => {
   const { accepted, proposals } = make()
   const told = accepted(5, 3)
-  proposals.committed(entry(5, 4))
+  proposals.onCommitted(entry(5, 4))
   assert.deepStrictEqual(told, [noLeader])
 })
 
 it("[RL9] a batch that Raft rejects fails, and an unknown outcome stays Ambiguous", () => {
   const { accepted, add, proposals } = make()
   const refused = add()
-  proposals.refused(proposals.take(1000)!.token, noLeader)
+  proposals.onRefused(proposals.take(1000)!.token, noLeader)
   assert.deepStrictEqual(refused, [noLeader])
   // A later term reuses the index, so the outcome of the first proposal is unknown.
   const first = accepted(5, 3)
   const second = accepted(5, 6)
   assert.deepStrictEqual(first, [inDoubt])
-  proposals.committed(entry(5, 6))
+  proposals.onCommitted(entry(5, 6))
   assert.deepStrictEqual(second, [5])
   const skipped = accepted(7, 6)
   const beyond = accepted(9, 6)
-  proposals.skipped(8)
+  proposals.onSnapshotInstalled(8)
   assert.deepStrictEqual([skipped, beyond], [[inDoubt], []])
   proposals.abandon()
   assert.deepStrictEqual(beyond, [inDoubt])
@@ -69,10 +69,10 @@ it("[RL13] the limits also count cancelled proposals", () => {
   const all = [proposal(), proposal(), proposal()]
   for (const one of all) assert.isUndefined(proposals.add(one))
   assert.instanceOf(proposals.add(proposal()), Overloaded)
-  proposals.accepted(proposals.take(1000)!.token, 5, 3)
-  for (const one of all) one.answer = undefined
+  proposals.onAccepted(proposals.take(1000)!.token, 5, 3)
+  for (const one of all) one.reply = undefined
   assert.instanceOf(proposals.add(proposal()), Overloaded)
-  proposals.committed(entry(5, 3))
+  proposals.onCommitted(entry(5, 3))
   assert.instanceOf(proposals.add(proposal(new Uint8Array(1000))), Overloaded)
   assert.isUndefined(proposals.add(proposal()))
 })
@@ -81,7 +81,7 @@ it("[RL14] a proposal that is cancelled while queued is discarded", () => {
   const proposals = new Proposals({ proposalsMax: 10, proposalsMaxBytes: 1000 })
   const one = proposal()
   proposals.add(one)
-  one.answer = undefined
+  one.reply = undefined
   assert.isUndefined(proposals.take(1000))
   assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
 })
@@ -110,20 +110,20 @@ const proposal = (data = new Uint8Array(1)): Proposal => ({
   id: "id",
   data,
   deadlineMs: 1000,
-  answer: () => {}
+  reply: () => {}
 })
 
 const make = () => {
   const proposals = new Proposals({ proposalsMax: 100, proposalsMaxBytes: 10_000 })
   const add = () => {
-    const told: Array<Answer> = []
-    proposals.add({ ...proposal(), answer: (answer) => void told.push(answer) })
+    const told: Array<Outcome> = []
+    proposals.add({ ...proposal(), reply: (answer) => void told.push(answer) })
     return told
   }
   /** Adds a proposal that Raft has accepted at `index`. */
   const accepted = (index: number, term: number) => {
     const told = add()
-    proposals.accepted(proposals.take(1000)!.token, index, term)
+    proposals.onAccepted(proposals.take(1000)!.token, index, term)
     return told
   }
   return { accepted, add, proposals }

@@ -1,71 +1,71 @@
 import { assert, it } from "@effect/vitest"
-import { type Answer, ReadIndex } from "../../../../src/log/raft/internal/readIndex.ts"
+import { type Outcome, ReadIndex } from "../../../../src/log/raft/internal/readIndex.ts"
 import { Unavailable } from "../../../../src/log/ReplicatedLog.ts"
 
 it("[RL5] a read that arrives during a round waits for the next round", () => {
   const { ask, readIndex } = makeBarriers()
   const first = ask(0)
-  const token = readIndex.round(0)!
+  const token = readIndex.startRoundIfDue(0)!
   const late = ask(1)
-  assert.isUndefined(readIndex.round(2))
-  readIndex.answered(token, 7)
+  assert.isUndefined(readIndex.startRoundIfDue(2))
+  readIndex.completeRound(token, 7)
   assert.deepStrictEqual([first, late], [[7], []])
-  const next = readIndex.round(3)!
+  const next = readIndex.startRoundIfDue(3)!
   assert.isAbove(next, token)
-  readIndex.answered(next, 9)
+  readIndex.completeRound(next, 9)
   assert.deepStrictEqual(late, [9])
 })
 
 it("[RL5] a lost round is retried, and the retry serves all earlier reads", () => {
   const { ask, readIndex } = makeBarriers()
   const first = ask(0)
-  readIndex.round(0)
+  readIndex.startRoundIfDue(0)
   const late = ask(200)
-  assert.isUndefined(readIndex.round(299))
-  const again = readIndex.round(300)!
-  readIndex.answered(again, 8)
+  assert.isUndefined(readIndex.startRoundIfDue(299))
+  const again = readIndex.startRoundIfDue(300)!
+  readIndex.completeRound(again, 8)
   assert.deepStrictEqual([first, late], [[8], [8]])
 })
 
 it("[RL5] a slow round still serves exactly the reads that arrived before it", () => {
   const { ask, readIndex } = makeBarriers()
   const first = ask(0)
-  const slow = readIndex.round(0)!
+  const slow = readIndex.startRoundIfDue(0)!
   const late = ask(200)
-  const next = readIndex.round(300)!
+  const next = readIndex.startRoundIfDue(300)!
   const later = ask(350)
-  readIndex.answered(slow, 5)
+  readIndex.completeRound(slow, 5)
   assert.deepStrictEqual([first, late, later], [[5], [], []])
-  readIndex.round(600)
-  readIndex.answered(next, 8)
+  readIndex.startRoundIfDue(600)
+  readIndex.completeRound(next, 8)
   assert.deepStrictEqual([first, late, later], [[5], [8], []])
 })
 
 it("[RL5] a reply to a round from before a restart is ignored", () => {
   const { ask, readIndex } = makeBarriers()
   const first = ask(0)
-  const token = readIndex.round(0)!
-  readIndex.answered(token + 1_000_000, 5)
-  readIndex.answered(token - 1, 5)
+  const token = readIndex.startRoundIfDue(0)!
+  readIndex.completeRound(token + 1_000_000, 5)
+  readIndex.completeRound(token - 1, 5)
   assert.deepStrictEqual(first, [])
 })
 
 it("[RL14] a cancelled read gets no reply and delays no other read", () => {
   const { readIndex } = makeBarriers()
-  const told: Array<Answer> = []
+  const told: Array<Outcome> = []
   const abandon = [0, 1].map(() => readIndex.add(0, (answer) => told.push(answer)))
   abandon[0]!()
-  const token = readIndex.round(0)!
+  const token = readIndex.startRoundIfDue(0)!
   abandon[1]!()
-  readIndex.answered(token, 3)
+  readIndex.completeRound(token, 3)
   assert.deepStrictEqual(told, [])
-  assert.isUndefined(readIndex.round(1000))
+  assert.isUndefined(readIndex.startRoundIfDue(1000))
 })
 
 it("[RL16] reads fail with a reason on timeout and on close", () => {
   const { ask, readIndex } = makeBarriers()
   const [old, young] = [ask(0), ask(100)]
-  readIndex.round(0)
+  readIndex.startRoundIfDue(0)
   readIndex.expire(4999, "NoQuorum")
   assert.deepStrictEqual(old, [])
   readIndex.expire(5000, "NoQuorum")
@@ -82,7 +82,7 @@ const makeBarriers = () => {
     readIndex,
     /** The replies to a read: at most one. */
     ask: (nowMs: number) => {
-      const told: Array<Answer> = []
+      const told: Array<Outcome> = []
       readIndex.add(nowMs, (answer) => told.push(answer))
       return told
     }

@@ -17,7 +17,7 @@ const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) 
     onJump: (aheadMs) => leaps.push(aheadMs)
   })
   const entries = [{ time: seenMs }]
-  if (hasSeenEntry) clock.received({ _tag: "App", entries } as unknown as Message)
+  if (hasSeenEntry) clock.observe({ _tag: "App", entries } as unknown as Message)
   const next = (nowMs: number, wallMs: number) => {
     Object.assign(machine, { nowMs, wallMs })
     return clock.next() - 1_000_000

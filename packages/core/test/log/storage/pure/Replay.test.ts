@@ -63,7 +63,7 @@ const replayed = (found: ReadonlyArray<ScannedRecord>) => {
     const problem = replay.apply(record)
     if (problem !== undefined) return `${record.header.number}: ${problem}`
   }
-  return replay.restored()
+  return replay.finish()
 }
 
 it("[WA1] restores all writes, including truncations and the commit index", () => {

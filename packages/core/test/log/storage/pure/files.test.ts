@@ -6,7 +6,7 @@ import { KnownVoters } from "../../../../src/log/storage/pure/KnownVoters.ts"
 import { decodeIdentity, encodeIdentity } from "../../../../src/log/storage/pure/Identity.ts"
 import {
   withPending,
-  evicted,
+  snapshotsToDelete,
   withReferenced
 } from "../../../../src/log/storage/pure/SnapshotRetention.ts"
 import { magics, readMarker, writeMarker } from "../../../../src/log/storage/pure/FormatMarker.ts"
@@ -87,7 +87,7 @@ it("[WA12] retains the latest two referenced snapshots and the latest few pendin
   assert.deepStrictEqual(kept, { referenced: ["s2", "s1"], pending: ["a", "b", "c", "d"] })
   const after = withReferenced(withPending(kept, "e"), ["c", "s2"])
   assert.deepStrictEqual(after, { referenced: ["c", "s2"], pending: ["b", "d", "e"] })
-  assert.sameMembers([...evicted(kept, after)], ["s1", "a"])
+  assert.sameMembers([...snapshotsToDelete(kept, after)], ["s1", "a"])
 })
 
 it("[WA6] finds the voters in the readable records, and does not mistake a member for the sole voter", () => {

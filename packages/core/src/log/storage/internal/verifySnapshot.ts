@@ -1,4 +1,7 @@
-/** Checks a snapshot against the size and digest that its sender announced. Used by both storages. */
+/**
+ * Checks a snapshot against the size and digest that its sender announced. Used by `MemoryStorage` and
+ * `SnapshotFiles`.
+ */
 import * as Effect from "effect/Effect"
 import { Corrupt } from "../../ReplicatedLog.ts"
 import type { StoredSnapshot } from "../LogStorage.ts"
@@ -6,7 +9,7 @@ import type { StoredSnapshot } from "../LogStorage.ts"
 type Content = Pick<StoredSnapshot, "bytes" | "digest">
 
 /** Fails with `Corrupt` if `expected` is given and `found` differs from it. */
-export const expectSnapshot = (
+export const verifySnapshot = (
   found: Content,
   expected: Content | undefined
 ): Effect.Effect<void, Corrupt> => {
