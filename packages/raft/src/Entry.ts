@@ -1,11 +1,12 @@
-/** Defines a log entry and the size that it counts for in limits. */
+/** Defines a log entry and its size. */
 import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
 
 /**
  * One entry of the log. This package neither copies nor inspects the bytes of a command.
  *
  * - `command`: `data` is what was proposed.
- * - `confChange`: `data` is an encoded `ConfChange`; it takes effect when it is applied.
+ * - `confChange`: `data` is an encoded change of membership (`ConfChange`); it takes effect when it is
+ *   applied.
  * - `noop`: the first entry of a leader, without data. It repeats the time of the entry before it.
  *
  * @category models
@@ -22,5 +23,5 @@ export interface Entry {
 /** The overhead of an entry in a message: term, index, kind, time and length. */
 export const headBytes = 24
 
-/** The bytes an entry counts for in the limits on messages, windows and uncommitted entries. */
+/** The size of an entry for the byte limits of `RaftConfig`. */
 export const entryBytes = (entry: Entry): number => headBytes + entry.data.length

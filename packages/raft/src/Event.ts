@@ -8,17 +8,17 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
 /**
  * Everything that can happen to a node.
  *
- * - `Proposed`: `entries` become one message for each follower. `token` comes back in `proposed` or `refused`.
- * - `ReadRequested`: `token` must be unique across restarts of this incarnation, or a late response could
- *   be mistaken for the new one. At each start, count from a random number or from the current time.
- * - `Persisted`: the batch and all earlier ones are durable. If the batch has a snapshot, the state machine
- *   has also been restored from that snapshot.
- * - `Applied`: the state machine has applied all entries up to `index`. Membership changes take effect
- *   here.
+ * - `Proposed`: `entries` become one message for each follower. The shell chooses `token` to identify the
+ *   proposal in `Output.proposed` or `Output.refused`.
+ * - `ReadRequested`: `token` must be unique across restarts of this node, or a late response could be
+ *   mistaken for the new one. At each start, count from a random number or from the current time.
+ * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,
+ *   the application has also been restored from that snapshot.
+ * - `Applied`: the application has applied all entries up to `index`. Membership changes take effect here.
  * - `SnapshotTaken`: `snapshot` can be sent from now on, and entries before `keepFrom` are compacted.
- * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`. The shell
- *   must report one of them for every `Snap`. Otherwise `peer` gets no entries until a response shows that
- *   it has caught up.
+ * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`, another
+ *   member. The shell must report one of them for every `Snap` message. Otherwise `peer` gets no entries
+ *   until a response shows that it has caught up.
  *
  * @category models
  * @since 0.1.0
@@ -48,6 +48,8 @@ export type Event =
       readonly index: LogIndex
     }
   | { readonly _tag: "PeerUnreachable"; readonly peer: IncarnationId }
+  /** Asks the leader to transfer leadership to the voter `to`. */
   | { readonly _tag: "TransferRequested"; readonly to: IncarnationId }
   | { readonly _tag: "CampaignRequested" }
+  /** The shell believes that the leader is dead, so this follower stops ignoring vote requests. */
   | { readonly _tag: "LeaderForgotten" }

@@ -3,8 +3,9 @@ import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
 
 /**
- * The state that must survive a restart (Raft figure 2, "persistent state"). The stored `commit` may lag,
- * but a commit index that arrived with entries is written in the same batch as those entries.
+ * The state that must survive a restart (Raft figure 2, "persistent state"). The stored `commit` may be
+ * lower than the one in memory, but a commit index that arrived with entries is written atomically with
+ * those entries.
  *
  * @category models
  * @since 0.1.0

@@ -1,6 +1,7 @@
 /**
- * Identifies a Raft member, as "node/incarnation". A node that has lost its log rejoins with a new
- * incarnation. Under its old id it would be a voter that has forgotten its vote.
+ * Identifies a Raft member, as "node/incarnation": the node's name and the random id of its storage. A node
+ * that has lost its log rejoins with a new incarnation. Under its old id it would be a voter that has
+ * forgotten its vote.
  *
  * Wherever their order is observable, ids are sorted by UTF-16 code unit.
  *

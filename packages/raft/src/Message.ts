@@ -1,6 +1,6 @@
 /**
- * Defines the messages between Raft nodes. As in etcd-io/raft, `App` is the paper's AppendEntries, `Snap`
- * is InstallSnapshot, and `Resp` marks a response.
+ * Defines the messages between Raft nodes. As in etcd-io/raft, `App` is the Raft paper's AppendEntries,
+ * `Snap` is InstallSnapshot, and `Resp` marks a response.
  */
 import type { Entry } from "./Entry.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
@@ -8,10 +8,10 @@ import type { LogIndex, Term } from "./LogIndex.ts"
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * The fields of every message. `term` is the sender's term, except in a pre-vote request or grant, where it
- * is the term that the candidate would start.
+ * The fields of every message. `term` is the sender's term, except in the request or grant of a pre-vote (a
+ * trial election), where it is the term that the candidate would start.
  */
-interface Envelope {
+interface Header {
   readonly from: IncarnationId
   readonly to: IncarnationId
   readonly term: Term
@@ -21,7 +21,7 @@ interface Envelope {
  * Replicates entries after (`prevIndex`, `prevTerm`). An empty App carries the commit index, or probes
  * whether the logs match.
  */
-export interface App extends Envelope {
+export interface App extends Header {
   readonly _tag: "App"
   readonly prevIndex: LogIndex
   readonly prevTerm: Term
@@ -34,23 +34,23 @@ export interface App extends Envelope {
  * was rejected: `index` is its `prevIndex`, and `hint` is the last entry that can still match, with a term
  * of at most `prevTerm`. The hint is (0, 0) if no such entry is known.
  */
-export interface AppResp extends Envelope {
+export interface AppResp extends Header {
   readonly _tag: "AppResp"
   readonly index: LogIndex
   readonly hint: undefined | { readonly index: LogIndex; readonly term: Term }
 }
 
 /**
- * Shows that the leader is alive. `read` is the position of the last unconfirmed read (see `ReadQueue`), or
- * 0 if there is none.
+ * Shows that the leader is alive. `read` is the sequence number of the last read that waits for a quorum
+ * (see `reading/ReadQueue.ts`), or 0 if there is none.
  */
-export interface Heartbeat extends Envelope {
+export interface Heartbeat extends Header {
   readonly _tag: "Heartbeat"
   readonly commit: LogIndex
   readonly read: number
 }
 
-export interface HeartbeatResp extends Envelope {
+export interface HeartbeatResp extends Header {
   readonly _tag: "HeartbeatResp"
   readonly read: number
 }
@@ -60,54 +60,55 @@ export interface HeartbeatResp extends Envelope {
  * nodes that have a membership change in their log could wait forever for the vote of the only node that
  * knows the change is committed.
  */
-interface Committed {
+interface CommitPosition {
   readonly commit: LogIndex
   readonly commitTerm: Term
 }
 
 /**
- * Requests a vote or a pre-vote. `transfer` means that the leader asked for this election, so voters do not
- * ignore the request because the leader is alive.
+ * Requests a vote or a pre-vote. `transfer` means that the leader asked for this election, so voters
+ * consider the request even though the leader is alive.
  */
-export interface Vote extends Envelope, Committed {
+export interface Vote extends Header, CommitPosition {
   readonly _tag: "Vote" | "PreVote"
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   readonly transfer: boolean
 }
 
-export interface VoteResp extends Envelope, Committed {
+export interface VoteResp extends Header, CommitPosition {
   readonly _tag: "VoteResp" | "PreVoteResp"
   readonly granted: boolean
 }
 
-/** Offers a snapshot to a follower whose next entry is compacted. The shell transfers the bytes. */
-export interface Snap extends Envelope {
+/** Offers a snapshot to a follower whose next entry is compacted. The calling code transfers the bytes. */
+export interface Snap extends Header {
   readonly _tag: "Snap"
   readonly snapshot: SnapshotMeta
 }
 
 /** Leader to the target of a leadership transfer: campaign immediately. */
-export interface TimeoutNow extends Envelope {
+export interface TimeoutNow extends Header {
   readonly _tag: "TimeoutNow"
 }
 
 /** Follower to leader: hand the leadership to `transferee`. */
-export interface TransferLeader extends Envelope {
+export interface TransferLeader extends Header {
   readonly _tag: "TransferLeader"
   readonly transferee: IncarnationId
 }
 
 /**
- * Follower to leader: requests a read index. The response repeats `token`. A late response may arrive after
- * the follower has restarted in the same term, so tokens must be unique across restarts.
+ * Follower to leader: requests the index that a linearizable read must wait for. The response repeats
+ * `token`. A late response may arrive after the follower has restarted in the same term, so tokens must be
+ * unique across restarts.
  */
-export interface ReadIndex extends Envelope {
+export interface ReadIndex extends Header {
   readonly _tag: "ReadIndex"
   readonly token: number
 }
 
-export interface ReadIndexResp extends Envelope {
+export interface ReadIndexResp extends Header {
   readonly _tag: "ReadIndexResp"
   readonly token: number
   readonly index: LogIndex

@@ -29,7 +29,7 @@ export type Role = "follower" | "preCandidate" | "candidate" | "leader"
 export interface Batch {
   /** The sequence number, which begins at 1 each time the process starts. */
   readonly batch: number
-  /** Always written with the entries (RA16). */
+  /** The term, vote and commit index. Always written with the entries (RA16). */
   readonly hardState: HardState
   readonly truncateFrom: LogIndex | undefined
   readonly entries: ReadonlyArray<Entry>
@@ -51,14 +51,15 @@ export type RefusalReason =
   | "InvalidChange"
 
 /**
- * The work that the events since the last `take` have produced.
+ * The work that the events since the last `take` have produced. A `token` is the number that the shell gave
+ * a proposal or read in its event.
  *
  * - `messages`: may be sent at once.
  * - `commits`: entries to apply in order. Each is returned once, until the process restarts.
  * - `proposed`: the indexes given to a proposal. The proposal took effect if the entry at `last` commits
  *   with `term`.
- * - `reads`: may be served when the state machine has applied `index`.
- * - `status`: only when it changed.
+ * - `reads`: may be served when the application has applied `index`.
+ * - `status`: set only if the role, leader or term has changed.
  *
  * @category models
  * @since 0.1.0

@@ -10,7 +10,8 @@
  * ```
  *
  * Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), here "Raft";
- * Ongaro's dissertation (2014), here "Ongaro". docs/raft.md maps each rule to its place.
+ * Ongaro's dissertation (2014), here "Ongaro". docs/raft.md maps each rule of Raft to the code that
+ * implements it.
  */
 import { campaign } from "./election/campaign.ts"
 import { drawElectionTimeout } from "./election/roles.ts"

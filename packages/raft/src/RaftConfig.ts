@@ -4,14 +4,18 @@ import type { Breaks } from "./internal/breaks.ts"
 import { invariant } from "./invariant.ts"
 
 /**
- * How one node behaves. All nodes of a cloud should agree on the ticks.
+ * How one node behaves. All nodes of a cloud should use the same `heartbeatTicks` and `electionTicks`. A
+ * tick is one `Ticked` event.
  *
  * @category configuration
  * @since 0.1.0
  */
 export interface RaftConfig {
   readonly id: IncarnationId
-  /** Ticks between heartbeats. Default 1. More means less traffic and slower resumption of paused followers. */
+  /**
+   * Ticks between heartbeats. Default 1. A higher value means less traffic, but lost entries are resent
+   * later.
+   */
   readonly heartbeatTicks: number
   /**
    * A follower without messages from a leader campaigns after a random number of ticks in [electionTicks, 2
@@ -20,11 +24,17 @@ export interface RaftConfig {
   readonly electionTicks: number
   /** If no quorum responds for `electionTicks`, the leader steps down. Default true. */
   readonly checkQuorum: boolean
-  /** Ask whether an election could be won before the term is raised (Ongaro §9.6). Default true. */
+  /**
+   * Ask whether an election could be won before the term is raised (Ongaro's dissertation, §9.6). Default
+   * true.
+   */
   readonly preVote: boolean
   /** A leader steps down when it applies its own removal or demotion to learner. Default true. */
   readonly stepDownOnRemoval: boolean
-  /** The most bytes of entries in one App. A larger entry is sent alone. Default 256 KiB. */
+  /**
+   * The most bytes of entries in one App (AppendEntries message). A larger entry is sent alone. Default 256
+   * KiB.
+   */
   readonly messageMaxBytes: number
   /** The most App messages in flight to one follower. Default 256. */
   readonly inflightMax: number
@@ -41,14 +51,14 @@ export interface RaftConfig {
    * `Overloaded` and forwarded reads are dropped. Default 10,000.
    */
   readonly readsMax: number
-  /** The most bytes of data in one entry. The shell must not propose more. Default 1 MiB. */
+  /** The most bytes of data in one entry. The calling code must not propose more. Default 1 MiB. */
   readonly entryMaxBytes: number
   /**
-   * Returns committed entries before they are on the local disk, as the traces of etcd-io/raft's
-   * synchronous mode expect. Default false. Not safe in production.
+   * Returns committed entries before they are on the local disk, as the test scripts taken from etcd-io/raft
+   * expect. Default false. Not safe in production.
    */
   readonly commitBeforePersist: boolean
-  /** @internal Rules that a test of the simulator breaks on purpose. */
+  /** @internal Deliberate bugs, which only tests enable. */
   readonly breaks?: Breaks
 }
 
@@ -73,7 +83,7 @@ export const defaults: Omit<RaftConfig, "id"> = {
   commitBeforePersist: false
 }
 
-/** The shell validates user input, so an invalid value here is a bug in the shell. */
+/** The calling code validates user input, so an invalid value here is a bug in that code. */
 export const checkConfig = (config: RaftConfig): void => {
   invariant(config.id !== "", "RA15: a node has an id")
   invariant(config.heartbeatTicks >= 1, "RA15: a heartbeat takes at least one tick")

@@ -21,11 +21,11 @@ export interface LogView {
   readonly applied: LogIndex
   /** The last entry that the local disk is known to hold. */
   readonly durable: LogIndex
-  /** The latest snapshot that can be sent. */
+  /** The latest snapshot that can be sent to a follower. */
   readonly snapshot: SnapshotMeta
   /** Returns undefined if the entry is compacted or does not exist yet. */
   readonly entry: (index: LogIndex) => Entry | undefined
-  /** Also returns the term at `firstIndex - 1`. */
+  /** The term of the entry at `index`. Also known for `firstIndex - 1`. */
   readonly term: (index: LogIndex) => Term | undefined
 }
 
@@ -56,8 +56,9 @@ export interface RaftView {
   readonly leader: IncarnationId | undefined
   readonly log: LogView
   readonly configuration: Configuration
-  /** Sorted by id. Meaningful at a leader. */
+  /** Sorted by id. Up to date only while this node is the leader. */
   readonly progress: ReadonlyArray<ProgressView>
+  /** Ticks since the election timer was reset. `heartbeatElapsed` is the same for the heartbeat timer. */
   readonly electionElapsed: number
   readonly heartbeatElapsed: number
   /** Ticks without a leader after which this node campaigns: drawn anew with each change of role. */
@@ -66,9 +67,8 @@ export interface RaftView {
   readonly transferee: IncarnationId | undefined
   /** No change of membership is proposed until this index is applied. */
   readonly pendingConfIndex: LogIndex
+  /** The size of the entries that this leader has appended but not yet applied. */
   readonly uncommittedBytes: number
-  /**
-   * The number of dropped messages: those addressed to another incarnation, and responses from non-members.
-   */
+  /** The number of dropped messages: those addressed to another id, and responses from non-members. */
   readonly dropped: number
 }

@@ -5,8 +5,8 @@ import { emptyConfiguration, type Configuration } from "./membership/Configurati
 import type { SnapshotMeta } from "./SnapshotMeta.ts"
 
 /**
- * The contents of a node's disk at startup. The state machine is restored from `snapshot`. Committed
- * entries after the snapshot are returned again in `commits`.
+ * The contents of a node's disk at startup. The application's state is restored from `snapshot`. Committed
+ * entries after the snapshot are returned again in `Output.commits`.
  *
  * @category models
  * @since 0.1.0
@@ -19,9 +19,9 @@ export interface Restored {
 }
 
 /**
- * The initial state of every founder of a new cloud: an empty snapshot at index 1. No log starts before
- * that index, so a node that joins later always receives a snapshot. The snapshot provides the
- * configuration to which the membership changes in the log apply.
+ * The initial state of a node that founds a new cloud: an empty snapshot at index 1. No log starts before
+ * that index, so a node that joins later always receives a snapshot. The snapshot provides the configuration
+ * to which the membership changes in the log apply.
  *
  * @category constructors
  * @since 0.1.0
@@ -33,7 +33,7 @@ export const founding = (configuration: Configuration): Restored => ({
 })
 
 /**
- * The initial state of a node that joins a cloud, or rejoins as a new incarnation. The node knows no
+ * The initial state of a node that joins a cloud, or rejoins after losing its storage. The node knows no
  * members and waits for a leader to contact it.
  *
  * @category constructors
@@ -45,7 +45,7 @@ export const joining: Restored = {
   entries: []
 }
 
-/** A snapshot of an empty state machine. Its term equals its index. */
+/** A snapshot of an empty application state. Its term equals its index. */
 function snapshotAt(index: 0 | 1, configuration: Configuration): SnapshotMeta {
   return { index, term: index, time: 0, configuration, reference: "", bytes: 0, digest: "" }
 }

@@ -3,10 +3,11 @@ import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
 import type { Configuration } from "./membership/Configuration.ts"
 
 /**
- * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an
- * empty state machine at index 1 and term 1 (`founding`).
+ * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an empty
+ * application state at index 1 and term 1 (`founding` in `Restored.ts`).
  *
- * The shell uses `reference` to locate the bytes. `digest` is their hash.
+ * The shell uses `reference` to locate the snapshot's data. `bytes` is the length of the data, and `digest`
+ * its hash.
  *
  * @category models
  * @since 0.1.0

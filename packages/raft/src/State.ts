@@ -1,4 +1,4 @@
-/** Holds the mutable state of one Raft node. */
+/** Holds the mutable state of one Raft node. `RaftView.ts` explains the fields that callers can see. */
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { Breaks } from "./internal/breaks.ts"
@@ -16,11 +16,12 @@ import type { Restored } from "./Restored.ts"
 import { Outbox } from "./storage/Outbox.ts"
 
 /**
- * A batch that is being written, with the responses that this node sends itself once the batch is durable.
+ * A batch (one disk write) that is in progress, with the responses that this node sends itself once the
+ * batch is durable.
  */
 export interface BatchInFlight {
   readonly batch: number
-  readonly answersToSelf: ReadonlyArray<Message>
+  readonly responsesToSelf: ReadonlyArray<Message>
 }
 
 /**
@@ -29,6 +30,7 @@ export interface BatchInFlight {
  */
 export class State implements RaftView {
   readonly config: RaftConfig
+  /** Deliberate bugs, which only tests enable. */
   readonly breaks: Breaks
   readonly id: IncarnationId
 
@@ -50,11 +52,12 @@ export class State implements RaftView {
   reads = new ReadQueue()
 
   readonly outbox = new Outbox()
+  /** The sequence number of the last batch that `take` in `Raft.ts` returned. */
   lastBatch = 0
   inFlight: Array<BatchInFlight> = []
   /** The values at the last `take`, kept to detect changes. */
-  handedHardState: HardState
-  handedStatus: { readonly role: Role; readonly leader: IncarnationId | undefined; term: Term }
+  lastOutputHardState: HardState
+  lastOutputStatus: { readonly role: Role; readonly leader: IncarnationId | undefined; term: Term }
   dropped = 0
 
   /** The random source passed to the current `step`. Returns a number in [0, 1). */
@@ -77,8 +80,8 @@ export class State implements RaftView {
     )
     this.tracker = new Tracker(restored.snapshot.configuration, config, this.breaks)
     this.tracker.reset(this.log.lastIndex, this.id)
-    this.handedHardState = this.hardState
-    this.handedStatus = { role: this.role, leader: this.leader, term: this.term }
+    this.lastOutputHardState = this.hardState
+    this.lastOutputStatus = { role: this.role, leader: this.leader, term: this.term }
   }
 
   get hardState(): HardState {

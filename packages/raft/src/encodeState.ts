@@ -41,14 +41,14 @@ export const encodeState = (state: State): Uint8Array => {
   writeTracker(writer, state.tracker)
   writeReads(writer, state.reads)
   writeOutbox(writer, state.outbox)
-  writeList(writer, state.inFlight, (writer, { batch, answersToSelf }) => {
+  writeList(writer, state.inFlight, (writer, { batch, responsesToSelf }) => {
     writer.number(batch)
-    writeList(writer, answersToSelf, writeMessage)
+    writeList(writer, responsesToSelf, writeMessage)
   })
-  writeHardState(writer, state.handedHardState)
-  writer.text(state.handedStatus.role)
-  writeOptional(writer, state.handedStatus.leader, writeText)
-  writer.number(state.handedStatus.term)
+  writeHardState(writer, state.lastOutputHardState)
+  writer.text(state.lastOutputStatus.role)
+  writeOptional(writer, state.lastOutputStatus.leader, writeText)
+  writer.number(state.lastOutputStatus.term)
   return writer.finish()
 }
 
@@ -155,7 +155,7 @@ const writeRead: Write<PendingRead> = (writer, { from, token }) => {
 const writeOutbox: Write<Outbox> = (writer, outbox) => {
   writeList(writer, outbox.messages.items, writeMessage)
   writeList(writer, outbox.afterPersist.items, writeMessage)
-  writeList(writer, outbox.answersToSelf.items, writeMessage)
+  writeList(writer, outbox.responsesToSelf.items, writeMessage)
   writeList(writer, outbox.proposed.items, (writer, { token, first, last, term }) => {
     writer.number(token)
     writer.number(first)

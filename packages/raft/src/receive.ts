@@ -1,15 +1,18 @@
 /**
  * Dispatches an incoming message, first by term (Raft §5.1) and then by role. Vote requests are handled
- * alike in all roles. This file corresponds to figure 2 of the paper.
+ * alike in all roles. This file corresponds to figure 2 of the Raft paper.
+ *
+ * `Message.ts` explains the messages. `breaks` holds deliberate bugs that only tests enable
+ * (`internal/breaks.ts`).
  */
-import { campaign, onVoteAnswer } from "./election/campaign.ts"
+import { campaign, onVoteResponse } from "./election/campaign.ts"
 import { becomeFollower } from "./election/roles.ts"
 import { startTransfer } from "./election/transfer.ts"
-import { answerVote, learnCommit, onVoteRequest, ignoresVoteRequest } from "./election/vote.ts"
+import { respondToVote, learnCommit, onVoteRequest, ignoresVoteRequest } from "./election/vote.ts"
 import { invariant } from "./invariant.ts"
 import type { App, Heartbeat, Message, Snap, Vote, VoteResp } from "./Message.ts"
-import { onReadAnswer, onReadRequest } from "./reading/read.ts"
-import { onAppendAnswer, onHeartbeatAnswer } from "./replication/acknowledge.ts"
+import { onReadResponse, onReadRequest } from "./reading/read.ts"
+import { onAppendResponse, onHeartbeatResponse } from "./replication/acknowledge.ts"
 import { onAppend, onHeartbeat, onSnapshot } from "./replication/follow.ts"
 import type { State } from "./State.ts"
 
@@ -20,7 +23,7 @@ const isFromLeader = (message: Message): message is FromLeader =>
 
 const isVoteMessage = (message: Message): message is Vote | VoteResp => "commitTerm" in message
 
-const isAnswer = (message: Message): boolean => {
+const isResponse = (message: Message): boolean => {
   switch (message._tag) {
     case "AppResp":
     case "HeartbeatResp":
@@ -34,9 +37,9 @@ const isAnswer = (message: Message): boolean => {
 }
 
 export const receive = (state: State, message: Message): void => {
-  // Drops messages for another incarnation of this node, and responses from non-members. Requests from
-  // non-members are processed, because the local configuration may lag behind.
-  const isFromNonMember = isAnswer(message) && state.tracker.get(message.from) === undefined
+  // Drops messages for an id that this node had before it lost its storage, and responses from non-members.
+  // Requests from non-members are processed, because the local configuration may lag behind.
+  const isFromNonMember = isResponse(message) && state.tracker.get(message.from) === undefined
   if (message.to !== state.id || isFromNonMember) {
     state.dropped++
     return
@@ -47,11 +50,11 @@ export const receive = (state: State, message: Message): void => {
   if (message._tag === "Vote" || message._tag === "PreVote") return onVoteRequest(state, message)
   switch (state.role) {
     case "leader":
-      return asLeader(state, message)
+      return receiveAsLeader(state, message)
     case "follower":
-      return asFollower(state, message)
+      return receiveAsFollower(state, message)
     default:
-      return asCandidate(state, message)
+      return receiveAsCandidate(state, message)
   }
 }
 
@@ -75,9 +78,9 @@ const acceptTerm = (state: State, message: Message): boolean => {
 }
 
 /**
- * Drops a message from an earlier term, but responds to a stale leader or pre-candidate. With check-quorum
- * or pre-vote, campaigning does not raise the terms of other nodes, so the sender has to learn the current
- * term from this response.
+ * Drops a message from an earlier term, but responds to a stale leader or pre-candidate. With `checkQuorum`
+ * or `preVote` (see `RaftConfig.ts`), campaigning does not raise the terms of other nodes, so the sender has
+ * to learn the current term from this response.
  */
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state
@@ -95,16 +98,16 @@ const onLowerTerm = (state: State, message: Message): void => {
       hint: undefined
     })
   } else if (message._tag === "PreVote") {
-    answerVote(state, message, term, false)
+    respondToVote(state, message, term, false)
   }
 }
 
-const asLeader = (state: State, message: Message): void => {
+const receiveAsLeader = (state: State, message: Message): void => {
   switch (message._tag) {
     case "AppResp":
-      return onAppendAnswer(state, message)
+      return onAppendResponse(state, message)
     case "HeartbeatResp":
-      return onHeartbeatAnswer(state, message)
+      return onHeartbeatResponse(state, message)
     case "ReadIndex":
       return onReadRequest(state, message)
     case "TransferLeader":
@@ -114,7 +117,7 @@ const asLeader = (state: State, message: Message): void => {
   }
 }
 
-const asFollower = (state: State, message: Message): void => {
+const receiveAsFollower = (state: State, message: Message): void => {
   switch (message._tag) {
     case "App":
     case "Heartbeat":
@@ -125,31 +128,31 @@ const asFollower = (state: State, message: Message): void => {
       )
       state.electionElapsed = 0
       state.leader = message.from
-      return fromLeader(state, message)
+      return onLeaderMessage(state, message)
     case "TimeoutNow":
       return campaign(state, true)
     case "ReadIndexResp":
-      return onReadAnswer(state, message)
+      return onReadResponse(state, message)
     default:
   }
 }
 
-const asCandidate = (state: State, message: Message): void => {
+const receiveAsCandidate = (state: State, message: Message): void => {
   switch (message._tag) {
     case "App":
     case "Heartbeat":
     case "Snap":
       // Another node won this term.
       becomeFollower(state, message.term, message.from)
-      return fromLeader(state, message)
+      return onLeaderMessage(state, message)
     case "VoteResp":
     case "PreVoteResp":
-      return onVoteAnswer(state, message)
+      return onVoteResponse(state, message)
     default:
   }
 }
 
-const fromLeader = (state: State, message: FromLeader): void => {
+const onLeaderMessage = (state: State, message: FromLeader): void => {
   switch (message._tag) {
     case "App":
       return onAppend(state, message)

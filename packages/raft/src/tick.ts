@@ -33,12 +33,16 @@ const tickLeader = (state: State): void => {
   }
 }
 
+/** Gives up a leadership transfer that timed out, and resumes any membership change that it blocked. */
 const abortTransfer = (state: State): void => {
   state.transferee = undefined
   proposeLeaveJoint(state)
 }
 
-/** A leader without an active quorum steps down, so that clients look for another leader (Ongaro §6.2). */
+/**
+ * A leader without an active quorum steps down, so that clients look for another leader (Ongaro's
+ * dissertation, §6.2).
+ */
 const checkQuorum = (state: State): void => {
   if (!state.tracker.isQuorumActive()) becomeFollower(state, state.term, undefined)
   for (const progress of state.tracker.progress) {

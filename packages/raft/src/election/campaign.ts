@@ -1,15 +1,17 @@
 /**
- * The candidate's side of an election (Raft §5.2; Ongaro §9.6 for the pre-vote): decides whether to
- * campaign, requests votes and counts them.
+ * The candidate's side of an election (Raft §5.2; Ongaro's dissertation §9.6 for the pre-vote, a trial
+ * election that starts no term): decides whether to campaign, requests votes and counts them.
+ *
+ * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
  */
 import { isVoter } from "../membership/Configuration.ts"
 import type { VoteResp } from "../Message.ts"
 import { broadcastAppend } from "../replication/send.ts"
 import type { State } from "../State.ts"
-import { committed } from "./vote.ts"
+import { commitPosition } from "./vote.ts"
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from "./roles.ts"
 
-/** Learners and removed nodes never lead, nor does a node whose state machine is being replaced. */
+/** Learners and removed nodes never lead, nor does a node that is installing a snapshot. */
 export const isPromotable = (state: State): boolean => {
   const self = state.tracker.get(state.id)
   return self !== undefined && !self.isLearner && !state.log.hasPendingSnapshot
@@ -21,7 +23,7 @@ export const isPromotable = (state: State): boolean => {
  */
 export const campaign = (state: State, transfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
-  // RA16: with a committed change that is not applied this node would ask the wrong voters.
+  // RA16: until a committed membership change is applied, this node would ask the wrong voters.
   if (state.log.hasUnappliedConfChange() && state.breaks.campaignUnapplied !== true) return
   if (state.config.preVote && !transfer) {
     becomePreCandidate(state)
@@ -41,14 +43,14 @@ const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): 
   const { id: from, log, outbox } = state
   const { lastIndex, lastTerm } = log
   const term = tag === "PreVote" ? state.term + 1 : state.term
-  const known = committed(state)
+  const commitFields = commitPosition(state)
   for (const { id: to } of state.tracker.progress) {
     if (!isVoter(state.configuration, to)) continue
     if (to === from) {
       // The candidate's own vote, like any vote, counts only when it is durable.
-      const answer = tag === "PreVote" ? "PreVoteResp" : "VoteResp"
+      const responseTag = tag === "PreVote" ? "PreVoteResp" : "VoteResp"
       outbox.sendAfterPersist({
-        _tag: answer,
+        _tag: responseTag,
         from,
         to,
         term,
@@ -57,7 +59,7 @@ const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): 
         commitTerm: 0
       })
     } else {
-      const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...known }
+      const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...commitFields }
       if (tag === "Vote" && state.breaks.askVoteEarly !== true) outbox.sendAfterPersist(request)
       else outbox.send(request)
     }
@@ -65,9 +67,9 @@ const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): 
 }
 
 /** Counts a response. Responses to the other phase (vote or pre-vote) are stale and ignored. */
-export const onVoteAnswer = (state: State, message: VoteResp): void => {
-  const asked = state.role === "preCandidate" ? "PreVoteResp" : "VoteResp"
-  if (message._tag !== asked) return
+export const onVoteResponse = (state: State, message: VoteResp): void => {
+  const expectedTag = state.role === "preCandidate" ? "PreVoteResp" : "VoteResp"
+  if (message._tag !== expectedTag) return
   state.tracker.recordVote(message.from, message.granted)
   const { result } = state.tracker.tally()
   if (result === "lost") becomeFollower(state, state.term, undefined)

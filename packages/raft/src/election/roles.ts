@@ -1,6 +1,7 @@
 /**
- * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate, resets follower
- * progress, votes and pending reads, so that nothing carries over from an earlier term.
+ * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate (a node that checks
+ * whether it could win), resets follower progress, votes and pending reads, so that nothing carries over
+ * from an earlier term.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { invariant } from "../invariant.ts"
@@ -9,7 +10,7 @@ import { ReadQueue } from "../reading/ReadQueue.ts"
 import { appendNoop } from "../replication/append.ts"
 import type { State } from "../State.ts"
 
-/** Random in [electionTicks, 2 electionTicks), so that split votes are rare (Raft §5.2). */
+/** Random in [electionTicks, 2 * electionTicks), so that split votes are rare (Raft §5.2). */
 export const drawElectionTimeout = (state: State): void => {
   const ticks = state.config.electionTicks
   state.randomizedElectionTicks = ticks + Math.floor(state.random() * ticks)
@@ -52,7 +53,10 @@ export const becomeFollower = (
   state.leader = leader
 }
 
-/** Keeps the current term, so that a node that cannot win does not disrupt the cluster (Ongaro §9.6). */
+/**
+ * Keeps the current term, so that a node that cannot win does not disrupt the cluster (Ongaro's
+ * dissertation, §9.6).
+ */
 export const becomePreCandidate = (state: State): void => {
   invariant(state.role !== "leader", "RA1: a leader does not campaign")
   state.role = "preCandidate"
@@ -69,7 +73,8 @@ export const becomeCandidate = (state: State): void => {
 
 /**
  * A new leader cannot know which entries of earlier terms are committed, so it begins with an entry of its
- * own (Raft §8). Changes of membership wait until everything that it found in its log is applied (RA10).
+ * own (Raft §8). Changes of membership wait until the leader has applied all entries that it had when it was
+ * elected (RA10).
  */
 export const becomeLeader = (state: State): void => {
   invariant(state.role === "candidate", "RA1: only a candidate becomes leader")

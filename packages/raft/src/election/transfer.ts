@@ -1,5 +1,6 @@
 /**
- * Transfers leadership (Ongaro §3.10): the leader brings the target up to date, then asks it to campaign.
+ * Transfers leadership (Ongaro's dissertation, §3.10): the leader brings the target up to date, then asks it
+ * with a `TimeoutNow` message to start an election.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { sendAppend, sendTimeoutNow } from "../replication/send.ts"

@@ -1,12 +1,16 @@
-/** The voter's side of an election (Raft §5.2, §5.4.1). */
+/**
+ * The voter's side of an election (Raft §5.2, §5.4.1).
+ *
+ * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
+ */
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Vote, VoteResp } from "../Message.ts"
 import type { State } from "../State.ts"
 import { becomeFollower } from "./roles.ts"
 
 /**
- * While its leader is alive, a voter ignores vote requests (Ongaro §4.2.3), so that a node that missed some
- * heartbeats cannot depose the leader. Requests for a leadership transfer are exempt.
+ * While its leader is alive, a voter ignores vote requests (Ongaro's dissertation, §4.2.3), so that a node
+ * that missed some heartbeats cannot depose the leader. Requests for a leadership transfer are exempt.
  */
 export const ignoresVoteRequest = (state: State, message: Vote): boolean =>
   state.config.checkQuorum &&
@@ -16,8 +20,8 @@ export const ignoresVoteRequest = (state: State, message: Vote): boolean =>
 
 /**
  * Grants at most one vote per term (RA1, RA8), and only if the candidate's log is at least as up to date as
- * the local log (RA4). A pre-vote is not binding. Learners respond too, because a learner may not know yet
- * that it was promoted.
+ * the local log (RA4). A pre-vote (a trial election) is not binding. Learners respond too, because a learner
+ * may not know yet that it was promoted.
  */
 export const onVoteRequest = (state: State, message: Vote): void => {
   const mayVote =
@@ -35,27 +39,27 @@ export const onVoteRequest = (state: State, message: Vote): void => {
   }
   // A grant carries the requested term. A rejection carries this node's term, in case the candidate is
   // behind.
-  answerVote(state, message, granted ? message.term : state.term, granted)
+  respondToVote(state, message, granted ? message.term : state.term, granted)
 }
 
-export const answerVote = (state: State, message: Vote, term: Term, granted: boolean): void => {
-  const answer: VoteResp = {
+export const respondToVote = (state: State, message: Vote, term: Term, granted: boolean): void => {
+  const response: VoteResp = {
     _tag: message._tag === "PreVote" ? "PreVoteResp" : "VoteResp",
     from: state.id,
     to: message.from,
     term,
     granted,
-    ...(granted ? noCommit : committed(state))
+    ...(granted ? noCommit : commitPosition(state))
   }
-  if (state.breaks.answerVoteEarly === true) state.outbox.send(answer)
-  else state.outbox.sendAfterPersist(answer)
+  if (state.breaks.answerVoteEarly === true) state.outbox.send(response)
+  else state.outbox.sendAfterPersist(response)
 }
 
 /** A grant needs no commit index: the winner commits earlier entries with an entry of its own term. */
 const noCommit = { commit: 0, commitTerm: 0 }
 
 /** The commit index and its term, as sent in vote requests and rejections. */
-export const committed = ({
+export const commitPosition = ({
   log
 }: State): { readonly commit: LogIndex; readonly commitTerm: Term } => ({
   commit: log.commit,

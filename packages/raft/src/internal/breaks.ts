@@ -1,21 +1,21 @@
 /**
- * Switches for mutation testing. Each one breaks a rule on purpose, to prove that the simulator detects
- * that bug. All are off by default, and only tests set them.
+ * Switches for mutation testing. Each one breaks a rule on purpose, to prove that the simulator
+ * (`packages/simulation`) detects that bug. All are off by default, and only tests set them.
  */
 export interface Breaks {
-  /** RA6: commits entries of earlier terms by counting (Raft figure 8). */
+  /** RA6: commits entries of earlier terms as soon as a majority has them (Raft figure 8). */
   readonly commitEarlierTerms?: boolean
   /** RA1: gives a second vote in a term. */
   readonly voteTwice?: boolean
-  /** RA11: sends append answers before the entries are durable. */
+  /** RA11: acknowledges entries before they are durable. */
   readonly answerAppendEarly?: boolean
   /** RA11: sends votes before they are durable. */
   readonly answerVoteEarly?: boolean
-  /** RA11: asks for votes before the term that it claims is durable. */
+  /** RA11: asks for votes before the candidate's new term is durable. */
   readonly askVoteEarly?: boolean
-  /** RA13: returns a read index without asking a quorum. */
+  /** RA13: serves a linearizable read without asking a quorum. */
   readonly readWithoutRound?: boolean
-  /** RA13: returns a read index before an entry of the current term is committed. */
+  /** RA13: serves a linearizable read before an entry of the current term is committed. */
   readonly readBeforeOwnCommit?: boolean
   /** RA3, RA4: accepts entries from the leader of an earlier term. */
   readonly acceptStaleAppend?: boolean
@@ -25,7 +25,7 @@ export interface Breaks {
   readonly changeWhilePending?: boolean
   /** RA16: campaigns with a committed change of membership that is not applied. */
   readonly campaignUnapplied?: boolean
-  /** RA16: persists the old commit index with the entries of a batch. */
+  /** RA16: persists the old commit index instead of the one that arrived with the entries. */
   readonly dropCommitFromBatch?: boolean
   /** RA9: treats entries as durable after a write, although they were replaced during that write. */
   readonly staleStorageAnswer?: boolean

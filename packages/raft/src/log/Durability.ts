@@ -1,4 +1,9 @@
-/** Tracks which log entries are durable, which are being written, and which still have to be written. */
+/**
+ * Tracks which log entries are durable, which are being written, and which still have to be written.
+ *
+ * A batch is one disk write. `take` in `Raft.ts` hands it to the calling code, which confirms it with a
+ * `Persisted` event. `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
+ */
 import type { Breaks } from "../internal/breaks.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex } from "../LogIndex.ts"
@@ -13,7 +18,7 @@ export const noChange: LogChange = { truncateFrom: undefined, entries: [], snaps
 /** A batch that `take` has returned and `Persisted` has not yet confirmed. */
 export interface BatchInFlight {
   readonly batch: number
-  /** The last entry of the present log that the disk holds when this batch is durable. */
+  /** The last entry of the current log that the disk holds when this batch is durable. */
   last: LogIndex
   readonly snapshot: SnapshotMeta | undefined
 }
@@ -39,9 +44,9 @@ export class Durability {
   readonly inFlight: Array<BatchInFlight> = []
   private readonly breaks: Breaks
 
-  constructor(restored: LogIndex, breaks: Breaks) {
-    this.durable = restored
-    this.written = restored
+  constructor(lastRestored: LogIndex, breaks: Breaks) {
+    this.durable = lastRestored
+    this.written = lastRestored
     this.breaks = breaks
   }
 
@@ -56,7 +61,7 @@ export class Durability {
     if (index > this.written) return
     this.written = index - 1
     this.truncateFrom = index
-    this.keepAtMost(index - 1)
+    this.capDurableAt(index - 1)
   }
 
   /**
@@ -67,7 +72,7 @@ export class Durability {
     this.written = snapshot.index
     this.truncateFrom = undefined
     this.snapshot = snapshot
-    this.keepAtMost(commit)
+    this.capDurableAt(commit)
   }
 
   /** Records that `batch` writes the remaining entries up to `last`. */
@@ -93,7 +98,7 @@ export class Durability {
     }
   }
 
-  private keepAtMost(last: LogIndex): void {
+  private capDurableAt(last: LogIndex): void {
     this.durable = Math.min(this.durable, last)
     if (this.breaks.staleStorageAnswer === true) return
     for (const pending of this.inFlight) pending.last = Math.min(pending.last, last)

@@ -1,4 +1,9 @@
-/** Implements the in-memory Raft log: append, commit, compact and restore from a snapshot. */
+/**
+ * Implements the in-memory Raft log: append, commit, compact and restore from a snapshot.
+ *
+ * A batch is one disk write (`Output.ts`). `breaks` holds deliberate bugs that only tests enable
+ * (`internal/breaks.ts`).
+ */
 import type { Entry } from "../Entry.ts"
 import type { Breaks } from "../internal/breaks.ts"
 import { invariant } from "../invariant.ts"
@@ -9,7 +14,8 @@ import { Durability, type LogChange, noChange } from "./Durability.ts"
 import { none, Retained } from "./Retained.ts"
 
 /**
- * The log of one node, and how far it is committed, handed out (returned by `take`), applied and durable.
+ * The log of one node, and how far it is committed, handed out (returned to the calling code by `take`, to
+ * be applied), applied and durable.
  *
  * A follower truncates its log where it conflicts with the leader's, never at or below `commit`. A snapshot
  * from the leader replaces the whole log. Until that snapshot is durable, no entries are handed out, and
@@ -30,7 +36,7 @@ export class Log extends Retained implements LogView {
   replacedTo: LogIndex = 0
   private readonly breaks: Breaks
 
-  /** Starts from the contents of the disk. The state machine starts at the snapshot. */
+  /** Starts from the contents of the disk. The application starts at the snapshot. */
   constructor(
     restored: {
       readonly snapshot: SnapshotMeta
@@ -41,7 +47,8 @@ export class Log extends Retained implements LogView {
   ) {
     const { snapshot, entries } = restored
     const first = entries[0]
-    // If the entries overlap the snapshot, the first entry only supplies the index and term before the log.
+    // If the entries overlap the snapshot, the first entry only supplies the index and term that precede
+    // `firstIndex`.
     const overlaps = first !== undefined && first.index <= snapshot.index
     super(overlaps ? first.index : snapshot.index, overlaps ? first.term : snapshot.term)
     this.push(entries, overlaps ? 1 : 0)
@@ -125,12 +132,12 @@ export class Log extends Retained implements LogView {
   }
 
   hasCommits(beforePersist: boolean): boolean {
-    return this.readyTo(beforePersist) > this.handedOut
+    return this.lastReadyIndex(beforePersist) > this.handedOut
   }
 
-  /** The next entries to apply. Each is returned once. */
+  /** The next entries to apply. Each is returned once. With `beforePersist`, they need not be durable yet. */
   takeCommits(beforePersist: boolean): ReadonlyArray<Entry> {
-    const to = this.readyTo(beforePersist)
+    const to = this.lastReadyIndex(beforePersist)
     if (to <= this.handedOut) return none
     const commits = this.range(this.handedOut + 1, to)
     this.handedOut = to
@@ -138,7 +145,7 @@ export class Log extends Retained implements LogView {
   }
 
   appliedTo(index: LogIndex): void {
-    // The shell may report entries as applied after a received snapshot has replaced them.
+    // The calling code may report entries as applied after a received snapshot has replaced them.
     if (index <= this.replacedTo) return
     invariant(index >= this.applied, "RA7: applied never goes back")
     invariant(index <= this.handedOut, "RA7: only what was handed out is applied")
@@ -199,7 +206,7 @@ export class Log extends Retained implements LogView {
     return snapshot
   }
 
-  private readyTo(beforePersist: boolean): LogIndex {
+  private lastReadyIndex(beforePersist: boolean): LogIndex {
     if (this.pendingSnapshot !== undefined) return this.handedOut
     return beforePersist ? this.commit : Math.min(this.commit, this.durable)
   }

@@ -9,43 +9,45 @@ export const none: ReadonlyArray<Entry> = []
 /**
  * Holds the entries that are in memory, and compares them with the logs of other nodes.
  *
- * The array starts at index `before + 1`. The term at `before` is kept after compaction, because the
+ * The array starts at index `baseIndex + 1`. The term at `baseIndex` is kept after compaction, because the
  * consistency check for the first retained entry needs it (Raft §7). Entries are immutable and are returned
  * without copying.
  */
 export class Retained {
-  private before: LogIndex
-  private beforeTerm: Term
+  private baseIndex: LogIndex
+  private baseTerm: Term
   private entries: Array<Entry> = []
-  /** Caches the last range: the followers, the disk and the state machine usually need the same entries. */
-  private latest: ReadonlyArray<Entry> = none
+  /**
+   * The last result of `range`: the followers, the disk and the application usually need the same entries.
+   */
+  private cachedRange: ReadonlyArray<Entry> = none
 
-  constructor(before: LogIndex, beforeTerm: Term) {
-    this.before = before
-    this.beforeTerm = beforeTerm
+  constructor(baseIndex: LogIndex, baseTerm: Term) {
+    this.baseIndex = baseIndex
+    this.baseTerm = baseTerm
   }
 
   get firstIndex(): LogIndex {
-    return this.before + 1
+    return this.baseIndex + 1
   }
 
   get lastIndex(): LogIndex {
-    return this.before + this.entries.length
+    return this.baseIndex + this.entries.length
   }
 
   get lastTerm(): Term {
-    return this.entry(this.lastIndex)?.term ?? this.beforeTerm
+    return this.entry(this.lastIndex)?.term ?? this.baseTerm
   }
 
   entry(index: LogIndex): Entry | undefined {
-    const at = index - this.before - 1
+    const at = index - this.baseIndex - 1
     // V8 deoptimizes the access after an out-of-bounds read.
     return at >= 0 && at < this.entries.length ? this.entries[at] : undefined
   }
 
-  /** Also returns the term at `firstIndex - 1`. */
+  /** The term of the entry at `index`. Also known for `firstIndex - 1`. */
   term(index: LogIndex): Term | undefined {
-    return index === this.before ? this.beforeTerm : this.entry(index)?.term
+    return index === this.baseIndex ? this.baseTerm : this.entry(index)?.term
   }
 
   matches(index: LogIndex, term: Term): boolean {
@@ -68,9 +70,9 @@ export class Retained {
     term: Term
   ): { readonly index: LogIndex; readonly term: Term } {
     let at = index
-    let here = this.term(at)
-    while (here !== undefined && here > term) here = this.term(--at)
-    return { index: at, term: here ?? 0 }
+    let localTerm = this.term(at)
+    while (localTerm !== undefined && localTerm > term) localTerm = this.term(--at)
+    return { index: at, term: localTerm ?? 0 }
   }
 
   /** The entries from `from` on that fit into `maxBytes`, and at least one if there is one. */
@@ -95,13 +97,13 @@ export class Retained {
 
   /** The entries from `from` to `to`, both included. */
   protected range(from: LogIndex, to: LogIndex): ReadonlyArray<Entry> {
-    invariant(from > this.before && to <= this.lastIndex, "RA7: only what is retained is read")
+    invariant(from > this.baseIndex && to <= this.lastIndex, "RA7: only what is retained is read")
     const count = to - from + 1
     if (count <= 0) return none
-    if (this.latest.length !== count || this.latest[0]!.index !== from) {
-      this.latest = this.entries.slice(from - this.firstIndex, to - this.before)
+    if (this.cachedRange.length !== count || this.cachedRange[0]!.index !== from) {
+      this.cachedRange = this.entries.slice(from - this.firstIndex, to - this.baseIndex)
     }
-    return this.latest
+    return this.cachedRange
   }
 
   /** Adds `entries` from position `start` of that array on. */
@@ -119,7 +121,7 @@ export class Retained {
   /** Deletes the entries from index `from` on. */
   protected truncateFrom(from: LogIndex): void {
     this.entries.length = from - this.firstIndex
-    this.latest = none
+    this.cachedRange = none
   }
 
   /** Deletes the entries before index `from`. The term at `from - 1` must be known. */
@@ -127,16 +129,16 @@ export class Retained {
     const term = this.term(from - 1)
     invariant(term !== undefined, "RA7: only what is retained is dropped")
     this.entries = this.entries.slice(from - this.firstIndex)
-    this.latest = none
-    this.before = from - 1
-    this.beforeTerm = term
+    this.cachedRange = none
+    this.baseIndex = from - 1
+    this.baseTerm = term
   }
 
-  /** Deletes all entries. The next entry has index `before + 1`. */
-  protected clear(before: LogIndex, beforeTerm: Term): void {
+  /** Deletes all entries. The next entry has index `baseIndex + 1`. */
+  protected clear(baseIndex: LogIndex, baseTerm: Term): void {
     this.entries = []
-    this.latest = none
-    this.before = before
-    this.beforeTerm = beforeTerm
+    this.cachedRange = none
+    this.baseIndex = baseIndex
+    this.baseTerm = baseTerm
   }
 }

@@ -8,10 +8,11 @@ export interface ConfChangeStep {
 }
 
 /**
- * A change of membership. One that touches at most one voter is made in a single step; others go through
- * a joint configuration. No changes at all means: leave the joint configuration.
+ * A change of membership. One that touches at most one voter takes effect directly. Others go through a
+ * joint configuration, in which decisions need a majority of both the old and the new voters. An empty
+ * `changes` leaves the joint configuration.
  *
- * - `Auto`: a single step if possible, otherwise like `JointImplicit`.
+ * - `Auto`: directly if possible, otherwise like `JointImplicit`.
  * - `JointImplicit`: enters a joint configuration, which the leader leaves automatically.
  * - `JointExplicit`: enters a joint configuration, which the caller leaves by proposing an empty change.
  *

@@ -28,6 +28,7 @@ export const decodeChange = (bytes: Uint8Array): ConfChange | undefined => {
   if (reader.byte() !== version) return undefined
   const transition = transitions[reader.choice(transitions.length)]!
   const changes: Array<ConfChangeStep> = []
+  // Each step takes at least 2 bytes.
   for (let left = reader.count(2); left > 0; left--) {
     changes.push({ kind: kinds[reader.choice(kinds.length)]!, node: reader.text() })
   }

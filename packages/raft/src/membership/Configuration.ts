@@ -2,12 +2,12 @@
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 
 /**
- * The voters and the learners (members that replicate the log without voting). Each list is sorted by code
- * unit and has no duplicates.
+ * The voters and the learners (members that replicate the log without voting). Each list is sorted by UTF-16
+ * code unit and has no duplicates.
  *
- * While `votersOutgoing` is not empty the configuration is joint (Raft §6): decisions need a majority of
- * both lists of voters. `learnersNext` are outgoing voters that become learners when the joint
- * configuration ends. If `autoLeave` is set, the leader ends it automatically.
+ * While `votersOutgoing` (the voters before a change) is not empty the configuration is joint (Raft §6):
+ * decisions need a majority of both lists of voters. `learnersNext` are outgoing voters that become learners
+ * when the joint configuration ends. If `autoLeave` is set, the leader ends it automatically.
  *
  * `learners` is disjoint from `voters` and `votersOutgoing`. `learnersNext` is disjoint from `voters`.
  *
@@ -59,7 +59,7 @@ export const members = (configuration: Configuration): ReadonlyArray<Incarnation
 export const isJoint = (configuration: Configuration): boolean =>
   configuration.votersOutgoing.length > 0
 
-/** Whether the vote of `id` counts, in either half of a joint configuration. */
+/** Whether the vote of `id` counts, as one of `voters` or of `votersOutgoing`. */
 export const isVoter = (configuration: Configuration, id: IncarnationId): boolean =>
   configuration.voters.includes(id) || configuration.votersOutgoing.includes(id)
 

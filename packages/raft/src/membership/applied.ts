@@ -1,6 +1,8 @@
 /**
- * Handles the `Applied` event. A membership change takes effect when it is applied, not when it is
- * appended. RA10 and RA16 make this safe.
+ * Handles the `Applied` event, with which the calling code reports the entries that it has applied. A
+ * membership change takes effect when it is applied, not when it is appended. This is safe because only one
+ * change is pending at a time (RA10), and a node does not campaign until it has applied the committed
+ * changes (RA16).
  */
 import { becomeFollower } from "../election/roles.ts"
 import { entryBytes } from "../Entry.ts"
@@ -43,10 +45,10 @@ const applyConfChange = (state: State, data: Uint8Array): void => {
     typeof next !== "string",
     `RA10: a change of membership that was proposed fits: ${next}`
   )
-  switchTo(state, next)
+  activateConfiguration(state, next)
 }
 
-const switchTo = (state: State, configuration: Configuration): void => {
+const activateConfiguration = (state: State, configuration: Configuration): void => {
   state.tracker.reconfigure(configuration, state.log.lastIndex)
   if (state.role !== "leader") return
   const self = state.tracker.get(state.id)

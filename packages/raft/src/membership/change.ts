@@ -1,7 +1,9 @@
 /**
- * Computes the configuration after a membership change, or the reason why the change is invalid. A single
- * step changes at most one voter, so that every old majority overlaps every new majority (Ongaro §4.1). A
- * larger change enters a joint configuration (Raft §6), and a second change leaves it.
+ * Computes the configuration after a membership change, or the reason why the change is invalid. A simple
+ * change affects at most one voter, so that every old majority overlaps every new majority (Ongaro's
+ * dissertation, §4.1). A larger change enters a joint configuration (Raft §6), in which decisions need a
+ * majority of both the old voters (the outgoing half) and the new ones (the incoming half). A second change
+ * leaves it.
  *
  * Only `applyChange` rejects a change that has no effect. The functions that it calls accept one.
  */
@@ -14,10 +16,10 @@ import { type Configuration, isJoint, sameConfiguration, sortedIds } from "./Con
  *
  * - `AlreadyJoint`: the change enters a joint configuration, but the configuration is already joint.
  * - `NotJoint`: the change leaves a joint configuration, but the configuration is not joint.
- * - `Joint`: the change is a single step, but the configuration is joint.
+ * - `Joint`: the change is simple, but the configuration is joint.
  * - `NoVoters`: no voter would remain.
  * - `NoVotersYet`: there are no voters to form the outgoing half of a joint configuration.
- * - `SeveralVoters`: a single step changes more than one voter.
+ * - `SeveralVoters`: a simple change affects more than one voter.
  * - `Unchanged`: the change has no effect.
  * - `NoName`: a step has an empty id.
  *
@@ -56,7 +58,7 @@ const transition = (configuration: Configuration, change: ConfChange) => {
   if (change.transition !== "Auto") {
     return enterJoint(configuration, change.transition === "JointImplicit", change.changes)
   }
-  const next = simple(configuration, change.changes)
+  const next = applySimple(configuration, change.changes)
   return next === "SeveralVoters" ? enterJoint(configuration, true, change.changes) : next
 }
 
@@ -64,14 +66,14 @@ const transition = (configuration: Configuration, change: ConfChange) => {
  * Applies the steps without a joint configuration. At most one voter may change, and any number of
  * learners.
  */
-export const simple = (
+export const applySimple = (
   configuration: Configuration,
   steps: ReadonlyArray<ConfChangeStep>
 ): Configuration | ChangeProblem => {
   if (isJoint(configuration)) return "Joint"
   const next = applySteps(configuration, steps)
   if (next.voters.length === 0) return "NoVoters"
-  return differences(configuration.voters, next.voters) > 1 ? "SeveralVoters" : next
+  return countDifferences(configuration.voters, next.voters) > 1 ? "SeveralVoters" : next
 }
 
 /** Keeps the current voters as the outgoing half, and applies the steps to the incoming half. */
@@ -82,8 +84,8 @@ export const enterJoint = (
 ): Configuration | ChangeProblem => {
   if (isJoint(configuration)) return "AlreadyJoint"
   if (configuration.voters.length === 0) return "NoVotersYet"
-  const both = { ...configuration, votersOutgoing: configuration.voters, autoLeave }
-  const next = applySteps(both, steps)
+  const joint = { ...configuration, votersOutgoing: configuration.voters, autoLeave }
+  const next = applySteps(joint, steps)
   return next.voters.length === 0 ? "NoVoters" : next
 }
 
@@ -114,8 +116,8 @@ const applySteps = (
     if (kind === "AddVoter") voters.add(node)
     if (kind === "AddLearner") {
       // Voters and learners never overlap, so an outgoing voter waits in `learnersNext`.
-      const place = configuration.votersOutgoing.includes(node) ? learnersNext : learners
-      place.add(node)
+      const targetSet = configuration.votersOutgoing.includes(node) ? learnersNext : learners
+      targetSet.add(node)
     }
   }
   return {
@@ -126,7 +128,7 @@ const applySteps = (
   }
 }
 
-const differences = (
+const countDifferences = (
   left: ReadonlyArray<IncarnationId>,
   right: ReadonlyArray<IncarnationId>
 ): number =>

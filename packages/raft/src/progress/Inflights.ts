@@ -1,6 +1,7 @@
 /**
- * Limits the App messages in flight to one follower, so that a slow follower is not flooded. A sliding
- * window holds the last index of each message. An acknowledgement frees all messages up to its index.
+ * Limits the AppendEntries messages in flight to one follower, so that a slow follower is not flooded. A
+ * sliding window holds the last index of each message. An acknowledgement frees all messages up to its
+ * index.
  *
  * The byte limit is soft: the message that crosses it is sent, the next one is not. The two ring buffers
  * grow on demand, because most followers have only a few messages in flight.
@@ -52,7 +53,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** The follower has everything up to `index`. */
+  /** Frees the messages that the follower has acknowledged, those up to `index`. */
   freeUpTo(index: LogIndex): void {
     while (this.#count > 0 && this.#lastIndexes[this.#start]! <= index) {
       this.#bytes -= this.#sizes[this.#start]!
@@ -67,7 +68,7 @@ export class Inflights {
     this.#bytes = 0
   }
 
-  /** The last index of each message in flight, and its bytes, oldest first. For `encode` and tests. */
+  /** The last index of each message in flight, and its bytes, oldest first. For `encodeState` and tests. */
   messages(): ReadonlyArray<{ readonly index: LogIndex; readonly bytes: number }> {
     return Array.from({ length: this.#count }, (_, age) => {
       const position = (this.#start + age) % this.#sizes.length
@@ -78,13 +79,13 @@ export class Inflights {
   /** Doubles the full ring buffers, and moves the oldest message to position 0. */
   #grow(): void {
     const capacity = Math.max(initialCapacity, 2 * this.#sizes.length)
-    this.#lastIndexes = unrolled(this.#lastIndexes, this.#start, capacity)
-    this.#sizes = unrolled(this.#sizes, this.#start, capacity)
+    this.#lastIndexes = growRing(this.#lastIndexes, this.#start, capacity)
+    this.#sizes = growRing(this.#sizes, this.#start, capacity)
     this.#start = 0
   }
 }
 
-const unrolled = (ring: ReadonlyArray<number>, start: number, capacity: number): Array<number> => {
+const growRing = (ring: ReadonlyArray<number>, start: number, capacity: number): Array<number> => {
   const grown = [...ring.slice(start), ...ring.slice(0, start)]
   while (grown.length < capacity) grown.push(0)
   return grown

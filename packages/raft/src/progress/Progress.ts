@@ -5,10 +5,11 @@
  *            accepted                     next entry is compacted
  *   probe ------------> replicate    any ------------------------> snapshot
  *         <------------                  <------------------------
- *     refused, unreachable              snapshot sent, failed, or overtaken
+ *     refused, unreachable              snapshot sent, failed, or not needed
  *
  * - `probe`: the point where the logs diverge is unknown, so the leader sends one message at a time.
- * - `replicate`: the leader pipelines messages until the window is full.
+ * - `replicate`: the leader pipelines messages until the window (`inflights`, the unacknowledged messages)
+ *   is full.
  * - `snapshot`: the leader sends no entries until the snapshot has arrived.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -25,7 +26,7 @@ export interface InflightLimits {
 
 export class Progress implements ProgressView {
   readonly id: IncarnationId
-  /** The follower's log is known to equal ours up to here. */
+  /** The follower's log is known to equal the leader's up to here. */
   match: LogIndex = 0
   /** The next entry to send. Invariant: `match < next`. */
   next: LogIndex
@@ -89,8 +90,8 @@ export class Progress implements ProgressView {
   }
 
   /**
-   * Records a sent App with `count` entries from `next` on. An empty App is allowed when the window is
-   * full.
+   * Records a sent App (AppendEntries message) with `count` entries from `next` on. An empty App is allowed
+   * when the window is full.
    */
   sentEntries(count: number, bytes: number): void {
     invariant(this.state !== "snapshot", "RA15: no entries are sent while a snapshot is on its way")

@@ -1,9 +1,9 @@
 /**
- * Tracks the active configuration, each member's progress (at a leader) and each member's vote (at a
- * candidate), and computes quorums from them.
+ * Tracks the active configuration (voters and learners), how far each member's log matches (its progress, at
+ * a leader) and each member's vote (at a candidate), and computes quorums from them.
  *
- * **Gotcha**: a member that one change removes and adds again keeps its progress. This is safe because an
- * id always refers to the same log. (etcd-io/raft resets the progress; no trace shows a difference.) A
+ * **Gotcha**: a member that one change removes and adds again keeps its progress. This is safe because an id
+ * always refers to the same log. (etcd-io/raft resets the progress, but its test scripts pass either way.) A
  * member that a later change adds again starts with new progress.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -23,6 +23,7 @@ export interface Tally {
 
 export class Tracker {
   readonly #limits: InflightLimits
+  /** Deliberate bugs, which only tests enable. */
   readonly #breaks: Breaks
   readonly #byId = new Map<IncarnationId, Progress>()
   readonly #votes = new Map<IncarnationId, boolean>()
@@ -51,7 +52,8 @@ export class Tracker {
   }
 
   /**
-   * Existing members keep their progress. New members are probed at `lastIndex`, the end of the local log.
+   * Existing members keep their progress. For a new member, the leader first sends the entry at `lastIndex`,
+   * the end of the local log.
    */
   reconfigure(configuration: Configuration, lastIndex: LogIndex): void {
     this.#configuration = configuration
@@ -79,7 +81,7 @@ export class Tracker {
   }
 
   /** The last index that a quorum holds, whatever its term. */
-  committed(): LogIndex {
+  quorumIndex(): LogIndex {
     return Joint.committedIndex(this.#electorate, matchOf)
   }
 

@@ -1,6 +1,7 @@
 /**
- * Computes quorums for a joint configuration (Raft §6): a decision needs a majority of the incoming voters
- * and a majority of the outgoing voters. If there are no outgoing voters, a majority of `voters` is enough.
+ * Computes quorums for a joint configuration (Raft §6), the state during a change of several voters: a
+ * decision needs a majority of the new (incoming) voters and a majority of the old (outgoing) voters. If
+ * there are no outgoing voters, a majority of `voters` is enough.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex } from "../LogIndex.ts"
@@ -12,17 +13,17 @@ export interface Electorate<Voter = IncarnationId> {
   readonly votersOutgoing: ReadonlyArray<Voter>
 }
 
-/** The greatest index that a majority of both has reached. `Infinity` when neither has voters. */
+/** The greatest index that a majority of each list has reached. `Infinity` when neither has voters. */
 export const committedIndex = <Voter>(
   { voters, votersOutgoing }: Electorate<Voter>,
-  matched: (voter: Voter) => LogIndex | undefined
+  matchIndexOf: (voter: Voter) => LogIndex | undefined
 ): number =>
   Math.min(
-    Majority.committedIndex(voters, matched),
-    Majority.committedIndex(votersOutgoing, matched)
+    Majority.committedIndex(voters, matchIndexOf),
+    Majority.committedIndex(votersOutgoing, matchIndexOf)
   )
 
-/** The election is won if it is won in both halves, and lost if it is lost in either. */
+/** The election is won if it is won in both lists, and lost if it is lost in either. */
 export const voteResult = <Voter>(
   { voters, votersOutgoing }: Electorate<Voter>,
   vote: (voter: Voter) => boolean | undefined

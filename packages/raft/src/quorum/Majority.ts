@@ -4,7 +4,7 @@
  *
  * `Voter` is generic, so that hot paths can pass objects and avoid lookups by id.
  *
- * **Gotcha**: an empty list agrees to everything, so that an empty outgoing half has no effect in
+ * **Gotcha**: an empty list agrees to everything, so that an empty `votersOutgoing` has no effect in
  * `Joint.ts`. `membership/change.ts` rejects a configuration without any voters.
  */
 import type { LogIndex } from "../LogIndex.ts"
@@ -16,24 +16,24 @@ export type VoteResult = "won" | "lost" | "pending"
 export const majority = (count: number): number => Math.floor(count / 2) + 1
 
 /**
- * The greatest index that a majority has reached; a voter that `matched` does not know has 0. `Infinity`
- * when there are no voters.
+ * The highest index that a majority has reached. `matchIndexOf` returns a voter's index; undefined counts as
+ * 0. Returns `Infinity` if there are no voters.
  *
- * This runs for every response from a follower. Counting is quadratic, but there are at most seven voters,
- * and unlike sorting it does not allocate.
+ * This runs for every response from a follower. Counting is quadratic, but there are few voters, and unlike
+ * sorting, counting does not allocate.
  */
 export const committedIndex = <Voter>(
   voters: ReadonlyArray<Voter>,
-  matched: (voter: Voter) => LogIndex | undefined
+  matchIndexOf: (voter: Voter) => LogIndex | undefined
 ): number => {
   if (voters.length === 0) return Infinity
   const needed = majority(voters.length)
   let committed = 0
-  for (const candidate of voters) {
-    const index = matched(candidate) ?? 0
+  for (const pivot of voters) {
+    const index = matchIndexOf(pivot) ?? 0
     if (index <= committed) continue
     let reached = 0
-    for (const voter of voters) if ((matched(voter) ?? 0) >= index) reached += 1
+    for (const voter of voters) if ((matchIndexOf(voter) ?? 0) >= index) reached += 1
     if (reached >= needed) committed = index
   }
   return committed
@@ -51,9 +51,9 @@ export const voteResult = <Voter>(
   let granted = 0
   let rejected = 0
   for (const voter of voters) {
-    const answer = vote(voter)
-    if (answer === true) granted += 1
-    else if (answer === false) rejected += 1
+    const isGranted = vote(voter)
+    if (isGranted === true) granted += 1
+    else if (isGranted === false) rejected += 1
   }
   if (granted >= needed) return "won"
   return voters.length - rejected >= needed ? "pending" : "lost"

@@ -4,7 +4,9 @@ import type { LogIndex } from "../LogIndex.ts"
 import type { Configuration } from "../membership/Configuration.ts"
 import { committedIndex } from "../quorum/Joint.ts"
 
-/** A request for a read index. The response goes to `from`. */
+/**
+ * A request for the log index that a read must wait for. The response goes to `from`, and repeats `token`.
+ */
 export interface PendingRead {
   readonly from: IncarnationId
   readonly token: number
@@ -15,10 +17,10 @@ interface WaitingRead extends PendingRead {
 }
 
 /**
- * The pending reads of a leader (Ongaro §6.4). Each read gets a sequence number, its position, and
- * heartbeats carry the latest position. When a quorum acknowledges a position, this node was still the
- * leader after all reads up to that position arrived. So one round of heartbeats confirms any number of
- * reads.
+ * The pending reads of a leader (Ongaro's dissertation, §6.4). Each read gets a sequence number, its
+ * position, and heartbeats carry the latest position. When a quorum acknowledges a position, this node was
+ * still the leader after all reads up to that position arrived. So one round of heartbeats confirms any
+ * number of reads.
  *
  * Reads are held until an entry of the current term is committed. Before that, the commit index may be
  * lower than an index that an earlier leader acknowledged.
@@ -26,16 +28,16 @@ interface WaitingRead extends PendingRead {
 export class ReadQueue {
   /** Reads that arrived before the first commit of this term. */
   held: Array<PendingRead> = []
-  /** A read came since the last round of heartbeats. */
+  /** Whether a read has arrived since the last round of heartbeats. */
   needsRound = false
   #waiting: Array<WaitingRead> = []
-  #confirmed = 0
+  #confirmedPosition = 0
   readonly #acknowledged = new Map<IncarnationId, number>()
-  readonly #position = (id: IncarnationId): number | undefined => this.#acknowledged.get(id)
+  readonly #acknowledgedBy = (id: IncarnationId): number | undefined => this.#acknowledged.get(id)
 
   /** The position for heartbeats; 0 if no read is waiting. */
   get position(): number {
-    return this.#waiting.length === 0 ? 0 : this.#confirmed + this.#waiting.length
+    return this.#waiting.length === 0 ? 0 : this.#confirmedPosition + this.#waiting.length
   }
 
   get size(): number {
@@ -47,17 +49,17 @@ export class ReadQueue {
     this.needsRound = true
   }
 
-  /** `from` answered a heartbeat that carried `position`. */
+  /** Records that `from` answered a heartbeat that carried `position`. */
   acknowledge(from: IncarnationId, position: number): void {
     if (position > (this.#acknowledged.get(from) ?? 0)) this.#acknowledged.set(from, position)
   }
 
   /** Removes and returns the reads that a quorum has confirmed by now. */
   confirm(configuration: Configuration): ReadonlyArray<WaitingRead> {
-    const confirmed = committedIndex(configuration, this.#position)
-    if (confirmed <= this.#confirmed) return []
-    const reads = this.#waiting.splice(0, confirmed - this.#confirmed)
-    this.#confirmed = confirmed
+    const confirmed = committedIndex(configuration, this.#acknowledgedBy)
+    if (confirmed <= this.#confirmedPosition) return []
+    const reads = this.#waiting.splice(0, confirmed - this.#confirmedPosition)
+    this.#confirmedPosition = confirmed
     return reads
   }
 
@@ -74,7 +76,7 @@ export class ReadQueue {
   } {
     return {
       waiting: this.#waiting,
-      confirmed: this.#confirmed,
+      confirmed: this.#confirmedPosition,
       acknowledged: this.#acknowledged
     }
   }

@@ -1,6 +1,9 @@
 /**
- * Serves linearizable reads without log entries (ReadIndex, Ongaro §6.4). The leader records its commit
- * index, and returns that index after a quorum has confirmed its leadership.
+ * Serves linearizable reads without log entries (ReadIndex, Ongaro's dissertation §6.4). The leader records
+ * its commit index, and returns that index after a quorum has confirmed its leadership.
+ *
+ * The calling code identifies each read by a `token`. `breaks` holds deliberate bugs that only tests enable
+ * (`internal/breaks.ts`).
  */
 import type { ReadIndex, ReadIndexResp } from "../Message.ts"
 import { broadcastHeartbeat } from "../replication/send.ts"
@@ -28,19 +31,19 @@ export const onReadRequest = (state: State, { from, token }: ReadIndex): void =>
 }
 
 /** Handles the leader's response to a forwarded read. Called only while this node is a follower. */
-export const onReadAnswer = (state: State, message: ReadIndexResp): void => {
+export const onReadResponse = (state: State, message: ReadIndexResp): void => {
   state.outbox.reads.push({ token: message.token, index: message.index })
 }
 
 const enqueueRead = (state: State, read: PendingRead): void => {
   const { log, reads, breaks } = state
-  const isOwnCommitted = log.term(log.commit) === state.term || breaks.readBeforeOwnCommit === true
-  if (!isOwnCommitted) reads.held.push(read)
-  else if (breaks.readWithoutRound === true) answerRead(state, read, log.commit)
+  const hasCommitInTerm = log.term(log.commit) === state.term || breaks.readBeforeOwnCommit === true
+  if (!hasCommitInTerm) reads.held.push(read)
+  else if (breaks.readWithoutRound === true) respondToRead(state, read, log.commit)
   else reads.add(read, log.commit)
 }
 
-/** Once an entry of the current term is committed, queues the held reads at the commit index. */
+/** Once an entry of the current term is committed, queues the reads that were held until then. */
 export const releaseHeldReads = (state: State): void => {
   if (state.reads.held.length === 0 || state.log.term(state.log.commit) !== state.term) return
   const { held } = state.reads
@@ -48,7 +51,10 @@ export const releaseHeldReads = (state: State): void => {
   for (const read of held) enqueueRead(state, read)
 }
 
-/** One round of heartbeats for all reads that came since the last one. A single voter confirms at once. */
+/**
+ * Sends one round of heartbeats for all reads that arrived since the last round. A sole voter confirms at
+ * once.
+ */
 export const startReadRound = (state: State): void => {
   if (!state.reads.needsRound) return
   state.reads.needsRound = false
@@ -58,10 +64,11 @@ export const startReadRound = (state: State): void => {
 }
 
 export const confirmReads = (state: State): void => {
-  for (const read of state.reads.confirm(state.configuration)) answerRead(state, read, read.index)
+  for (const read of state.reads.confirm(state.configuration))
+    respondToRead(state, read, read.index)
 }
 
-const answerRead = (state: State, read: PendingRead, index: number): void => {
+const respondToRead = (state: State, read: PendingRead, index: number): void => {
   const { id, term } = state
   const { token } = read
   if (read.from === id) state.outbox.reads.push({ token, index })

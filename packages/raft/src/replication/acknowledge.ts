@@ -1,4 +1,9 @@
-/** Handles followers' responses at the leader (Raft §5.3), and advances the commit index (§5.4.2). */
+/**
+ * Handles followers' responses at the leader (Raft §5.3), and advances the commit index (§5.4.2).
+ *
+ * `progress/Progress.ts` explains a follower's states. `breaks` holds deliberate bugs that only tests enable
+ * (`internal/breaks.ts`).
+ */
 import { invariant } from "../invariant.ts"
 import type { AppResp, HeartbeatResp } from "../Message.ts"
 import type { Progress } from "../progress/Progress.ts"
@@ -11,7 +16,7 @@ import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
  * earlier term can still be replaced even when a quorum has it (Raft figure 8).
  */
 export const advanceCommit = (state: State): boolean => {
-  const index = state.tracker.committed()
+  const index = state.tracker.quorumIndex()
   if (index <= state.log.commit) return false
   if (state.breaks.commitEarlierTerms === true) state.log.commitTo(index)
   else if (!state.log.maybeCommit(index, state.term)) return false
@@ -19,24 +24,27 @@ export const advanceCommit = (state: State): boolean => {
   return true
 }
 
-export const onAppendAnswer = (state: State, message: AppResp): void => {
+export const onAppendResponse = (state: State, message: AppResp): void => {
   const progress = state.tracker.get(message.from)
   if (progress === undefined) return
   progress.recentActive = true
-  if (message.hint !== undefined) onRefused(state, progress, message.index, message.hint)
+  if (message.hint !== undefined) onRejected(state, progress, message.index, message.hint)
   else onAccepted(state, progress, message)
 }
 
-/** Skips a whole term of the follower's log at a time, instead of one entry (Raft §5.3, at its end). */
-const onRefused = (
+/**
+ * Searches backwards for the entry at which the logs match. Skips a whole term of the follower's log at a
+ * time, instead of one entry (Raft §5.3, at its end).
+ */
+const onRejected = (
   state: State,
   progress: Progress,
-  refused: number,
+  rejectedIndex: number,
   hint: NonNullable<AppResp["hint"]>
 ): void => {
   const match =
     hint.term > 0 ? state.log.findConflictByTerm(hint.index, hint.term).index : hint.index
-  if (!progress.maybeDecrease(refused, match)) return
+  if (!progress.maybeDecrease(rejectedIndex, match)) return
   if (progress.state === "replicate") progress.becomeProbe()
   sendAppend(state, progress, true)
 }
@@ -47,22 +55,22 @@ const onAccepted = (state: State, progress: Progress, message: AppResp): void =>
   const hasAdvanced =
     progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe")
   if (!hasAdvanced) return
-  resume(state, progress, index)
+  resumeReplication(state, progress, index)
   if (advanceCommit(state)) {
     broadcastAppend(state)
   } else if (from !== state.id && progress.canBumpCommit(state.log.commit)) {
     sendAppend(state, progress, true)
   }
   if (from === state.id) return
-  // The window has room again, perhaps for several messages.
+  // Fewer messages are in flight now, so several more may fit within the limit.
   while (sendAppend(state, progress, false)) {}
   if (from === state.transferee && progress.match === state.log.lastIndex) {
     sendTimeoutNow(state, from)
   }
 }
 
-/** The follower's log matches at `index`: from here on entries may flow without waiting for answers. */
-const resume = (state: State, progress: Progress, index: number): void => {
+/** The follower's log matches at `index`: from here on entries may flow without waiting for responses. */
+const resumeReplication = (state: State, progress: Progress, index: number): void => {
   if (progress.state === "probe") progress.becomeReplicate()
   else if (progress.state === "replicate") progress.inflights.freeUpTo(index)
   else if (progress.match + 1 >= state.log.firstIndex) {
@@ -72,7 +80,7 @@ const resume = (state: State, progress: Progress, index: number): void => {
   }
 }
 
-export const onHeartbeatAnswer = (state: State, message: HeartbeatResp): void => {
+export const onHeartbeatResponse = (state: State, message: HeartbeatResp): void => {
   const progress = state.tracker.get(message.from)
   if (progress === undefined) return
   progress.recentActive = true

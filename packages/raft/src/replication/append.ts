@@ -27,6 +27,7 @@ export const appendEntries = (state: State, entries: ReadonlyArray<Entry>): void
   })
 }
 
+/** Appends the empty entry with which a leader begins its term. Committing it commits all earlier entries. */
 export const appendNoop = (state: State): void =>
   appendEntries(state, [
     {

@@ -1,4 +1,8 @@
-/** Handles the leader's messages at a follower (Raft figure 2, AppendEntries; §7 for snapshots). */
+/**
+ * Handles the leader's messages at a follower (Raft figure 2, AppendEntries; §7 for snapshots).
+ *
+ * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
+ */
 import { invariant } from "../invariant.ts"
 import type { Log } from "../log/Log.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
@@ -6,8 +10,11 @@ import type { App, AppResp, Heartbeat, Snap } from "../Message.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"
 import type { State } from "../State.ts"
 
-/** The leader relies on the response, so it is sent only when the log is durable (RA11). */
-const answer = (
+/**
+ * The leader relies on the response, so it is sent only when the log is durable (RA11). A `hint` makes it a
+ * rejection, and names the last entry that can still match.
+ */
+const respond = (
   state: State,
   message: App | Snap,
   index: LogIndex,
@@ -47,16 +54,16 @@ export const onAppend = (state: State, message: App): void => {
   checkHistory(state, message)
   const { log } = state
   const { prevIndex, prevTerm, entries } = message
-  // An old message: everything up to the commit index is known to be right.
-  if (prevIndex < log.commit) return answer(state, message, log.commit)
+  // An old message: everything up to the commit index is known to match the leader's log.
+  if (prevIndex < log.commit) return respond(state, message, log.commit)
   const last = log.maybeAppend(prevIndex, prevTerm, entries)
   if (last === undefined) {
     const from = Math.min(prevIndex, log.lastIndex)
-    return answer(state, message, prevIndex, log.findConflictByTerm(from, prevTerm))
+    return respond(state, message, prevIndex, log.findConflictByTerm(from, prevTerm))
   }
   // Entries after `last` have not been compared with the leader's log.
   log.commitTo(Math.min(message.commit, last))
-  answer(state, message, last)
+  respond(state, message, last)
 }
 
 export const onHeartbeat = (state: State, message: Heartbeat): void => {
@@ -72,7 +79,7 @@ export const onHeartbeat = (state: State, message: Heartbeat): void => {
 
 export const onSnapshot = (state: State, message: Snap): void => {
   const restored = restore(state, message.snapshot)
-  answer(state, message, restored ? state.log.lastIndex : state.log.commit)
+  respond(state, message, restored ? state.log.lastIndex : state.log.commit)
 }
 
 /**

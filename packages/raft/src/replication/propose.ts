@@ -1,6 +1,9 @@
 /**
- * Handles proposals of commands (Raft §5.3) and of membership changes (Ongaro §4.1). Only a leader accepts
- * them.
+ * Handles proposals of commands (Raft §5.3) and of membership changes (Ongaro's dissertation, §4.1). Only a
+ * leader accepts them.
+ *
+ * The calling code identifies each proposal by a `token`. `breaks` holds deliberate bugs that only tests
+ * enable (`internal/breaks.ts`).
  */
 import { entryBytes, headBytes, type Entry } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
@@ -14,7 +17,7 @@ import { appendEntries, entryTime } from "./append.ts"
 import { broadcastAppend } from "./send.ts"
 
 /** Returns the reason to reject a proposal of this size, if there is one. */
-const refusal = (state: State, bytes: number): RefusalReason | undefined => {
+const refusalReason = (state: State, bytes: number): RefusalReason | undefined => {
   if (state.role !== "leader" || state.tracker.get(state.id) === undefined) return "NotLeader"
   if (state.transferee !== undefined) return "Transferring"
   if (state.uncommittedBytes + bytes > state.config.uncommittedMaxBytes) return "Overloaded"
@@ -36,7 +39,7 @@ export const propose = (
     )
     bytes += headBytes + item.length
   }
-  const reason = refusal(state, bytes)
+  const reason = refusalReason(state, bytes)
   if (reason !== undefined) return state.outbox.refuse(token, state.leader, reason)
   const first = state.log.lastIndex + 1
   const time = entryTime(state, timeMs)
@@ -56,7 +59,7 @@ export const propose = (
  * Allows one change at a time (RA10). The leader must first have applied the previous change, and all
  * entries that were in its log when it was elected.
  */
-const changeRefusal = (state: State, change: ConfChange): RefusalReason | undefined => {
+const changeRefusalReason = (state: State, change: ConfChange): RefusalReason | undefined => {
   // While a change is pending, the next change cannot be validated: its starting configuration is unknown.
   const isPending = state.pendingConfIndex > state.log.applied
   if (isPending) return state.breaks.changeWhilePending === true ? undefined : "ConfChangePending"
@@ -69,21 +72,27 @@ export const proposeChange = (
   change: ConfChange,
   timeMs: LogTime
 ): void => {
-  const entry = changeEntry(state, change, timeMs)
-  const reason = refusal(state, entryBytes(entry)) ?? changeRefusal(state, change)
+  const entry = makeChangeEntry(state, change, timeMs)
+  const reason = refusalReason(state, entryBytes(entry)) ?? changeRefusalReason(state, change)
   if (reason !== undefined) return state.outbox.refuse(token, state.leader, reason)
   appendChange(state, entry)
   state.outbox.accept(token, entry.index, entry.index, entry.term)
 }
 
-/** With `autoLeave`, proposes to leave an applied joint configuration, unless a transfer is in progress. */
+/**
+ * With `autoLeave`, proposes to leave an applied joint configuration (see `membership/Configuration.ts`),
+ * unless a leadership transfer is in progress.
+ */
 export const proposeLeaveJoint = (state: State): void => {
   if (!state.configuration.autoLeave || state.pendingConfIndex > state.log.applied) return
-  if (refusal(state, 0) !== undefined) return
-  appendChange(state, changeEntry(state, { transition: "Auto", changes: [] }, state.log.lastTime))
+  if (refusalReason(state, 0) !== undefined) return
+  appendChange(
+    state,
+    makeChangeEntry(state, { transition: "Auto", changes: [] }, state.log.lastTime)
+  )
 }
 
-const changeEntry = (state: State, change: ConfChange, timeMs: LogTime): Entry => ({
+const makeChangeEntry = (state: State, change: ConfChange, timeMs: LogTime): Entry => ({
   term: state.term,
   index: state.log.lastIndex + 1,
   kind: "confChange",

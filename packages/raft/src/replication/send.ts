@@ -1,6 +1,6 @@
 /**
- * Sends a leader's messages (Raft §5.3): entries as far as the follower's window allows, a snapshot if
- * those entries are compacted, and heartbeats.
+ * Sends a leader's messages (Raft §5.3): entries as far as the limit on unacknowledged messages allows, a
+ * snapshot if those entries are compacted, and heartbeats.
  */
 import { entryBytes } from "../Entry.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -52,7 +52,7 @@ const sendSnapshot = (state: State, progress: Progress): boolean => {
   return true
 }
 
-/** Sends each follower its new entries, or an empty App with the commit index. */
+/** Sends each follower its new entries, or an empty App (AppendEntries message) with the commit index. */
 export const broadcastAppend = (state: State): void => {
   for (const progress of state.tracker.progress) {
     if (progress.id !== state.id) sendAppend(state, progress, true)

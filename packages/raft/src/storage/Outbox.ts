@@ -1,4 +1,7 @@
-/** Buffers the output of `step` until the next `take`. */
+/**
+ * Buffers the output of `step` until the next `take` (both in `Raft.ts`). `Output.ts` explains the kinds of
+ * output.
+ */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Message } from "../Message.ts"
@@ -6,14 +9,14 @@ import type { Output, RefusalReason } from "../Output.ts"
 import { OutputBuffer } from "./OutputBuffer.ts"
 
 /**
- * A message is either sent immediately (`send`) or after the current batch is durable (`sendAfterPersist`).
- * A node's own vote and its acknowledgement of its own entries are messages of the second kind, delivered
- * locally.
+ * A message is either sent immediately (`send`) or after the current batch (disk write) is durable
+ * (`sendAfterPersist`). A node's own vote and its acknowledgement of its own entries are messages of the
+ * second kind, delivered locally.
  */
 export class Outbox {
   readonly messages = new OutputBuffer<Message>()
   readonly afterPersist = new OutputBuffer<Message>()
-  readonly answersToSelf = new OutputBuffer<Message>()
+  readonly responsesToSelf = new OutputBuffer<Message>()
   readonly proposed = new OutputBuffer<Output["proposed"][number]>()
   readonly reads = new OutputBuffer<Output["reads"][number]>()
   readonly refused = new OutputBuffer<Output["refused"][number]>()
@@ -23,7 +26,7 @@ export class Outbox {
   }
 
   sendAfterPersist(message: Message): void {
-    if (message.to === message.from) this.answersToSelf.push(message)
+    if (message.to === message.from) this.responsesToSelf.push(message)
     else this.afterPersist.push(message)
   }
 
@@ -36,7 +39,7 @@ export class Outbox {
   }
 
   get waitsForPersist(): boolean {
-    return !this.afterPersist.isEmpty || !this.answersToSelf.isEmpty
+    return !this.afterPersist.isEmpty || !this.responsesToSelf.isEmpty
   }
 
   get isEmpty(): boolean {

@@ -1,4 +1,6 @@
-/** Handles the `Persisted` event. */
+/**
+ * Handles the `Persisted` event, with which the calling code reports that a batch (disk write) is durable.
+ */
 import { receive } from "../receive.ts"
 import type { State } from "../State.ts"
 
@@ -9,7 +11,7 @@ import type { State } from "../State.ts"
 export const onPersisted = (state: State, batch: number): void => {
   state.log.persisted(batch)
   while (state.inFlight.length > 0 && state.inFlight[0]!.batch <= batch) {
-    const { answersToSelf } = state.inFlight.shift()!
-    for (const answer of answersToSelf) receive(state, answer)
+    const { responsesToSelf } = state.inFlight.shift()!
+    for (const response of responsesToSelf) receive(state, response)
   }
 }

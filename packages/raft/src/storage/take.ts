@@ -1,15 +1,18 @@
 /**
  * Builds the `Output` for all events since the last `take`, with their disk writes merged into one batch.
+ *
+ * The hard state is Raft's term, vote and commit index. `breaks` holds deliberate bugs that only tests
+ * enable (`internal/breaks.ts`).
  */
 import { startReadRound } from "../reading/read.ts"
 import type { Batch, Output } from "../Output.ts"
 import type { State } from "../State.ts"
 
-const isHardStateNew = ({ handedHardState: handed, term, vote, log }: State): boolean =>
-  handed.term !== term || handed.vote !== vote || handed.commit !== log.commit
+const isHardStateNew = ({ lastOutputHardState: previous, term, vote, log }: State): boolean =>
+  previous.term !== term || previous.vote !== vote || previous.commit !== log.commit
 
-const isStatusNew = ({ handedStatus: handed, role, leader, term }: State): boolean =>
-  handed.role !== role || handed.leader !== leader || handed.term !== term
+const isStatusNew = ({ lastOutputStatus: previous, role, leader, term }: State): boolean =>
+  previous.role !== role || previous.leader !== leader || previous.term !== term
 
 const needsBatch = (state: State): boolean =>
   state.log.hasUnpersisted || state.outbox.waitsForPersist || isHardStateNew(state)
@@ -38,22 +41,22 @@ export const take = (state: State): Output => {
 }
 
 const takeBatch = (state: State): Batch => {
-  const { outbox, handedHardState: handed } = state
+  const { outbox, lastOutputHardState: previous } = state
   const batch = ++state.lastBatch
   const { truncateFrom, entries, snapshot } = state.log.handOut(batch)
-  const isVoteNew = handed.term !== state.term || handed.vote !== state.vote
+  const isTermOrVoteNew = previous.term !== state.term || previous.vote !== state.vote
   const current = state.hardState
   const dropsCommit = state.breaks.dropCommitFromBatch === true && entries.length > 0
-  const hardState = dropsCommit ? { ...current, commit: handed.commit } : current
-  state.handedHardState = hardState
-  state.inFlight.push({ batch, answersToSelf: outbox.answersToSelf.take() })
+  const hardState = dropsCommit ? { ...current, commit: previous.commit } : current
+  state.lastOutputHardState = hardState
+  state.inFlight.push({ batch, responsesToSelf: outbox.responsesToSelf.take() })
   return {
     batch,
     hardState,
     truncateFrom,
     entries,
     snapshot,
-    mustSync: entries.length > 0 || snapshot !== undefined || isVoteNew,
+    mustSync: entries.length > 0 || snapshot !== undefined || isTermOrVoteNew,
     afterPersist: outbox.afterPersist.take()
   }
 }
@@ -61,5 +64,5 @@ const takeBatch = (state: State): Batch => {
 const takeStatus = (state: State): Output["status"] => {
   if (!isStatusNew(state)) return undefined
   const { role, leader, term } = state
-  return (state.handedStatus = { role, leader, term })
+  return (state.lastOutputStatus = { role, leader, term })
 }

@@ -20,7 +20,10 @@ export const entriesSize = (entries: ReadonlyArray<Entry>): number => {
   return size
 }
 
-/** `first`: the index of the first entry. `term`: a term not above that of the first. */
+/**
+ * `first`: the index of the first entry. `term`: the base for the delta encoding, at most the first entry's
+ * term.
+ */
 export const writeEntries = (
   writer: Writer,
   entries: ReadonlyArray<Entry>,
@@ -44,7 +47,9 @@ export const writeEntries = (
 
 /** Each entry's `data` is a view of the reader's buffer, not a copy. */
 export const readEntries = (reader: Reader, first: LogIndex, term: Term): ReadonlyArray<Entry> => {
+  // Each entry takes at least 4 bytes.
   const count = reader.count(4)
+  // Fails the reader if the last index is not a safe integer.
   if (count > 0) reader.sum(first, count - 1)
   const entries: Array<Entry> = []
   let lastTerm = term

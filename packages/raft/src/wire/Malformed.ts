@@ -1,5 +1,5 @@
 /**
- * The result of decoding invalid bytes. `problem` is meant for log output; do not match on it.
+ * The result of decoding invalid bytes. `problem` is meant for people to read; do not match on it.
  *
  * @category errors
  * @since 0.1.0

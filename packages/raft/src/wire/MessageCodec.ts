@@ -1,9 +1,9 @@
 /**
  * Encodes and decodes a message: version, kind, sender, receiver, term and the fields of that kind. The
- * caller adds the frame, with the length and the cloud's id.
+ * caller adds the frame, with the length and the id of the log.
  *
  * Every message has exactly one encoding, and any other bytes decode to `Malformed`. Checking a message
- * against the protocol is left to `step`.
+ * against the protocol is left to `step` in `Raft.ts`.
  */
 import type { App, Message } from "../Message.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -50,8 +50,8 @@ export const encodeMessage = (message: Message): Uint8Array => {
 }
 
 /**
- * Never throws. The entries of an App are views of one copy of `bytes`, so the caller may reuse its buffer.
- * The copy stays in memory as long as any of those entries does.
+ * Never throws. The entries of an App (AppendEntries message) are views of one copy of `bytes`, so the
+ * caller may reuse its buffer. The copy stays in memory as long as any of those entries does.
  *
  * @category constructors
  * @since 0.1.0
@@ -133,10 +133,10 @@ const readBody = (
       return { _tag, from, to, term, read: reader.number() }
     case "Vote":
     case "PreVote":
-      return { _tag, from, to, term, ...readCandidate(reader) }
+      return { _tag, from, to, term, ...readVoteRequest(reader) }
     case "VoteResp":
     case "PreVoteResp":
-      return { _tag, from, to, term, granted: reader.flag(), ...readCommitted(reader) }
+      return { _tag, from, to, term, granted: reader.flag(), ...readCommitPosition(reader) }
     case "Snap":
       return { _tag, from, to, term, snapshot: readSnapshot(reader) }
     case "TimeoutNow":
@@ -150,7 +150,7 @@ const readBody = (
   }
 }
 
-const readCommitted = (reader: Reader) => ({
+const readCommitPosition = (reader: Reader) => ({
   commit: reader.number(),
   commitTerm: reader.number()
 })
@@ -166,9 +166,9 @@ const readApp = (reader: Reader, from: IncarnationId, to: IncarnationId, term: T
 const readHint = (reader: Reader) =>
   reader.flag() ? { index: reader.number(), term: reader.number() } : undefined
 
-const readCandidate = (reader: Reader) => ({
+const readVoteRequest = (reader: Reader) => ({
   lastIndex: reader.number(),
   lastTerm: reader.number(),
   transfer: reader.flag(),
-  ...readCommitted(reader)
+  ...readCommitPosition(reader)
 })

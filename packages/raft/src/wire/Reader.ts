@@ -8,7 +8,7 @@
 import type { Malformed } from "./Malformed.ts"
 
 /** A cache of recently decoded ASCII strings. Every message contains two of the same few node ids. */
-let recent: ReadonlyArray<string> = []
+let recentTexts: ReadonlyArray<string> = []
 const recentMax = 16
 const recentMaxBytes = 256
 
@@ -36,7 +36,7 @@ export class Reader {
     return 0
   }
 
-  /** A byte below `end`. */
+  /** Reads a byte that selects one of `end` alternatives, counted from 0. */
   choice(end: number): number {
     const value = this.byte()
     if (value < end) return value
@@ -57,7 +57,7 @@ export class Reader {
       value += (byte & 127) * scale
       if (byte < 128) {
         if (byte === 0) this.fail("number is not in its shortest form")
-        return this.bounded(value)
+        return this.checkSafeInteger(value)
       }
     }
     this.fail("number is above 2^53 - 1")
@@ -66,20 +66,20 @@ export class Reader {
 
   /** Adds two numbers, and fails if the sum is not a safe integer. */
   sum(left: number, right: number): number {
-    return this.bounded(left + right)
+    return this.checkSafeInteger(left + right)
   }
 
   /**
-   * Reads the length of a list whose items take at least `least` bytes each. Fails if too few bytes remain.
+   * Reads the length of a list whose items take at least `minimum` bytes each. Fails if too few bytes remain.
    */
-  count(least: number): number {
+  count(minimum: number): number {
     const count = this.number()
-    if (count * least <= this.remaining) return count
+    if (count * minimum <= this.remaining) return count
     this.fail("ends too early")
     return 0
   }
 
-  /** A view, not a copy. */
+  /** Reads a length and that many bytes. Returns a view, not a copy. */
   data(): Uint8Array {
     const length = this.count(1)
     this.at += length
@@ -88,7 +88,7 @@ export class Reader {
 
   text(): string {
     const end = this.count(1) + this.at
-    const known = recent.find((text) => this.isNext(text, end))
+    const known = recentTexts.find((text) => this.nextBytesEqual(text, end))
     if (known !== undefined) {
       this.at = end
       return known
@@ -103,7 +103,7 @@ export class Reader {
       } else text += this.multiByteCharacter(end, text)
     }
     if (this.problem === undefined && text.length === length && length <= recentMaxBytes)
-      recent = [text, ...recent.slice(0, recentMax - 1)]
+      recentTexts = [text, ...recentTexts.slice(0, recentMax - 1)]
     return text
   }
 
@@ -113,15 +113,18 @@ export class Reader {
     return this.problem === undefined ? value : { _tag: "Malformed", problem: this.problem }
   }
 
-  /** Whether the bytes up to `end` are those of `ascii`. Ids differ most at their ends. */
-  private isNext(ascii: string, end: number): boolean {
+  /**
+   * Whether the bytes up to `end` are those of `ascii`. Compares backwards, because node ids often share a
+   * prefix.
+   */
+  private nextBytesEqual(ascii: string, end: number): boolean {
     if (ascii.length !== end - this.at) return false
     for (let at = ascii.length - 1; at >= 0; at--)
       if (ascii.charCodeAt(at) !== this.bytes[this.at + at]) return false
     return true
   }
 
-  private bounded(value: number): number {
+  private checkSafeInteger(value: number): number {
     if (value <= Number.MAX_SAFE_INTEGER) return value
     this.fail("number is above 2^53 - 1")
     return 0
@@ -130,18 +133,18 @@ export class Reader {
   /** Decodes one multi-byte character of a string that ends at `end`. `before` is the string so far. */
   private multiByteCharacter(end: number, before: string): string {
     const head = this.byte()
-    const more = head >= 0xf0 ? 3 : head >= 0xe0 ? 2 : 1
-    const least = more === 3 ? 0x1_0000 : more === 2 ? 0x800 : 0x80
-    let point = head & (0x3f >> more)
-    let isValid = head >= 0xc0 && head < 0xf8 && this.at + more <= end
-    for (let i = 0; i < more && isValid; i++) {
+    const continuationBytes = head >= 0xf0 ? 3 : head >= 0xe0 ? 2 : 1
+    const minimum = continuationBytes === 3 ? 0x1_0000 : continuationBytes === 2 ? 0x800 : 0x80
+    let point = head & (0x3f >> continuationBytes)
+    let isValid = head >= 0xc0 && head < 0xf8 && this.at + continuationBytes <= end
+    for (let i = 0; i < continuationBytes && isValid; i++) {
       const byte = this.byte()
       isValid = (byte & 0xc0) === 0x80
       point = (point << 6) | (byte & 0x3f)
     }
     // A surrogate pair encoded as two characters is not canonical: `Writer` encodes it as one.
     const isSplit = isLowSurrogate(point) && isHighSurrogate(before.charCodeAt(before.length - 1))
-    if (isValid && point >= least && point <= 0x10_ffff && !isSplit) {
+    if (isValid && point >= minimum && point <= 0x10_ffff && !isSplit) {
       return String.fromCodePoint(point)
     }
     this.fail("text is not UTF-8")

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the records of a write-ahead log, which adds a length and a checksum. The decoders
- * copy their input, so that an entry does not keep a whole segment in memory.
+ * Encodes and decodes Raft's state for a write-ahead log. The caller adds a length and a checksum. The
+ * decoders copy their input, so that an entry does not keep a whole log file in memory.
  */
 import type { Entry } from "../Entry.ts"
 import type { HardState } from "../HardState.ts"
@@ -13,7 +13,7 @@ import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
 import { Writer } from "./Writer.ts"
 
 /**
- * The part of a batch that is stored.
+ * The part of a batch (one disk write, see `Output.ts`) that is stored.
  *
  * @category models
  * @since 0.1.0
@@ -24,7 +24,7 @@ const version = 1
 
 /** @since 0.1.0 */
 export const encodeBatch = (batch: Stored): Uint8Array => {
-  const writer = begin(256 + entriesSize(batch.entries))
+  const writer = makeVersionedWriter(256 + entriesSize(batch.entries))
   writeBatch(writer, batch)
   return writer.finish()
 }
@@ -34,7 +34,7 @@ export const decodeBatch = (bytes: Uint8Array): Stored | Malformed => decode(byt
 
 /** @since 0.1.0 */
 export const encodeHardState = (hardState: HardState): Uint8Array => {
-  const writer = begin(64)
+  const writer = makeVersionedWriter(64)
   writeHardState(writer, hardState)
   return writer.finish()
 }
@@ -45,7 +45,7 @@ export const decodeHardState = (bytes: Uint8Array): HardState | Malformed =>
 
 /** @since 0.1.0 */
 export const encodeSnapshotMeta = (snapshot: SnapshotMeta): Uint8Array => {
-  const writer = begin(256)
+  const writer = makeVersionedWriter(256)
   writeSnapshot(writer, snapshot)
   return writer.finish()
 }
@@ -56,20 +56,20 @@ export const decodeSnapshotMeta = (bytes: Uint8Array): SnapshotMeta | Malformed 
 
 /** @since 0.1.0 */
 export const encodeEntry = (entry: Entry): Uint8Array => {
-  const writer = begin(16 + entriesSize([entry]))
-  writeRun(writer, [entry])
+  const writer = makeVersionedWriter(16 + entriesSize([entry]))
+  writeIndexedEntries(writer, [entry])
   return writer.finish()
 }
 
 /** @since 0.1.0 */
 export const decodeEntry = (bytes: Uint8Array): Entry | Malformed =>
   decode(bytes, (reader) => {
-    const entries = readRun(reader)
+    const entries = readIndexedEntries(reader)
     if (entries.length !== 1) reader.fail("not one entry")
     return entries[0]!
   })
 
-const begin = (size: number): Writer => {
+const makeVersionedWriter = (size: number): Writer => {
   const writer = new Writer(1 + size)
   writer.byte(version)
   return writer
@@ -87,14 +87,14 @@ const writeBatch = (writer: Writer, batch: Stored): void => {
   if (batch.truncateFrom !== undefined) writer.number(batch.truncateFrom)
   writer.flag(batch.snapshot !== undefined)
   if (batch.snapshot !== undefined) writeSnapshot(writer, batch.snapshot)
-  writeRun(writer, batch.entries)
+  writeIndexedEntries(writer, batch.entries)
 }
 
 const readBatch = (reader: Reader): Stored => ({
   hardState: readHardState(reader),
   truncateFrom: reader.flag() ? reader.number() : undefined,
   snapshot: reader.flag() ? readSnapshot(reader) : undefined,
-  entries: readRun(reader)
+  entries: readIndexedEntries(reader)
 })
 
 const writeHardState = (writer: Writer, { term, vote, commit }: HardState): void => {
@@ -111,13 +111,13 @@ const readHardState = (reader: Reader): HardState => ({
 })
 
 /** Writes the first index and then the entries. An empty list has the first index 0. */
-const writeRun = (writer: Writer, entries: ReadonlyArray<Entry>): void => {
+const writeIndexedEntries = (writer: Writer, entries: ReadonlyArray<Entry>): void => {
   const first = entries[0]?.index ?? 0
   writer.number(first)
   writeEntries(writer, entries, first, 0)
 }
 
-const readRun = (reader: Reader): ReadonlyArray<Entry> => {
+const readIndexedEntries = (reader: Reader): ReadonlyArray<Entry> => {
   const first = reader.number()
   const entries = readEntries(reader, first, 0)
   if (entries.length === 0 && first !== 0) reader.fail("no entry where some begin")

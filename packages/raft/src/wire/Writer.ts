@@ -4,9 +4,9 @@
  * - number: a varint of seven bits per byte, lowest first. The high bit is set if more bytes follow.
  * - text: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
  *   that every string round-trips.
- * - bytes: length, then the bytes.
+ * - data: length, then the bytes.
  *
- * If `size` is too small, the buffer grows, which only costs time.
+ * If the `size` given to the constructor is too small, the buffer grows, which only costs time.
  */
 import { invariant } from "../invariant.ts"
 import { Slab } from "./Slab.ts"
@@ -102,7 +102,7 @@ const textBytes = (text: string): number => {
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at)
     if (unit >= 0x80) size += unit < 0x800 ? 1 : 2
-    // The two units of a pair take four bytes.
+    // A surrogate pair takes four bytes, which are all counted now, so skip its second half.
     if (unit >= 0xd800 && text.codePointAt(at)! > 0xffff) at++
   }
   return size

@@ -1,7 +1,10 @@
 /** Copies entry data out of short-lived buffers. */
 import { Slab } from "./Slab.ts"
 
-/** The log compacts entries in order, so the entries of one buffer are freed at about the same time. */
+/**
+ * The copies share large buffers. That wastes little: the log compacts entries in order, so the copies in
+ * one buffer are freed at about the same time.
+ */
 const slab = new Slab()
 
 /** Returns a copy of `bytes` that the log can retain. */

@@ -32,7 +32,7 @@ const change = (configuration: Configuration, directive: Directive) => {
   const steps = parseSteps(directive.input)
   switch (directive.command) {
     case "simple":
-      return Change.simple(configuration, steps)
+      return Change.applySimple(configuration, steps)
     case "enter-joint":
       return Change.enterJoint(configuration, isSet(directive, "autoleave"), steps)
     case "leave-joint":

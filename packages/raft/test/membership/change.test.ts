@@ -6,7 +6,7 @@ import {
   type ChangeProblem,
   enterJoint,
   leaveJoint,
-  simple
+  applySimple
 } from "../../src/membership/change.ts"
 import type { ConfChange, ConfChangeStep } from "../../src/membership/ConfChange.ts"
 import {
@@ -65,17 +65,17 @@ describe("a single step", () => {
     ["1 2", "3", "r1 v5", "SeveralVoters"],
     ["1 2", "3", "v3 v4", "SeveralVoters"]
   ])("from voters (%s) and learners (%s), %s: %s", (voters, learners, text, expected) => {
-    assert.strictEqual(brief(simple(from(voters, learners), steps(text))), expected)
+    assert.strictEqual(brief(applySimple(from(voters, learners), steps(text))), expected)
   })
 
   it("may be empty or repeated", () => {
-    assert.strictEqual(brief(simple(from("1 2"), [])), "1 2")
-    assert.strictEqual(brief(simple(from("1 2"), steps("v1 r9 v2"))), "1 2")
+    assert.strictEqual(brief(applySimple(from("1 2"), [])), "1 2")
+    assert.strictEqual(brief(applySimple(from("1 2"), steps("v1 r9 v2"))), "1 2")
   })
 
   it("is rejected in a joint configuration", () => {
     const joint = entered(from("1"), { transition: "JointExplicit", changes: steps("v2") })
-    assert.strictEqual(brief(simple(joint, steps("l15"))), "Joint")
+    assert.strictEqual(brief(applySimple(joint, steps("l15"))), "Joint")
     assert.strictEqual(brief(applyChange(joint, auto("l15"))), "Joint")
   })
 })
@@ -238,7 +238,7 @@ describe("any sequence of changes", () => {
 })
 
 const oneByOne = (start: Configuration, all: ReadonlyArray<ConfChangeStep>): Configuration =>
-  all.reduce((now, one) => simple(now, [one]) as Configuration, start)
+  all.reduce((now, one) => applySimple(now, [one]) as Configuration, start)
 
 const kind = fc.constantFrom("AddVoter", "AddVoter", "AddLearner", "Remove")
 const step: fc.Arbitrary<ConfChangeStep> = fc.record({ kind, node: fc.constantFrom(...nodes) })

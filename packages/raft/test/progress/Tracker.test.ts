@@ -100,26 +100,26 @@ describe("the committed index of a tracker", () => {
   it("[RA9] is what a quorum of voters holds, and learners do not count", () => {
     const tracker = tracked(withLearner)
     reach(tracker, { "a/1": 9, "d/1": 9 })
-    assert.strictEqual(tracker.committed(), 0)
+    assert.strictEqual(tracker.quorumIndex(), 0)
     reach(tracker, { "c/1": 4 })
-    assert.strictEqual(tracker.committed(), 4)
+    assert.strictEqual(tracker.quorumIndex(), 4)
   })
 
   it("[RA9] needs both halves while the configuration is joint", () => {
     const tracker = tracked(joint)
     reach(tracker, { "a/1": 9, "b/1": 8, "e/1": 9 })
-    assert.strictEqual(tracker.committed(), 0)
+    assert.strictEqual(tracker.quorumIndex(), 0)
     reach(tracker, { "c/1": 7, "d/1": 6 })
-    assert.strictEqual(tracker.committed(), 6)
+    assert.strictEqual(tracker.quorumIndex(), 6)
   })
 
   it("follows each change of membership", () => {
     const tracker = tracked(abc)
     reach(tracker, { "a/1": 9, "b/1": 5 })
     tracker.reconfigure(withVoters(["a/1", "b/1"]), 9)
-    assert.strictEqual(tracker.committed(), 5)
+    assert.strictEqual(tracker.quorumIndex(), 5)
     tracker.reconfigure(withVoters(["a/1"]), 9)
-    assert.strictEqual(tracker.committed(), 9)
+    assert.strictEqual(tracker.quorumIndex(), 9)
   })
 
   it("agrees with the quorum, for all voters and matches", () => {
@@ -128,7 +128,7 @@ describe("the committed index of a tracker", () => {
         const tracker = tracked({ ...withVoters(some), votersOutgoing: others })
         reach(tracker, reached)
         const expected = Joint.committedIndex(tracker.configuration, (id) => reached[id])
-        assert.strictEqual(tracker.committed(), expected)
+        assert.strictEqual(tracker.quorumIndex(), expected)
       }),
       runs(100)
     )
@@ -179,7 +179,7 @@ describe("with the switch countLearners", () => {
   it("learners commit and vote", () => {
     const tracker = tracked(withLearner, { countLearners: true })
     reach(tracker, { "a/1": 9, "b/1": 8, "d/1": 7 })
-    assert.strictEqual(tracker.committed(), 7)
+    assert.strictEqual(tracker.quorumIndex(), 7)
     for (const id of ["a/1", "b/1", "d/1"]) tracker.recordVote(id, true)
     assert.deepStrictEqual(tracker.tally(), { granted: 3, rejected: 0, result: "won" })
   })

@@ -24,7 +24,7 @@ export interface Ready {
   readonly reads: Output["reads"]
   readonly refused: Output["refused"]
   readonly persist: Output["persist"]
-  readonly answersToSelf: ReadonlyArray<Message>
+  readonly responsesToSelf: ReadonlyArray<Message>
   readonly commits: ReadonlyArray<Entry>
   readonly messages: ReadonlyArray<Message>
   readonly forwards: ReadonlyArray<Mail>
@@ -32,7 +32,7 @@ export interface Ready {
 
 /** The node's responses to itself that wait for `batch`. They are not part of `Output`. */
 export const answersOf = (state: State, batch: number): ReadonlyArray<Message> =>
-  state.inFlight.find((pending) => pending.batch === batch)?.answersToSelf ?? []
+  state.inFlight.find((pending) => pending.batch === batch)?.responsesToSelf ?? []
 
 export const hasContent = (ready: Ready): boolean =>
   ready.status !== undefined ||
@@ -79,7 +79,7 @@ export const appendWorkOf = (node: TracedNode, ready: Ready): Work | undefined =
   if (persist === undefined) return undefined
   const { batch, entries, snapshot } = persist
   const { log, term } = node.view
-  const answers = ready.answersToSelf.map((message) => answerToSelf(message, batch))
+  const answers = ready.responsesToSelf.map((message) => answerToSelf(message, batch))
   // Without unstable entries the reference asks for no answer, and names no index.
   const place = node.hasUnstable
     ? { index: log.lastIndex, logTerm: log.lastTerm }

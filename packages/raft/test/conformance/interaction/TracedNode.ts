@@ -104,7 +104,7 @@ export class TracedNode {
       // A proposal that is refused is reported by its command.
       refused: output.refused.filter(({ token }) => token !== 0),
       persist,
-      answersToSelf: batch === undefined ? [] : answersOf(this.view as State, batch),
+      responsesToSelf: batch === undefined ? [] : answersOf(this.view as State, batch),
       commits: this.#commits(output.commits),
       messages,
       forwards: this.forwards.splice(0)
