@@ -92,7 +92,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const abandonedLogs = new Set<LogId>()
   let peerView: PeerView = toPeerView([], [])
   /** The times of the first and the latest consecutive round in which every address refused. */
-  let refusedSpanMs: readonly [number, number] | undefined
+  let refusedMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
     const result = yield* poll({
@@ -104,34 +104,34 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       members: membersOf(raftNode())
     })
     const { replies, isRefused, silent } = result
-    const ownNode = raftNode()
-    const emptyLog = ownNode?.isEmpty === true ? LogId.make(ownNode.log) : undefined
-    const found = ownNode === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
+    const current = raftNode()
+    const emptyLog = current?.isEmpty === true ? LogId.make(current.log) : undefined
+    const found = current === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
     const isSuperseded =
-      ownNode !== undefined && !ownNode.isEmpty && majorityMovedOn(ownNode, lastMembers, replies)
+      current !== undefined && !current.isEmpty && majorityMovedOn(current, lastMembers, replies)
     // Once this node has a log, it ignores replies about other logs, unless the cloud was recreated.
-    const followed = isSuperseded ? undefined : (found ?? ownNode?.log)
+    const followed = isSuperseded ? undefined : (found ?? current?.log)
     peerView = toPeerView(
       followed === undefined ? replies : replies.filter(({ log }) => log === followed),
       silent
     )
     if (!isSuperseded && peerView.members.length > 0) lastMembers = peerView.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    refusedSpanMs = isRefused ? [refusedSpanMs?.[0] ?? nowMs(), nowMs()] : undefined
+    refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
       if (yield* abandon) abandonedLogs.add(emptyLog!)
       return yield* Effect.logWarning(founderLostWarning)
     }
-    if (ownNode !== undefined) {
-      const other = replies.find(({ log }) => log !== undefined && log !== ownNode.log)
+    if (current !== undefined) {
+      const other = replies.find(({ log }) => log !== undefined && log !== current.log)
       if (other !== undefined)
         return yield* warn(isSuperseded ? cloudRecreatedWarning(other) : foreignLogWarning(other))
-      const hasLeader = ownNode.hasLeader || peerView.leader !== undefined
+      const hasLeader = current.hasLeader || peerView.leader !== undefined
       return yield* hasLeader ? Effect.void : warn(noLeaderWarning(silent, durability))
     }
     if (isLeaving()) return undefined
     const mismatch = replies.find((reply) => reply.durability !== durability)
-    if (mismatch !== undefined) return yield* warn(durabilityMismatchWarning(mismatch, durability))
+    if (mismatch !== undefined) return yield* warn(durabilityWarning(mismatch, durability))
     if (found !== undefined) return yield* begin(found, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
     const isFirst = replies.every((other) => nodeOf(id) < nodeOf(other.id))
@@ -142,7 +142,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 
   const run = Effect.gen(function* () {
     if (isMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
-      refusedSpanMs = undefined
+      refusedMs = undefined
       resetWait()
       return yield* pause(pollMs)
     }
@@ -153,8 +153,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     yield* Effect.sleep(pauseMs * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isAlone = () =>
-    refusedSpanMs !== undefined && refusedSpanMs[1] - refusedSpanMs[0] >= aloneAfterMs
+  const isAlone = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= aloneAfterMs
   return { run, peerView: () => peerView, isAlone } satisfies Bootstrap
 })
 
@@ -221,7 +220,7 @@ const waitingToFoundWarning = (silent: ReadonlyArray<string>) =>
 const waitingToJoinWarning = (silent: ReadonlyArray<string>) =>
   `this node looks for a cloud to join; ${silent.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${silent.join(", ")} did not reply`}`
 
-const durabilityMismatchWarning = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
+const durabilityWarning = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
   `${nodeOf(id)} keeps its log ${describeStorage(theirs)}, and this node ${describeStorage(ours)}; give all nodes of a cloud a folder for data, or none`
 
 const describeStorage = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
