@@ -14,22 +14,15 @@ export const normalize = (fields: Fields): Fields => {
   // A spread preserves the object's V8 layout. Adding fields one by one would not.
   const out: Record<string, Value> = { ...fields }
   const names = Object.keys(fields)
+  let hasUndefined = false
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at]!
     const value = fields[name]
-    if (value === undefined) return defined(fields)
+    hasUndefined ||= value === undefined
     if (typeof value === "object" || value === 0) out[name] = normalizeValue(value)
   }
-  return out
-}
-
-const defined = (fields: Fields): Fields => {
-  const out: Record<string, Value> = {}
-  for (const name of Object.keys(fields)) {
-    const value = fields[name]
-    if (value !== undefined) out[name] = normalizeValue(value)
-  }
-  return out
+  if (!hasUndefined) return out
+  return Object.fromEntries(Object.entries(out).filter(([, value]) => value !== undefined))
 }
 
 /** Like `normalize`, for any value. @category constructors */

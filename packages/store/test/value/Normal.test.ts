@@ -41,6 +41,18 @@ describe("the normal form", () => {
     const before = { a: -0, b: undefined, c: [date(-0)] } as never
     assert.deepStrictEqual(normalize(before), { a: 0, c: [date(0)] })
   })
+
+  it("copies a value once, however many objects around it have undefined fields", () => {
+    let reads = 0
+    let nested: object = {
+      get leaf() {
+        return ++reads
+      }
+    }
+    for (let depth = 0; depth < 12; depth += 1) nested = { nested, gone: undefined }
+    normalize(nested as never)
+    assert.isAtMost(reads, 2)
+  })
 })
 
 const isNormal = (of: Value): boolean => {
