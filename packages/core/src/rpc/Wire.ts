@@ -87,7 +87,7 @@ export class MalformedFrame extends Schema.TaggedError<MalformedFrame>()("Malfor
   issue: Schema.String
 }) {
   override get message() {
-    return `malformed frame from peer: ${this.issue}`
+    return `received a malformed frame: ${this.issue}`
   }
 }
 

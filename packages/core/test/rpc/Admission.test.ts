@@ -246,7 +246,7 @@ describe("Admission", () => {
     const state = ready()
     const ask = (id: number, overrides: Partial<Admission.Arrival> = {}) =>
       Admission.arrive(state, arrival(id, { service: "Stats", connection: 1, ...overrides }))
-    assert.deepInclude(ask(1, { bytes: 5000 }), { _tag: "Refused", why: "BodyTooLarge" })
+    assert.deepInclude(ask(1, { bytes: 5000 }), { why: "BodyTooLarge", maxBytes: 4096 })
     for (let id = 2; id < 66; id++) assert.strictEqual(ask(id)._tag, "Accepted")
     assert.deepInclude(ask(66), { _tag: "Overloaded", reason: "connection" })
     assert.strictEqual(ask(67, { connection: 2 })._tag, "Accepted")

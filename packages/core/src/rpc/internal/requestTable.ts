@@ -387,11 +387,8 @@ const toRpcError = (
     case "NotReady":
       return new NotReady({ node, state: state.mode })
     case "BodyTooLarge":
-      return new BodyTooLarge({ bytes: head.size, maxBytes: bodyMaxOf(state, head.target.service) })
+      return new BodyTooLarge({ bytes: head.size, maxBytes: decision.maxBytes })
     case "DeadlineExceeded":
       return deadlineError(head, false)
   }
 }
-
-const bodyMaxOf = ({ lanes, limits }: Admission.State, service: string) =>
-  Math.min(limits.bodyBytesMax, lanes.get(service)?.bodyBytesMax ?? Infinity)

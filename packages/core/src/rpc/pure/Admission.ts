@@ -323,8 +323,9 @@ export type Decision =
   | { readonly _tag: "Accepted" }
   | {
       readonly _tag: "Refused"
-      readonly why: "Draining" | "NotReady" | "BodyTooLarge" | "DeadlineExceeded"
+      readonly why: "Draining" | "NotReady" | "DeadlineExceeded"
     }
+  | { readonly _tag: "Refused"; readonly why: "BodyTooLarge"; readonly maxBytes: number }
   | {
       readonly _tag: "Overloaded"
       readonly reason: Overloaded["reason"]
@@ -344,7 +345,8 @@ const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
 /** `always` services skip load shedding, but their memory must still be bounded. */
 const decideAlways = (state: State, lane: Lane, arrival: Arrival): Decision => {
   const limits = arrival.trusted ? nodeLimits : clientLimits
-  if (arrival.bytes > limits.bytes) return { _tag: "Refused", why: "BodyTooLarge" }
+  if (arrival.bytes > limits.bytes)
+    return { _tag: "Refused", why: "BodyTooLarge", maxBytes: limits.bytes }
   const { requests } = accountOf(state, lane, arrival.connection)
   return requests >= limits.requests
     ? { _tag: "Overloaded", reason: "connection", retryAfterMs: retryMinMs }
@@ -361,8 +363,8 @@ const decideCounted = (state: State, lane: Lane, arrival: Arrival): Decision => 
     return { _tag: "Refused", why: "Draining" }
   }
   if (state.mode === "starting") return { _tag: "Refused", why: "NotReady" }
-  if (arrival.bytes > Math.min(limits.bodyBytesMax, lane.bodyBytesMax))
-    return { _tag: "Refused", why: "BodyTooLarge" }
+  const maxBytes = Math.min(limits.bodyBytesMax, lane.bodyBytesMax)
+  if (arrival.bytes > maxBytes) return { _tag: "Refused", why: "BodyTooLarge", maxBytes }
   if (arrival.remainingMs <= 0) return { _tag: "Refused", why: "DeadlineExceeded" }
   const waitMs = (lane.queue.length * lane.meanMs) / lane.concurrency
   const overloaded = (reason: Overloaded["reason"]): Decision => ({
