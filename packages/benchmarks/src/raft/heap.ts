@@ -62,7 +62,7 @@ walk(profile.head as ProfileNode)
 const total = [...bytesByCallSite.values()].reduce((sum, size) => sum + size, 0)
 const formatLine = (size: number, text: string) =>
   `${(size / entries).toFixed(1).padStart(9)}  ${text}\n`
-process.stdout.write(`bytes an entry, ${nodes} nodes, ${batchSize} entries a proposal\n`)
+process.stdout.write(`bytes per entry, ${nodes} nodes, ${batchSize} entries per proposal\n`)
 process.stdout.write(formatLine(total, "all"))
 for (const [place, size] of [...bytesByCallSite].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
   process.stdout.write(formatLine(size, place))

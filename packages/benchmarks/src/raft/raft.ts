@@ -40,13 +40,13 @@ export const raft: ReadonlyArray<Benchmark> = [
   growthBenchmark(
     "retained",
     "entries retained",
-    "Cost by the length of the log, 3 nodes, 16 entries a proposal",
+    "Cost by the length of the log, 3 nodes, 16 entries per proposal",
     [100, 1000, 10_000, 100_000, 1_000_000]
   ),
   growthBenchmark(
     "silent",
     "silent followers",
-    "Cost by followers that get nothing, 5 nodes, 16 entries a proposal",
+    "Cost by followers that get nothing, 5 nodes, 16 entries per proposal",
     [0, 1, 2]
   )
 ]

@@ -291,7 +291,7 @@ describe("a collection", () => {
   })
 })
 
-describe("store", () => {
+describe("toStored", () => {
   it("measures the canonical JSON, and keeps the revision", () => {
     const document = { b: "é", _id: "1" }
     const text = '{"_id":"1","b":"é"}'

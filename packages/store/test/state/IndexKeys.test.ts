@@ -193,7 +193,7 @@ const reachable = (document: Document, key: string) => {
   return { array, values: all.length === 0 ? [null] : all }
 }
 
-describe("refusalOf", () => {
+describe("checkDefinition", () => {
   const good = { name: "byName", keys: ["a.b", "c", "d", "e"], unique: true }
   it.each([
     [{ ...good, name: "_expires" }, "name"],
