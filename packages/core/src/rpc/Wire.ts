@@ -6,7 +6,7 @@
  *
  *   client                                     node
  *   Request (head, body up to 64 KiB)   -->
- *                                       <--    Proceed      only for a larger body
+ *                                       <--    Proceed      only for a larger body; chunks may be sent before it
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`

@@ -12,6 +12,7 @@ const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
 /** A `PendingRequests` that records which requests were sent, and how each ended. */
 const open = (limits = { requests: 256, bytes: 1000 }) => {
   const sent: Array<number> = []
+  const uploaded: Array<number> = []
   const ended = new Map<Request, Reply | RequestLost>()
   const later: Array<() => void> = []
   const pending = new PendingRequests({
@@ -19,7 +20,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
     limits,
     send: (id) => sent.push(id),
     open: () => assert.fail("no request streams"),
-    upload: () => {},
+    upload: (id) => uploaded.push(id),
     onNode: () => Effect.void,
     onAlive: () => undefined,
     lost: (started) => new RequestLost({ node: "a", started }),
@@ -42,10 +43,20 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
     pending.take(Bytes.concat([head, part])) ?? Effect.void
   const answer = (id: number) =>
     take(Wire.encodeReply(heads, id, { outcome: "success", size: 0, load }))
-  return { answer, ended, endTurn, sent, pending, request, take }
+  return { answer, ended, endTurn, sent, pending, request, take, uploaded }
 }
 
 describe("PendingRequests", () => {
+  it.effect("uploads each body once: that of a lone request at once, others after Proceed", () =>
+    Effect.gen(function* () {
+      const { request, take, uploaded } = open({ requests: 256, bytes: Infinity })
+      const ids = [1, 2].map(() => request({ body: new Uint8Array(100_000) }).id)
+      assert.deepStrictEqual(uploaded, ids.slice(0, 1))
+      for (const id of ids) yield* take(Wire.encodeProceed(id))
+      assert.deepStrictEqual(uploaded, ids)
+    })
+  )
+
   it.effect.each([0, 1, 4463, 4465])(
     "[WI3] rejects a chunk of %i bytes when 4,464 bytes of the reply remain",
     (length) =>

@@ -14,12 +14,19 @@ import type { OpenStream, RequestLost, Reply, Request } from "../ClientConnectio
 import type { ConnectionLimits } from "../Handshake.ts"
 import * as Wire from "../Wire.ts"
 
+/**
+ * A lone request sends a body up to this size without waiting for `Proceed`, since the connection would be idle
+ * for that round trip. A node of any release drops the chunks of a request that it has rejected.
+ */
+const eagerMaxBytes = 1024 * 1024
+
 interface Entry {
   readonly request: Request
   readonly bytes: number
   /** False while the request is queued. */
   isSent: boolean
   isUploading?: true
+  hasProceed?: true
   stream?: OpenStream
   reply: { readonly head: Wire.ReplyHead; readonly assembly: Wire.Assembly } | undefined
 }
@@ -34,7 +41,7 @@ export interface Options {
   readonly replyMaxBytes?: number
   /** Sends the request. */
   readonly send: (id: number, request: Request) => void
-  /** Called when the node accepts a large request and asks for the body. */
+  /** Sends the body of a large request. */
   readonly upload: (id: number, body: Uint8Array) => void
   /** Called when the node starts the handler of a streaming call. */
   readonly open: (id: number) => OpenStream
@@ -139,9 +146,9 @@ export class PendingRequests {
       case "Proceed": {
         const entry = this.#entries.get(message.id)
         if (entry === undefined) return
-        if (entry.isUploading) return failMalformed("duplicate Proceed frame")
-        entry.isUploading = true
-        this.#options.upload(message.id, entry.request.body)
+        if (entry.hasProceed) return failMalformed("duplicate Proceed frame")
+        entry.hasProceed = true
+        if (!entry.isUploading) this.#options.upload(message.id, entry.request.body)
         return
       }
       case "Items":
@@ -238,6 +245,10 @@ export class PendingRequests {
       this.#inFlightBytes += entry.bytes
     }
     this.#options.send(id, entry.request)
+    if (this.#inFlight === 1 && entry.bytes > Wire.inlineMaxBytes && entry.bytes <= eagerMaxBytes) {
+      entry.isUploading = true
+      this.#options.upload(id, entry.request.body)
+    }
   }
 
   #remove(id: number, entry: Entry): void {
