@@ -134,8 +134,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     transport
   }
 
-  /** Signals that another node needs a snapshot that is not written yet. */
-  const wanted = Latch.makeUnsafe()
+  const [wanted, full] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
   const { abandon, start } = yield* makeLifecycle({
     id,
     state,
@@ -144,10 +143,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
     retainedMaxBytes: options.retainedMaxBytes ?? 64 * mebibyte,
     tickMs: Duration.toMillis(options.tick ?? "100 millis"),
     raft: { heartbeatTicks, ...options.raft },
-    onSnapshotNeeded: () => {
-      wanted.openUnsafe()
-      wanted.closeUnsafe()
-    }
+    onSnapshotNeeded: () => signal(wanted),
+    onFull: () => signal(full)
   })
   const { peerView, isAlone, run } = yield* Bootstrap.make({
     ...shared,
@@ -167,7 +164,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   )
 
   const info = { engine: "RaftLog", cluster, durability: storage.durability }
-  const local = Log.makeLocal({ ...shared, info, storage, guard, wanted })
+  const local = Log.makeLocal({ ...shared, info, storage, guard, wanted, full })
   const log = Log.make({ ...shared, peerView, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const member = Member.make({ ...shared, peerView, local, autopilot, isAlone, setLeaving })
@@ -196,6 +193,7 @@ interface LifecycleOptions {
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
   readonly onSnapshotNeeded: () => void
+  readonly onFull: () => void
 }
 
 /**
@@ -351,3 +349,9 @@ const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   if (missing > 0 && !raftNode.leads && isOnlyVoter(raftNode.view.configuration, raftNode.id))
     yield* Effect.die(staleFolderError(missing))
 })
+
+/** Wakes the fibers that wait now, and leaves the latch closed. */
+const signal = (latch: Latch.Latch): void => {
+  latch.openUnsafe()
+  latch.closeUnsafe()
+}

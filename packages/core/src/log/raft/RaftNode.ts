@@ -66,6 +66,8 @@ export interface Options {
   readonly hasSnapshot: (message: Snap) => boolean
   /** Called when a reader needs compacted entries that no snapshot covers yet. */
   readonly onSnapshotNeeded: () => void
+  /** Called when this follower drops entries. Only a compaction lets it take more. */
+  readonly onFull: () => void
 }
 
 export class RaftNode {
@@ -390,6 +392,8 @@ export class RaftNode {
     if (message._tag !== "App" && message._tag !== "Snap") return false
     if (this.disk.pending >= pendingWritesMax) return true
     const hasEntries = message._tag === "App" && message.entries.length > 0
-    return hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
+    const isFull = hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
+    if (isFull) this.#options.soon(this.#options.onFull)
+    return isFull
   }
 }

@@ -160,6 +160,7 @@ const make = Effect.fnUntraced(function* (
     raft: {},
     mutations: {},
     onSnapshotNeeded: () => {},
+    onFull: () => {},
     soon: (task) => dispatcher.scheduleTask(task, 0),
     hasSnapshot: () => true
   })

@@ -10,7 +10,7 @@ import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
+import type * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Halt } from "../../../Halt.ts"
@@ -159,6 +159,8 @@ interface LocalOptions {
   readonly guard: Halt["Service"]["guard"]
   /** Signalled when another node needs a snapshot that is not written yet. */
   readonly wanted: Latch.Latch
+  /** Signalled when the log needs a compaction to take more entries. */
+  readonly full: Latch.Latch
 }
 
 /**
@@ -166,8 +168,7 @@ interface LocalOptions {
  * a leader, and the entries that it retains.
  */
 export const makeLocal = (options: LocalOptions): Log => {
-  const { guard, info, isClosed, nowMs, storage, wanted } = options
-  const full = Latch.makeUnsafe()
+  const { full, guard, info, isClosed, nowMs, storage, wanted } = options
 
   const withNode = <A, E>(use: (raftNode: RaftNode) => Effect.Effect<A, E>) =>
     Effect.suspend((): Effect.Effect<A, E | Unavailable> => {

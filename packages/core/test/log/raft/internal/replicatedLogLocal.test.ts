@@ -27,7 +27,8 @@ it.effect("`members` reports the membership after a change, not before it", () =
       isClosed: () => false,
       begun: Effect.void,
       guard: (self) => self,
-      wanted: Latch.makeUnsafe()
+      wanted: Latch.makeUnsafe(),
+      full: Latch.makeUnsafe()
     })
     const report = yield* Effect.forkChild(Stream.runHead(members), { startImmediately: true })
     raftNode.view.leader = "a/1"
