@@ -62,7 +62,7 @@ export interface Reply {
 export interface Request {
   readonly body: Uint8Array
   /** Whether the request counts toward the node's per-connection limits. If so, it is queued at the limit. */
-  readonly isLoad: boolean
+  readonly countsTowardLimits: boolean
   /**
    * Called after the node has been silent for 3 s. If it returns true, the request fails so that it can be
    * retried on another node. If undefined, the request waits as long as the connection is open.
@@ -76,7 +76,7 @@ export interface Request {
    * Streaming calls only: called when the node opens the stream. `answered` is then called twice, for the
    * opening reply and for the final reply.
    */
-  readonly opened?: ((stream: OpenStream) => void) | undefined
+  readonly onOpen?: ((stream: OpenStream) => void) | undefined
 }
 
 /** @category models */
@@ -339,18 +339,25 @@ export const ask = (
     readonly target: Wire.Target
     readonly body: Uint8Array
     readonly remainingMs: number
-    readonly isLoad?: boolean
+    readonly countsTowardLimits?: boolean
     readonly canRetryElsewhere?: () => boolean
-    readonly opened?: Request["opened"]
+    readonly onOpen?: Request["onOpen"]
   }
 ): Effect.Effect<Reply, RequestLost> =>
   Effect.callback((resume) => {
-    const { body, isLoad = false, canRetryElsewhere, opened, remainingMs, target } = request
+    const {
+      body,
+      countsTowardLimits = false,
+      canRetryElsewhere,
+      onOpen,
+      remainingMs,
+      target
+    } = request
     const id = to.send({
       body,
-      isLoad,
+      countsTowardLimits,
       canRetryElsewhere,
-      opened,
+      onOpen,
       head: () => ({
         target,
         size: body.length,

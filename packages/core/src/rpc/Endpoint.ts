@@ -17,7 +17,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import { RequestId } from "effect/rpc/RpcMessage"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type { Encoder } from "./Duplex.ts"
-import { isDone } from "./codec/bodies.ts"
+import { isSuccessExit } from "./codec/bodies.ts"
 import { type Check, checkOf, nothingLost } from "./codec/jsonLoss.ts"
 import type { Target } from "./Wire.ts"
 import { type Identity, PeerIdentity } from "./Access.ts"
@@ -98,13 +98,13 @@ export const make = (
   const start: Endpoint["start"] = ({ mode, params }, body, request, identity, onEnd, streams) => {
     const codec = codecFor(mode)
     const payload = codec.decode(body, params ?? none)
-    const result = isDone(payload)
+    const result = isSuccessExit(payload)
       ? runHandler(codec, payload.value, request, streams)
       : Effect.flatMap(payload, (payload) => runHandler(codec, payload, request, streams))
     // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber.
     if (Exit.isExit(result)) {
       const answer = toAnswer(codec, result)
-      if (isDone(answer)) return void onEnd(answer.value)
+      if (isSuccessExit(answer)) return void onEnd(answer.value)
     }
     // Each request gets its own scope. The layer's scope would hold resources until the node stops.
     const scope = Scope.makeUnsafe()
@@ -248,7 +248,7 @@ const makeEncoders = (
       const { value } = exit
       const body = codec.success(value)
       const warning = warnOfLoss(value)
-      if (isDone(body) && isDone(warning))
+      if (isSuccessExit(body) && isSuccessExit(warning))
         return Exit.succeed({ outcome: "success", body: body.value })
       const sent = Effect.mapError(Effect.andThen(warning, body), schemaViolation("success", value))
       return Effect.matchCauseEffect(sent, {
@@ -280,7 +280,7 @@ const makeLossWarning = (service: string, schema: Schema.Top) => {
   return (value: unknown): Effect.Effect<unknown> => {
     check ??= checkOf(schema)
     const checked = check(value)
-    if (isDone(checked)) return checked
+    if (isSuccessExit(checked)) return checked
     return checked.pipe(
       Effect.catch(({ message }) => {
         check = nothingLost

@@ -31,7 +31,11 @@ it.effect.each([
         codecs: { decode: Effect.succeed },
         body: new Uint8Array()
       } as const
-      const call = rawCall(runCall, { form, isLoad: true, repeat: "read" }, { timeout: "1 second" })
+      const call = rawCall(
+        runCall,
+        { form, countsTowardLimits: true, repeat: "read" },
+        { timeout: "1 second" }
+      )
       const late = yield* Effect.forkChild(Effect.flip(call))
       // A call that was sent waits a little longer, for the node's own timeout reply.
       yield* TestClock.adjust("1100 millis")

@@ -97,7 +97,11 @@ const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: n
     codecs: { decode: Effect.succeed },
     body: new Uint8Array()
   } as const
-  return yield* rawCall(runCall, { form, isLoad: true, repeat: "keyed" }, { timeout: timeoutMs })
+  return yield* rawCall(
+    runCall,
+    { form, countsTowardLimits: true, repeat: "keyed" },
+    { timeout: timeoutMs }
+  )
 }, Effect.scoped)
 
 /** A pool connected to these nodes. It records dials in `dialled`. The node at port 7403 is not running. */

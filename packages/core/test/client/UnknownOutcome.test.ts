@@ -74,7 +74,7 @@ const call = Effect.fnUntraced(function* (service: string) {
   } as const
   const answering = rawCall(
     runCall,
-    { form, isLoad: true, repeat: "keyed" },
+    { form, countsTowardLimits: true, repeat: "keyed" },
     { idempotencyKey: "k" }
   )
   const answer = yield* Effect.forkChild(answering)

@@ -135,6 +135,7 @@ const make = Effect.gen(function* () {
     retainedMaxBytes: 1024,
     tickMs: 100,
     raft: {},
+    onFull: () => {},
     onSnapshotNeeded: () => {}
   })
   return { fetched, abandon, interrupted, state, start }

@@ -30,7 +30,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
   const request = (more: Partial<Request> = {}) => {
     const made: Request = {
       body: new Uint8Array(),
-      isLoad: true,
+      countsTowardLimits: true,
       canRetryElsewhere: undefined,
       head: () => assert.fail("the connection writes it"),
       answered: (reply) => ended.set(made, reply),
@@ -87,7 +87,11 @@ describe("PendingRequests", () => {
   )
 
   it("[CL27] sends requests in order, within the node's request and byte limits", () => {
-    const step = fc.record({ bytes: fc.nat(600), ends: fc.nat(9), isLoad: fc.boolean() })
+    const step = fc.record({
+      bytes: fc.nat(600),
+      ends: fc.nat(9),
+      countsTowardLimits: fc.boolean()
+    })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const { answer, endTurn, sent, pending, request } = open({ requests: 3, bytes: 1000 })
@@ -100,10 +104,10 @@ describe("PendingRequests", () => {
           else pending.forget(id)
           endTurn()
         }
-        for (const { bytes: length, ends, isLoad } of steps) {
-          if (!isLoad) {
+        for (const { bytes: length, ends, countsTowardLimits } of steps) {
+          if (!countsTowardLimits) {
             const before = sent.length
-            const { id } = request({ isLoad, body: new Uint8Array(length) })
+            const { id } = request({ countsTowardLimits, body: new Uint8Array(length) })
             assert.deepStrictEqual(sent.slice(before), [id])
             sent.pop()
             pending.forget(id)

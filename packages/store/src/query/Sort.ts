@@ -12,7 +12,7 @@
  */
 import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, values, type Path } from "../filter/Path.ts"
-import { reach, several } from "../state/IndexKeys.ts"
+import { singleValueAt, multiValued } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
 import { compare as compareValues, isDate, isFields } from "../value/Compare.ts"
@@ -21,12 +21,12 @@ import * as Work from "../Work.ts"
 import type { Position } from "./Query.ts"
 
 /** 1 is ascending, -1 is descending. @category models */
-export type Sign = 1 | -1
+export type Direction = 1 | -1
 
 /** @category models */
 export interface SortKey {
   readonly path: Path
-  readonly sign: Sign
+  readonly sign: Direction
 }
 
 /** @category models */
@@ -35,7 +35,7 @@ export interface Sort {
   /** The paths before `_id`. Paths after `_id` are dropped, because ids are unique. */
   readonly keys: ReadonlyArray<SortKey>
   /** The direction of `_id`, which breaks ties. */
-  readonly idSign: Sign
+  readonly idSign: Direction
 }
 
 /** The maximum number of sort paths. An index covers at most four. */
@@ -46,11 +46,11 @@ export const byId: Sort = { _tag: "Sort", keys: [], idSign: 1 }
 
 /** @category constructors */
 export const parse = (
-  sort: ReadonlyArray<readonly [string, Sign]>
+  sort: ReadonlyArray<readonly [string, Direction]>
 ): Sort | typeof InvalidQuery.Encoded => {
   if (sort.length > keysMax) return invalid("sort", `a sort has at most ${keysMax} paths`)
   const keys: Array<SortKey> = []
-  let idSign: Sign | undefined
+  let idSign: Direction | undefined
   for (const [at, [text, sign]] of sort.entries()) {
     const path = parsePath(text)
     if (path._tag === "Issue") return invalid(`sort[${at}]`, path.issue)
@@ -80,13 +80,13 @@ export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Wo
  */
 export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
   const { _id: id } = document
-  const found = keys.map(({ path }) => reach(document, path) ?? null)
+  const found = keys.map(({ path }) => singleValueAt(document, path) ?? null)
   return found.every(isShort) ? { values: found, id } : undefined
 }
 
-const isShort = (value: Value | typeof several): value is Value => {
+const isShort = (value: Value | typeof multiValued): value is Value => {
   if (typeof value === "string") return value.length <= shortStringMax
-  return typeof value === "object" ? value === null || isDate(value) : value !== several
+  return typeof value === "object" ? value === null || isDate(value) : value !== multiValued
 }
 
 const shortStringMax = 512
@@ -101,7 +101,7 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
 }
 
 /**
- * Like `compare`, but charges `bytes` per path, and can pause between paths (see `Work.ts`).
+ * Like `compare`, but charges `bytes` per path to the work budget, and can pause between paths (see `Work.ts`).
  *
  * @category comparing
  */

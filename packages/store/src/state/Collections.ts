@@ -341,7 +341,7 @@ const checkCapacity = (
 const expiryOf = (expires: string, document: Document): number | undefined => {
   const path = parsePath(expires)
   if (path._tag === "Issue") return Infinity
-  const value = IndexKeys.reach(document, path)
-  if (value === IndexKeys.several) return undefined
+  const value = IndexKeys.singleValueAt(document, path)
+  if (value === IndexKeys.multiValued) return undefined
   return isDate(value) ? value.getTime() : Infinity
 }

@@ -62,8 +62,8 @@ export const keysOf = (
   let suffix = ""
   let arrayAt = -1
   for (let at = 0; at < paths.length; at += 1) {
-    const value = reach(document, paths[at]!)
-    if (value === several) {
+    const value = singleValueAt(document, paths[at]!)
+    if (value === multiValued) {
       if (arrayAt >= 0) return refuseTwoArrays(definition.name, paths[arrayAt]!, paths[at]!)
       arrayAt = at
     } else if (arrayAt < 0) prefix += KeyText.of(value ?? null)
@@ -86,19 +86,22 @@ export const keysOf = (
   return { _tag: "Keys", keys: all.map((each) => prefix + each + suffix), multi: true }
 }
 
-/** Returns the value at `path`, or `several` if the path ends at an array or fans out through one. */
-export const reach = (document: Document, path: Path): Value | undefined | typeof several => {
+/** Returns the value at `path`, or `multiValued` if the path ends at an array or fans out through one. */
+export const singleValueAt = (
+  document: Document,
+  path: Path
+): Value | undefined | typeof multiValued => {
   let reached: Value | undefined = document
   for (let at = 0; at < path.segments.length; at += 1) {
     const segment = path.segments[at]!
-    if (segment.index < 0 && Array.isArray(reached)) return several
+    if (segment.index < 0 && Array.isArray(reached)) return multiValued
     reached = step(reached, segment)
   }
-  return Array.isArray(reached) ? several : reached
+  return Array.isArray(reached) ? multiValued : reached
 }
 
 /** The path leads to an array, or through one. */
-export const several: unique symbol = Symbol("several")
+export const multiValued: unique symbol = Symbol("several")
 
 /** Parses and caches the paths. An index keeps the same `keys` array for life, so that is the cache key. */
 const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<Path> => {
@@ -158,8 +161,8 @@ const refuseKeyLength = (
   longest: string
 ): OperationRefused => {
   const lengths = pathsOf(keys).map((path) => {
-    const value = reach(document, path)
-    return value === several ? longest.length : KeyText.of(value ?? null).length
+    const value = singleValueAt(document, path)
+    return value === multiValued ? longest.length : KeyText.of(value ?? null).length
   })
   const length = lengths.reduce((sum, each) => sum + each, idOf(document).length)
   const text = keys[lengths.indexOf(Math.max(...lengths))]!

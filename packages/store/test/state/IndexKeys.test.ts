@@ -188,7 +188,7 @@ const reachable = (document: Document, key: string) => {
   const all = found.flatMap((value) =>
     Array.isArray(value) ? [...(value as ReadonlyArray<Value>), value as Value] : [value ?? null]
   )
-  const array = IndexKeys.reach(document, path) === IndexKeys.several
+  const array = IndexKeys.singleValueAt(document, path) === IndexKeys.multiValued
   if (!array) assert.isAtMost(found.length, 1)
   return { array, values: all.length === 0 ? [null] : all }
 }

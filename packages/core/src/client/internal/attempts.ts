@@ -22,7 +22,7 @@ import {
   type Request,
   RequestLost
 } from "../../rpc/ClientConnection.ts"
-import type { Form } from "../../rpc/codec/ServiceCodec.ts"
+import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
@@ -63,8 +63,8 @@ const unreachableMaxMs = 5000
 const replyGraceMs = 100
 
 export class Call<A, E> implements Request, Expirable {
-  readonly isLoad: boolean
-  readonly opened: Request["opened"]
+  readonly countsTowardLimits: boolean
+  readonly onOpen: Request["onOpen"]
   deadlineMs: number
   timerIndex = -1
   body: Uint8Array
@@ -75,7 +75,7 @@ export class Call<A, E> implements Request, Expirable {
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
   #retry: RetryPolicy.State
   /** The encoded request, as it was last sent. */
-  #form: Form
+  #form: EncodedRequest
   /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
   /** Placement counts the attempt as in flight until `ticket.done` is called. */
@@ -103,8 +103,8 @@ export class Call<A, E> implements Request, Expirable {
     this.#context = context
     this.#decodeReply = decodeReply
     this.#resume = resume
-    this.isLoad = plan.call.isLoad
-    this.opened = plan.call.opened
+    this.countsTowardLimits = plan.call.countsTowardLimits
+    this.onOpen = plan.call.onOpen
     this.deadlineMs = plan.deadlineMs
     this.#retry = RetryPolicy.initial(plan.repeat, {
       isDatabase: DatabaseServices.requests.has(plan.service)
@@ -157,17 +157,17 @@ export class Call<A, E> implements Request, Expirable {
   #attempt({ ticket, to }: Selection): void {
     if (this.#isDone) return ticket?.done({ _tag: "Refused" })
     this.#ticket = ticket
-    const { form, payload, typed } = this.#plan.call
+    const { form, payload, codec } = this.#plan.call
     // `form` has the compact encoding. A node that does not take it needs the payload encoded again.
-    if (typed === undefined || typed.takesCompact(to)) return this.#send(to, form)
-    this.#fork(Effect.result(typed.encode(payload, to)), (encoded) => {
+    if (codec === undefined || codec.takesCompact(to)) return this.#send(to, form)
+    this.#fork(Effect.result(codec.encode(payload, to)), (encoded) => {
       if (this.#isDone) return
       if (encoded._tag === "Success") this.#send(to, encoded.success)
       else this.#endAttempt(fromRejection(to.node, this.#identity(), encoded.failure))
     })
   }
 
-  #send(to: ClientConnection, form: Form): void {
+  #send(to: ClientConnection, form: EncodedRequest): void {
     this.#form = form
     this.body = form.body
     this.#connection = to
@@ -219,7 +219,7 @@ export class Call<A, E> implements Request, Expirable {
     const to = this.#connection!
     this.#connection = undefined
     // If the rejection shows that the node needs another encoding, resend to the same node.
-    if (this.#plan.call.typed?.learn(to, this.#form, reply) === true)
+    if (this.#plan.call.codec?.learn(to, this.#form, reply) === true)
       this.#attempt({ to, ticket: this.#ticket })
     else this.#endAttempt(fromRejection(to.node, this.#identity(), refusal))
   }

@@ -12,7 +12,7 @@ import { Watch } from "../../database/WatchService.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { type Flow, flowOf } from "../../rpc/codec/Parts.ts"
-import type { Codecs, Form } from "../../rpc/codec/ServiceCodec.ts"
+import type { Codecs, EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 import { singly } from "../../rpc/Duplex.ts"
 import { ServiceError } from "../CallError.ts"
 import type { CallOptions, Client } from "../Client.ts"
@@ -33,7 +33,7 @@ export const make = (runCall: RunCall): Calls => {
     [body, service, params, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
     flow?: Flow,
-    opened?: Request["opened"]
+    onOpen?: Request["onOpen"]
   ) =>
     Effect.withFiber(({ context }) => {
       if (typeof service !== "string" || !Array.isArray(params))
@@ -44,16 +44,16 @@ export const make = (runCall: RunCall): Calls => {
       const { codecs, target: plainTarget } = cachedForm(service)
       // An untyped call has no schema to fingerprint, so it sends its flow: the directions in which it
       // streams.
-      const target: Form["target"] =
+      const target: EncodedRequest["target"] =
         params.length === 0 && flow === undefined
           ? plainTarget
           : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
       // Streams, watches and stats requests do not count towards a node's load. The client does not have the
       // definitions of other services, so it assumes that they count.
-      const isLoad = !flow && service !== Watch._tag && service !== StatsService._tag
+      const countsTowardLimits = !flow && service !== Watch._tag && service !== StatsService._tag
       return runCall(
         context,
-        { form: { target, body, codecs }, isLoad, opened },
+        { form: { target, body, codecs }, countsTowardLimits, onOpen },
         options,
         decodeReply
       )
@@ -68,7 +68,7 @@ export const make = (runCall: RunCall): Calls => {
     return Effect.succeed<Streaming.Streamed>({
       input,
       timeout: options?.timeout,
-      open: (opened) => send(openingArgs, (_, form) => Effect.succeed(form), flow, opened)
+      open: (onOpen) => send(openingArgs, (_, form) => Effect.succeed(form), flow, onOpen)
     })
   }
   const sendDataWithParams = (...args: CallArguments) =>
@@ -91,7 +91,7 @@ const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, 
   return outcome === error ? codecs.decode(reply) : Effect.fail(outcome)
 }
 
-const cache = new Map<string, Omit<Form, "body">>()
+const cache = new Map<string, Omit<EncodedRequest, "body">>()
 const cacheMax = 1000
 
 /** The cached target and codecs for calls of `service` without parameters. */

@@ -6,7 +6,7 @@
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Request } from "../../rpc/ClientConnection.ts"
-import { isDone } from "../../rpc/codec/bodies.ts"
+import { isSuccessExit } from "../../rpc/codec/bodies.ts"
 import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import type * as Service from "../../rpc/Service.ts"
 import type { CallOptions, Client } from "../Client.ts"
@@ -24,14 +24,19 @@ export const make = (runCall: RunCall): Calls => {
     context: Context.Context<never>,
     [service, payload, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
-    opened?: Request["opened"]
+    onOpen?: Request["onOpen"]
   ) => {
-    const typed = ServiceCodec.of(service)
-    const { isLoad, repeat } = typed
-    const run = (form: ServiceCodec.Form) =>
-      runCall(context, { form, typed, payload, isLoad, repeat, opened }, options, decodeReply)
-    const form = typed.encode(payload)
-    return isDone(form) ? run(form.value) : Effect.flatMap(form, run)
+    const codec = ServiceCodec.of(service)
+    const { countsTowardLimits, repeat } = codec
+    const run = (form: ServiceCodec.EncodedRequest) =>
+      runCall(
+        context,
+        { form, codec, payload, countsTowardLimits, repeat, onOpen },
+        options,
+        decodeReply
+      )
+    const form = codec.encode(payload)
+    return isSuccessExit(form) ? run(form.value) : Effect.flatMap(form, run)
   }
   const makeStreamingCall = (
     method: "stream" | "upload",
@@ -42,9 +47,9 @@ export const make = (runCall: RunCall): Calls => {
       ({ fields, input }): Streaming.Streamed => ({
         input,
         timeout: options?.timeout,
-        open: (opened) =>
+        open: (onOpen) =>
           Effect.withFiber(({ context }) =>
-            send(context, [service, fields, options], (_, form) => Effect.succeed(form), opened)
+            send(context, [service, fields, options], (_, form) => Effect.succeed(form), onOpen)
           )
       })
     )

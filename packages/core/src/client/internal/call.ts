@@ -19,7 +19,7 @@ import * as NodeStats from "../../nodes/pure/NodeStats.ts"
 import type { Repeat } from "../../rpc/Access.ts"
 import type { Reply, Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
-import type { Form, Typed } from "../../rpc/codec/ServiceCodec.ts"
+import type { EncodedRequest, Typed } from "../../rpc/codec/ServiceCodec.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { nameMaxLength, paramsMaxLength } from "../../rpc/Wire.ts"
@@ -35,17 +35,17 @@ const timeoutMaxMs = 600_000
 
 /**
  * What to send. `form` is the encoded request, with the codecs for its reply. `rpc/ClientConnection.ts`
- * describes `isLoad` and `opened`.
+ * describes `countsTowardLimits` and `opened`.
  */
-export interface CallSpec extends Pick<Request, "isLoad" | "opened"> {
-  readonly form: Form
+export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen"> {
+  readonly form: EncodedRequest
   /**
    * Whether the service is safe to retry. Absent in an untyped call (`sendData`), which uses what the nodes
    * report.
    */
   readonly repeat?: Repeat | undefined
   /** Encodes `payload` again for a node that needs a different encoding. */
-  readonly typed?: Typed
+  readonly codec?: Typed
   readonly payload?: unknown
 }
 
@@ -55,7 +55,7 @@ export interface CallSpec extends Pick<Request, "isLoad" | "opened"> {
  */
 export type DecodeReply<A, E> = (
   reply: Reply,
-  form: Form,
+  form: EncodedRequest,
   unknownOutcome: CallError | undefined
 ) => Effect.Effect<A, E>
 
@@ -164,7 +164,7 @@ const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat
  * without contacting a node.
  */
 const checkHead = (
-  { target: { params = [], service } }: Form,
+  { target: { params = [], service } }: EncodedRequest,
   key: string | undefined
 ): InvalidPayload | undefined => {
   const issue =

@@ -18,11 +18,13 @@ import * as Parts from "../../rpc/codec/Parts.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { StreamBroken } from "../CallError.ts"
-import type { Form } from "../../rpc/codec/ServiceCodec.ts"
+import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 
 export interface Streamed {
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
-  readonly open: (opened: (stream: OpenStream) => void) => Effect.Effect<Form, unknown, Scope.Scope>
+  readonly open: (
+    opened: (stream: OpenStream) => void
+  ) => Effect.Effect<EncodedRequest, unknown, Scope.Scope>
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
   /** The longest time without an item in either direction. */
   readonly timeout: Duration.Input | undefined

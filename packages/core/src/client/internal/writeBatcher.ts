@@ -24,11 +24,11 @@ import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchSchedu
  */
 const batchMax = 32
 /**
- * Below 64 KiB, above which a request must wait for the node's permission to send its body. A larger write is
- * sent alone.
+ * The most bytes per batch, since a body over 64 KiB may have to wait for `Proceed`. A larger write is sent
+ * alone.
  */
 const batchMaxBytes = 60 * 1024
-/** Writes share a batch only if their timeouts differ by at most 100 ms and 5%. The shortest timeout applies. */
+/** A write joins a batch if its timeout is within 100 ms and 5% of the first write's. The shortest applies. */
 const timeoutToleranceMs = 100
 const timeoutToleranceRatio = 0.05
 

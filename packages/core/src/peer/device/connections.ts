@@ -124,13 +124,17 @@ const sendNegotiatingEncoding = (
   { connection }: PeerConnection,
   service: Service.Any,
   payload: unknown,
-  rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "opened">
+  rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "onOpen">
 ) =>
   Effect.gen(function* () {
-    const { encode, isLoad, learn } = ServiceCodec.of(service)
+    const { encode, countsTowardLimits, learn } = ServiceCodec.of(service)
     while (true) {
       const form = yield* encode(payload, connection)
-      const reply = yield* ClientConnection.ask(connection, { ...form, ...rest, isLoad })
+      const reply = yield* ClientConnection.ask(connection, {
+        ...form,
+        ...rest,
+        countsTowardLimits
+      })
       if (reply.head.refusal === undefined) return { form, reply }
       if (!learn(connection, form, reply)) return yield* reply.head.refusal
     }
@@ -169,9 +173,9 @@ export const makeCallMethods = (connections: Connections) => {
       ({ fields, input }): Streaming.Streamed => ({
         input,
         timeout: options?.timeout,
-        open: (opened) =>
+        open: (onOpen) =>
           Effect.map(
-            sendWithReconnect(connections, [peer, service, fields, options], opened),
+            sendWithReconnect(connections, [peer, service, fields, options], onOpen),
             ({ form }) => form
           )
       })
@@ -197,7 +201,7 @@ export const makeCallMethods = (connections: Connections) => {
 const sendWithReconnect = Effect.fnUntraced(function* (
   { drop, to }: Connections,
   [peer, service, payload, { timeout = "30 seconds" } = {}]: CallArguments,
-  opened?: ClientConnection.Request["opened"]
+  onOpen?: ClientConnection.Request["onOpen"]
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
@@ -208,7 +212,7 @@ const sendWithReconnect = Effect.fnUntraced(function* (
       started = true
       return sendNegotiatingEncoding(peerConnection, service, payload, {
         remainingMs: timeoutMs,
-        opened
+        onOpen
       })
     }).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), retryOrFail(lost, isLast))))
   const retryOrFail = (

@@ -127,11 +127,11 @@ export const grant = Effect.fnUntraced(function* (
       const key = files.keyOf(entry)
       if (key === undefined) return yield* new ContentDamaged({ resource: name })
       const { card } = yield* call(Protocol.FindPeer, viewer)
-      const { exchange } = yield* Grant.Card.verify(card, viewer, keys.cloud)
+      const { exchange: viewerKey } = yield* Grant.Card.verify(card, viewer, keys.cloud)
 
       const { bytes, contentId } = entry
       const subject = { id: GrantId.make(yield* randomId), owner, viewer, name, contentId, bytes }
-      const { share, ...wrapping } = yield* Grant.wrap(subject, key, exchange).pipe(
+      const { share, ...wrapping } = yield* Grant.wrap(subject, key, viewerKey).pipe(
         Effect.mapError(() => new BadSignature({ kind: "card" }))
       )
       const terms = yield* Grant.Terms.sign(keys, {
@@ -158,8 +158,8 @@ export const updateGrant = Effect.fnUntraced(function* (grant: GrantId, change: 
   const expiresMs =
     expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
   return yield* retryOnConflict(
-    Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes }) =>
-      call(Protocol.ChangeGrant, { grant, changes, views, expiresMs, revoke })
+    Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes: revision }) =>
+      call(Protocol.ChangeGrant, { grant, changes: revision, views, expiresMs, revoke })
     )
   )
 })

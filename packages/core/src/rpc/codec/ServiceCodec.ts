@@ -12,7 +12,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ClientConnection, Reply } from "../ClientConnection.ts"
 import type { Decoder, Encoder } from "../Duplex.ts"
-import { bodiesOf, isDone, type TypedMode, type DecodeError } from "./bodies.ts"
+import { bodiesOf, isSuccessExit, type TypedMode, type DecodeError } from "./bodies.ts"
 import { checkOf, nothingLost } from "./jsonLoss.ts"
 import { mismatchOf } from "./ValueMismatch.ts"
 import type { Target } from "../Wire.ts"
@@ -28,7 +28,7 @@ import * as Shape from "./Shape.ts"
 export type CodecError = InvalidPayload | VersionMismatch
 
 /** An encoded request body, with its `target` (service, encoding and schema hash) and the matching codecs. */
-export interface Form {
+export interface EncodedRequest {
   readonly target: Target
   readonly body: Uint8Array
   readonly codecs: Codecs
@@ -46,16 +46,20 @@ export interface Codecs {
 export interface Typed {
   readonly repeat: Repeat
   /** Whether a call counts toward the node's per-connection limits. */
-  readonly isLoad: boolean
+  readonly countsTowardLimits: boolean
   readonly flow: Parts.Flow | undefined
   /** Encodes the payload as the node at `connection` accepts it. The default is the compact encoding. */
   readonly encode: (
     payload: unknown,
     connection?: ClientConnection
-  ) => Effect.Effect<Form, CodecError>
+  ) => Effect.Effect<EncodedRequest, CodecError>
   readonly takesCompact: (connection: ClientConnection) => boolean
   /** Records the node's shape from a `VersionMismatch` reply. Returns true if the request must be re-encoded. */
-  readonly learn: (connection: ClientConnection, rejectedRequest: Form, reply: Reply) => boolean
+  readonly learn: (
+    connection: ClientConnection,
+    rejectedRequest: EncodedRequest,
+    reply: Reply
+  ) => boolean
 }
 
 const cache = new WeakMap<Service.Any, Typed>()
@@ -78,7 +82,7 @@ export const of = (service: Service.Any): Typed => {
   const codec: Typed = {
     repeat,
     flow,
-    isLoad: !always && !waits && flow === undefined,
+    countsTowardLimits: !always && !waits && flow === undefined,
     takesCompact: (connection) => modeFor(connection) === "compact",
     encode: (payload, connection) => {
       const incompatibility = connection && mismatched.get(connection)
@@ -124,9 +128,9 @@ const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   const toInvalidPayload = ({ message: issue }: DecodeError) =>
     new InvalidPayload({ service: service._tag, issue })
   const orInvalidPayload = <A>(effect: Effect.Effect<A, DecodeError>) =>
-    isDone(effect) ? effect : Effect.mapError(effect, toInvalidPayload)
+    isSuccessExit(effect) ? effect : Effect.mapError(effect, toInvalidPayload)
   const orVersionMismatch = <A>(part: string, effect: Effect.Effect<A, DecodeError>) =>
-    isDone(effect)
+    isSuccessExit(effect)
       ? effect
       : Effect.mapError(effect, (error) => toVersionMismatch(service, part, error))
   /** Wraps `encode` to reject values that would lose data in JSON. */
@@ -148,9 +152,9 @@ const makeEncoder = (service: Service.Any, mode: TypedMode) => {
     output: output && { decode: (batch) => orVersionMismatch("result", output.decode(batch)) }
   }
   const encode = withLossCheck(payload.encode, parts.payload)
-  return (value: unknown): Effect.Effect<Form, CodecError> => {
+  return (value: unknown): Effect.Effect<EncodedRequest, CodecError> => {
     const body = encode(value)
-    return isDone(body)
+    return isSuccessExit(body)
       ? Exit.succeed({ target, body: body.value, codecs })
       : Effect.map(body, (body) => ({ target, body, codecs }))
   }

@@ -62,5 +62,5 @@ export const bodiesOf: Record<TypedMode, (service: Service.Any) => Bodies> = {
 }
 
 /** Whether the effect has succeeded already, so that it needs no fiber. */
-export const isDone = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
+export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)

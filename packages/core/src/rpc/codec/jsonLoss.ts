@@ -11,7 +11,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { compact } from "./CompactCodec.ts"
-import { isDone } from "./bodies.ts"
+import { isSuccessExit } from "./bodies.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 
 /** Fails with the path of the data that would be lost, and suggests what to send instead. */
@@ -30,7 +30,7 @@ export const checkOf = (schema: Schema.Top): Check => {
   )
   return (value) => {
     const encodedValue = encode(value)
-    return isDone(encodedValue)
+    return isSuccessExit(encodedValue)
       ? check(encodedValue.value)
       : // A schema violation is reported when the value is encoded for sending.
         Effect.matchEffect(encodedValue, { onSuccess: check, onFailure: () => Exit.void })

@@ -65,7 +65,7 @@ export class PendingRequests {
    * frame.
    */
   readonly #probes = new IdTable<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
-  /** The count and total body size of the sent, unanswered requests that count toward `limits` (`isLoad`). */
+  /** The count and total body size of the sent, unanswered requests that count toward `limits` (`countsTowardLimits`). */
   #inFlight = 0
   #inFlightBytes = 0
   #isFlushScheduled = false
@@ -81,7 +81,7 @@ export class PendingRequests {
     const entry: Entry = { request, bytes: request.body.length, isSent: false, reply: undefined }
     const id = this.#entries.add(entry)
     if (request.canRetryElsewhere !== undefined) this.retryableAdded.openUnsafe()
-    if (!request.isLoad || (this.#queue.size === 0 && this.#hasCapacity(entry)))
+    if (!request.countsTowardLimits || (this.#queue.size === 0 && this.#hasCapacity(entry)))
       this.#send(id, entry)
     else this.#queue.set(id, entry)
     return id
@@ -194,11 +194,11 @@ export class PendingRequests {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     const { request } = entry
-    const opens = request.opened !== undefined && entry.stream === undefined
+    const opens = request.onOpen !== undefined && entry.stream === undefined
     if (head.refusal === undefined) {
       if (opens !== (head.outcome === "open")) return failMalformed("a reply out of order")
       if (opens) {
-        request.opened((entry.stream = this.#options.open(id)))
+        request.onOpen((entry.stream = this.#options.open(id)))
         return void request.answered({ head, body })
       }
     }
@@ -240,7 +240,7 @@ export class PendingRequests {
 
   #send(id: number, entry: Entry): void {
     entry.isSent = true
-    if (entry.request.isLoad) {
+    if (entry.request.countsTowardLimits) {
       this.#inFlight++
       this.#inFlightBytes += entry.bytes
     }
@@ -254,7 +254,7 @@ export class PendingRequests {
   #remove(id: number, entry: Entry): void {
     this.#entries.delete(id)
     if (!entry.isSent) this.#queue.delete(id)
-    else if (entry.request.isLoad) {
+    else if (entry.request.countsTowardLimits) {
       this.#inFlight--
       this.#inFlightBytes -= entry.bytes
     }

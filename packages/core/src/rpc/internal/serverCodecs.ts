@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Decoder, type Encoder, singly } from "../Duplex.ts"
-import { bodiesOf, isDone, type TypedMode, type DecodeError } from "../codec/bodies.ts"
+import { bodiesOf, isSuccessExit, type TypedMode, type DecodeError } from "../codec/bodies.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as Parts from "../codec/Parts.ts"
@@ -73,7 +73,7 @@ const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
     <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, DecodeError>, started: boolean) =>
     (bytes: Uint8Array) => {
       const decoded = decode(bytes)
-      if (isDone(decoded)) return decoded
+      if (isSuccessExit(decoded)) return decoded
       return Effect.mapError(decoded, (error) => {
         if (error._tag !== "ValueMismatch") return invalidPayload(service, error.message)
         const { path, read: node, written: caller } = error
