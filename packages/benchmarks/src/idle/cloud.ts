@@ -20,6 +20,7 @@ export const connect: Contender["connect"] = async (port) => {
     const startMs = performance.now()
     await sleep(ms)
     const seconds = (performance.now() - startMs) / 1000
+    // `inFlight` is the number of nodes here. There are no requests, and so no latencies.
     return { operations: inFlight, seconds, p50Us: 0, p99Us: 0, leader }
   }
 }

@@ -68,7 +68,7 @@ export interface Options {
   readonly node: string
   /**
    * The memory limit for committed entries, counting 64 bytes of overhead each. Default 64 MiB. A node that
-   * lags further behind needs a snapshot. At the limit, the leader rejects appends.
+   * needs entries no longer in memory gets a snapshot. At the limit, the leader rejects appends.
    */
   readonly retainedMaxBytes?: number | undefined
   /**
@@ -134,7 +134,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     transport
   }
 
-  const [wanted, full] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const [needsSnapshot, needsRoom] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
   const { abandon, start } = yield* makeLifecycle({
     id,
     state,
@@ -143,8 +143,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
     retainedMaxBytes: options.retainedMaxBytes ?? 64 * mebibyte,
     tickMs: Duration.toMillis(options.tick ?? "100 millis"),
     raft: { heartbeatTicks, ...options.raft },
-    onSnapshotNeeded: () => signal(wanted),
-    onFull: () => signal(full)
+    onSnapshotNeeded: () => signal(needsSnapshot),
+    onFull: () => signal(needsRoom)
   })
   const { peerView, isAlone, run } = yield* Bootstrap.make({
     ...shared,
@@ -164,7 +164,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
   )
 
   const info = { engine: "RaftLog", cluster, durability: storage.durability }
-  const local = Log.makeLocal({ ...shared, info, storage, guard, wanted, full })
+  const signals = { wanted: needsSnapshot, full: needsRoom }
+  const local = Log.makeLocal({ ...shared, info, storage, guard, ...signals })
   const log = Log.make({ ...shared, peerView, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const member = Member.make({ ...shared, peerView, local, autopilot, isAlone, setLeaving })
@@ -235,7 +236,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
         ),
       onComplete: (message) => raftNode.input({ _tag: "Received", message })
     })
-    const hasSnapshot = yield* Scope.provide(receiver, nodeScope)
+    const checkOrFetchSnapshot = yield* Scope.provide(receiver, nodeScope)
     const raftNode = new RaftNode({
       ...config,
       id,
@@ -244,7 +245,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       storage,
       senders,
       mutations,
-      hasSnapshot,
+      checkOrFetchSnapshot,
       soon: platform.soon,
       random: platform.random,
       clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastLogTime(restored) })

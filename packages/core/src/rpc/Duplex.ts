@@ -53,12 +53,12 @@ export class Duplex<E = never> {
   readonly #connection: Connection
   readonly #id: number
 
-  #sendWindow = Window.none
+  #unacknowledgedSent = Window.none
   readonly #writable = Latch.makeUnsafe(true)
   /** The number of sent items that the other end has acknowledged. */
-  confirmed = 0
+  acknowledged = 0
 
-  #receiveWindow = Window.none
+  #unacknowledgedReceived = Window.none
   #batches: Array<Batch> = []
   /** Decoded items that the reader has not pulled. Their bytes are acknowledged with the last item. */
   #decoded: Array<unknown> = []
@@ -74,21 +74,23 @@ export class Duplex<E = never> {
   }
 
   /** Handles a frame from the other end. If the frame violates the protocol, returns the reason. */
-  take(message: Wire.StreamMessage): string | undefined {
+  handleFrame(message: Wire.StreamMessage): string | undefined {
     if (message._tag === "End") return void this.end(Cause.done())
     if (message._tag === "Credit") {
-      if (!Window.includes(this.#sendWindow, message)) return "credit for items that were not sent"
-      this.#sendWindow = Window.minus(this.#sendWindow, message)
-      this.confirmed += message.items
-      if (Window.hasRoom(this.#sendWindow)) this.#writable.openUnsafe()
+      if (!Window.includes(this.#unacknowledgedSent, message))
+        return "credit for items that were not sent"
+      this.#unacknowledgedSent = Window.minus(this.#unacknowledgedSent, message)
+      this.acknowledged += message.items
+      if (Window.hasRoom(this.#unacknowledgedSent)) this.#writable.openUnsafe()
     } else if (this.#end === undefined) {
-      if (!Window.allowsBatch(this.#receiveWindow, message.items)) return "items without credit"
+      if (!Window.allowsBatch(this.#unacknowledgedReceived, message.items))
+        return "items without credit"
       const batch = {
         items: message.items,
         bytes: message.body.length,
         body: copyIfSmallView(message.body)
       }
-      this.#receiveWindow = Window.plus(this.#receiveWindow, batch)
+      this.#unacknowledgedReceived = Window.plus(this.#unacknowledgedReceived, batch)
       this.#batches.push(batch)
     }
     this.#wakeReader.openUnsafe()
@@ -101,7 +103,7 @@ export class Duplex<E = never> {
   }
 
   /** Like `end`, but discards the buffered items, unless the stream has already ended. */
-  cut(end: Effect.Effect<never, E>): void {
+  abort(end: Effect.Effect<never, E>): void {
     if (this.#end === undefined) [this.#batches, this.#decoded] = [[], []]
     this.end(end)
   }
@@ -115,12 +117,12 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let [confirmed, acknowledgedNanos] = [0, 0n]
+    let [credited, acknowledgedNanos] = [0, 0n]
     const decode = this.#decode(decoder)
     const refill = Effect.gen({ self: this }, function* () {
       acknowledgedNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - confirmed
-      confirmed += items
+      const items = this.received - credited
+      credited += items
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
@@ -166,8 +168,8 @@ export class Duplex<E = never> {
             const amount = { items: batch.length, bytes: encoded.value.length }
             at += batch.length
             count = Math.min(itemsMax, Window.nextBatchItems(amount))
-            this.#sendWindow = Window.plus(this.#sendWindow, amount)
-            if (!Window.hasRoom(this.#sendWindow)) this.#writable.closeUnsafe()
+            this.#unacknowledgedSent = Window.plus(this.#unacknowledgedSent, amount)
+            if (!Window.hasRoom(this.#unacknowledgedSent)) this.#writable.closeUnsafe()
             yield* this.#send(Wire.encodeItems(this.#id, batch.length), encoded.value)
           } else if (batch.length > 1) count = batch.length >>> 1
           else {
@@ -180,7 +182,7 @@ export class Duplex<E = never> {
   }
 
   /** Signals to the node that the caller has no more items. */
-  readonly close = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#id)))
+  readonly closeSend = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#id)))
 
   /** Decodes the next batch, or several small batches. A decoding error ends the stream. */
   #decode({ decode }: Decoder<E>): Effect.Effect<void> {
@@ -204,7 +206,7 @@ export class Duplex<E = never> {
   #acknowledge(items: number): Effect.Effect<void> {
     const credit = { items, bytes: this.#decoded.length === 0 ? this.#decodedBytes : 0 }
     this.#decodedBytes -= credit.bytes
-    this.#receiveWindow = Window.minus(this.#receiveWindow, credit)
+    this.#unacknowledgedReceived = Window.minus(this.#unacknowledgedReceived, credit)
     return this.#send(Wire.encodeCredit(this.#id, credit))
   }
 

@@ -1,7 +1,4 @@
-/**
- * Identifies the holder of a key: the SHA-256 of its public key (in the SubjectPublicKeyInfo format of
- * X.509), as base64url without padding.
- */
+/** Identifies the holder of a key: the SHA-256 of its DER-encoded public key (SPKI), as unpadded base64url. */
 import * as Schema from "effect/Schema"
 
 /**

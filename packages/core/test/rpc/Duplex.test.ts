@@ -12,13 +12,13 @@ it.each([
   (items, bytes, wanted) => {
     const duplex = new Duplex(undefined as never, 1)
     const batch = { _tag: "Items", id: 1, items, body: new Uint8Array(bytes) } as const
-    for (let i = 0; i < wanted; i++) assert.isUndefined(duplex.take(batch))
-    assert.strictEqual(duplex.take(batch), "items without credit")
+    for (let i = 0; i < wanted; i++) assert.isUndefined(duplex.handleFrame(batch))
+    assert.strictEqual(duplex.handleFrame(batch), "items without credit")
   }
 )
 
 it("[SR2] a writer rejects credit for items that it has not sent", () => {
   assert.isString(
-    new Duplex(undefined as never, 1).take({ _tag: "Credit", id: 1, items: 1, bytes: 0 })
+    new Duplex(undefined as never, 1).handleFrame({ _tag: "Credit", id: 1, items: 1, bytes: 0 })
   )
 })

@@ -51,7 +51,7 @@ const openStream = Effect.fnUntraced(function* ({ input, open, timeout = "30 sec
   const { cancel, duplex, last, node } = opened!
   const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
-      const { confirmed: taken, received } = duplex
+      const { acknowledged: taken, received } = duplex
       return new StreamBroken({ service: target.service, node, reason, received, taken })
     })
   const outcomeOf = (reply: Reply | undefined) => {
@@ -68,7 +68,7 @@ const openStream = Effect.fnUntraced(function* ({ input, open, timeout = "30 sec
       ? Effect.void
       : Effect.andThen(
           duplex.write<unknown, unknown, unknown>(input, codecs.input!, identity),
-          duplex.close
+          duplex.closeSend
         )
   yield* Effect.raceFirst(Deferred.await(last), Effect.andThen(writing, Effect.never)).pipe(
     Effect.matchCause({

@@ -63,7 +63,7 @@ export interface Options {
   /** Schedules a task to run after the work that is already queued. */
   readonly soon: (task: () => void) => void
   /** Whether the offered snapshot is stored locally. If it is not, starts the download. */
-  readonly hasSnapshot: (message: Snap) => boolean
+  readonly checkOrFetchSnapshot: (message: Snap) => boolean
   /** Called when a reader needs compacted entries that no snapshot covers yet. */
   readonly onSnapshotNeeded: () => void
   /** Called when this follower drops entries. Only a compaction lets it take more. */
@@ -244,7 +244,7 @@ export class RaftNode {
       if (
         message._tag === "Snap" &&
         this.#isAheadOfLog(message) &&
-        !this.#options.hasSnapshot(message)
+        !this.#options.checkOrFetchSnapshot(message)
       )
         continue
       this.#options.clock.observe(message)

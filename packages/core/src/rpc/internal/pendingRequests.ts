@@ -153,7 +153,7 @@ export class PendingRequests {
       }
       case "Items":
       case "Credit": {
-        const issue = this.#entries.get(message.id)?.stream?.duplex.take(message)
+        const issue = this.#entries.get(message.id)?.stream?.duplex.handleFrame(message)
         return issue === undefined ? undefined : failMalformed(issue)
       }
       case "Load": {

@@ -37,7 +37,7 @@ export class ServedRequests {
   readonly #nodeCallbacks: NodeCallbacks
   readonly #ids = new Map<number, number>()
   readonly #uploads = new Map<number, Upload>()
-  readonly #streams = new Map<number, Pick<Duplex, "take">>()
+  readonly #streams = new Map<number, Pick<Duplex, "handleFrame">>()
   /** Requests that the caller cancelled in the current batch of frames. */
   readonly #cancelled: Array<number> = []
 
@@ -69,7 +69,7 @@ export class ServedRequests {
       case "Items":
       case "Credit":
       case "End": {
-        const issue = this.#streams.get(message.id)?.take(message)
+        const issue = this.#streams.get(message.id)?.handleFrame(message)
         return issue === undefined ? undefined : failMalformed(issue)
       }
       case "Log":

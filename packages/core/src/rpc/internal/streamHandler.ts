@@ -52,7 +52,7 @@ export const run = Effect.fnUntraced(function* (
     const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (input !== undefined) {
       // Fail at the handler's next pull, so that the caller learns how many items were processed.
-      duplex.cut(Effect.fail(refused))
+      duplex.abort(Effect.fail(refused))
       yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }
     return yield* Effect.fail(refused)

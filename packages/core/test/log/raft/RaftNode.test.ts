@@ -162,7 +162,7 @@ const make = Effect.fnUntraced(function* (
     onSnapshotNeeded: () => {},
     onFull: () => {},
     soon: (task) => dispatcher.scheduleTask(task, 0),
-    hasSnapshot: () => true
+    checkOrFetchSnapshot: () => true
   })
   const running = yield* Effect.forkScoped(raftNode.run)
   yield* Effect.forkScoped(raftNode.disk.run)

@@ -19,8 +19,8 @@ import * as MemoryStorage from "../../../../src/log/storage/MemoryStorage.ts"
 
 it.effect("[LM15] Raft receives the offer only after the download is complete", () =>
   Effect.gen(function* () {
-    const { complete, hasSnapshot, pieces } = yield* make
-    assert.isFalse(hasSnapshot(offer("1-a")))
+    const { complete, checkOrFetchSnapshot, pieces } = yield* make
+    assert.isFalse(checkOrFetchSnapshot(offer("1-a")))
     yield* Queue.offer(pieces, Exit.succeed(bytes.subarray(0, 2)))
     yield* settle
     assert.deepStrictEqual(complete, [])
@@ -28,18 +28,19 @@ it.effect("[LM15] Raft receives the offer only after the download is complete", 
     yield* settle
     assert.deepStrictEqual(complete, ["1-a"])
     // The leader does not know yet, and offers it again.
-    assert.isTrue(hasSnapshot(offer("1-a")))
+    assert.isTrue(checkOrFetchSnapshot(offer("1-a")))
   }).pipe(provided)
 )
 
 it.effect("[LM15] one download runs at a time, and offers during it are dropped", () =>
   Effect.gen(function* () {
-    const { complete, fetched, hasSnapshot, pieces } = yield* make
-    for (const reference of ["1-a", "2-a", "1-a"]) assert.isFalse(hasSnapshot(offer(reference)))
+    const { complete, fetched, checkOrFetchSnapshot, pieces } = yield* make
+    for (const reference of ["1-a", "2-a", "1-a"])
+      assert.isFalse(checkOrFetchSnapshot(offer(reference)))
     yield* Queue.offer(pieces, Exit.succeed(bytes))
     yield* settle
     assert.deepStrictEqual([fetched, complete], [["1-a"], ["1-a"]])
-    assert.isFalse(hasSnapshot(offer("2-a")))
+    assert.isFalse(checkOrFetchSnapshot(offer("2-a")))
     yield* Queue.offer(pieces, Exit.succeed(bytes))
     yield* settle
     assert.deepStrictEqual(complete, ["1-a", "2-a"])
@@ -48,19 +49,19 @@ it.effect("[LM15] one download runs at a time, and offers during it are dropped"
 
 it.effect("[LM15] an offer from a later term replaces a stalled download", () =>
   Effect.gen(function* () {
-    const { complete, fetched, hasSnapshot, pieces } = yield* make
+    const { complete, fetched, checkOrFetchSnapshot, pieces } = yield* make
     // The first download gets no data, because its leader hangs.
-    assert.isFalse(hasSnapshot(offer("1-a", 1)))
+    assert.isFalse(checkOrFetchSnapshot(offer("1-a", 1)))
     yield* settle
     yield* TestClock.adjust("900 millis")
-    assert.isFalse(hasSnapshot(offer("1-b", 2)))
+    assert.isFalse(checkOrFetchSnapshot(offer("1-b", 2)))
     yield* settle
     assert.deepStrictEqual(fetched, ["1-a"])
     yield* TestClock.adjust("100 millis")
-    assert.isFalse(hasSnapshot(offer("1-b", 2)))
+    assert.isFalse(checkOrFetchSnapshot(offer("1-b", 2)))
     yield* settle
     // The old leader resumes after its pause.
-    assert.isFalse(hasSnapshot(offer("1-a", 1)))
+    assert.isFalse(checkOrFetchSnapshot(offer("1-a", 1)))
     yield* Queue.offer(pieces, Exit.succeed(bytes))
     yield* settle
     assert.deepStrictEqual([fetched, complete], [["1-a", "1-b"], ["1-b"]])
@@ -69,12 +70,12 @@ it.effect("[LM15] an offer from a later term replaces a stalled download", () =>
 
 it.effect("[LM15] a download that makes progress is not restarted for a new leader", () =>
   Effect.gen(function* () {
-    const { complete, fetched, hasSnapshot, pieces } = yield* make
-    assert.isFalse(hasSnapshot(offer("1-a", 1)))
+    const { complete, fetched, checkOrFetchSnapshot, pieces } = yield* make
+    assert.isFalse(checkOrFetchSnapshot(offer("1-a", 1)))
     for (let at = 0; at < bytes.length; at += 1) {
       yield* settle
       yield* TestClock.adjust("900 millis")
-      assert.isFalse(hasSnapshot(offer("1-b", 2)))
+      assert.isFalse(checkOrFetchSnapshot(offer("1-b", 2)))
       yield* Queue.offer(pieces, Exit.succeed(bytes.subarray(at, at + 1)))
     }
     yield* settle
@@ -84,12 +85,12 @@ it.effect("[LM15] a download that makes progress is not restarted for a new lead
 
 it.effect("[LM15] a corrupt or failed download is never passed to Raft", () =>
   Effect.gen(function* () {
-    const { complete, fetched, hasSnapshot, pieces } = yield* make
+    const { complete, fetched, checkOrFetchSnapshot, pieces } = yield* make
     for (const last of [
       Exit.succeed(new Uint8Array(bytes.length)),
       Exit.fail(new Unavailable({ reason: "NoLeader" }))
     ]) {
-      assert.isFalse(hasSnapshot(offer("1-a")))
+      assert.isFalse(checkOrFetchSnapshot(offer("1-a")))
       yield* Queue.offer(pieces, last)
       yield* settle
     }
@@ -99,19 +100,19 @@ it.effect("[LM15] a corrupt or failed download is never passed to Raft", () =>
 
 it.effect("the empty snapshot of a new cloud has no bytes to fetch", () =>
   Effect.gen(function* () {
-    const { hasSnapshot } = yield* make
-    assert.isTrue(hasSnapshot(offer("")))
+    const { checkOrFetchSnapshot } = yield* make
+    assert.isTrue(checkOrFetchSnapshot(offer("")))
   }).pipe(provided)
 )
 
 it.effect("[WA7] a disk failure stops the node", () =>
   Effect.gen(function* () {
     const failed = new StorageFailed({ what: "a test", cause: "" })
-    const { halt, hasSnapshot } = yield* makeWith((storage) => ({
+    const { halt, checkOrFetchSnapshot } = yield* makeWith((storage) => ({
       ...storage,
       snapshots: { ...storage.snapshots, write: () => Effect.fail(failed) }
     }))
-    assert.isFalse(hasSnapshot(offer("1-a")))
+    assert.isFalse(checkOrFetchSnapshot(offer("1-a")))
     yield* settle
     assert.isTrue(Exit.isFailure(yield* Effect.exit(halt.stopped)))
   }).pipe(provided)
@@ -130,7 +131,7 @@ const makeWith = Effect.fnUntraced(function* (change: (storage: Storage) => Stor
   const complete: Array<string> = []
   const fetched: Array<string> = []
   const pieces = yield* Queue.unbounded<Exit.Exit<Uint8Array, Unavailable>>()
-  const hasSnapshot = yield* SnapshotTransfer.makeReceiver({
+  const checkOrFetchSnapshot = yield* SnapshotTransfer.makeReceiver({
     storage: change(yield* MemoryStorage.make()),
     restored: joining.snapshot,
     halt,
@@ -145,7 +146,7 @@ const makeWith = Effect.fnUntraced(function* (change: (storage: Storage) => Stor
     },
     onComplete: ({ snapshot }) => complete.push(snapshot.reference)
   })
-  return { complete, fetched, halt, hasSnapshot, pieces }
+  return { complete, fetched, halt, checkOrFetchSnapshot, pieces }
 })
 
 const make = makeWith((storage) => storage)
