@@ -194,7 +194,7 @@ const unusable = (
   unused: string
 ): ReadonlyArray<readonly [line: string, told: RegExp]> => {
   const encrypt = "--mode test-client-encrypt"
-  const nobody = `--mode client --ips ${unused}`
+  const withoutServer = `--mode client --ips ${unused}`
   return [
     ["", /Missing required flag: --mode/],
     ["--mode dance", /"dance".*Expected.*"client"/],
@@ -214,7 +214,7 @@ const unusable = (
     [`-- ${encrypt} --image ${files.large}`, /16\.0 MiB.*at most 15\.9 MiB; save it smaller/],
     [`--mode test-servers --ips ${unused}`, /leave out --ips/],
     ["--mood server", /--mood/],
-    [nobody, /no node can serve Encrypt.*nothing listens there.*check that the cloud runs/],
+    [withoutServer, /no node can serve Encrypt.*nothing listens there.*check that the cloud runs/],
     [`--mode test-client-db --ips ${unused}`, /no node can serve.*nothing listens there/]
   ]
 }

@@ -280,11 +280,7 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   bytes: { decode: JsonApi.decodeName }
 }) {}
 
-/**
- * @category protocols
- * @since 0.1.0
- */
-export class DatabaseServices extends RpcGroup.make(
+const writes = [
   CreateCollection,
   DeleteCollection,
   AddDocument,
@@ -292,7 +288,15 @@ export class DatabaseServices extends RpcGroup.make(
   DeleteDocument,
   OpenSession,
   Execute,
-  ExecuteAll,
+  ExecuteAll
+] as const
+
+/**
+ * @category protocols
+ * @since 0.1.0
+ */
+export class DatabaseServices extends RpcGroup.make(
+  ...writes,
   ReadCollection,
   GetDocument,
   GetDocuments,
@@ -378,18 +382,7 @@ const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
 )
 
-const writeServices: ReadonlySet<string> = new Set(
-  [
-    CreateCollection,
-    DeleteCollection,
-    AddDocument,
-    UpdateDocument,
-    DeleteDocument,
-    OpenSession,
-    Execute,
-    ExecuteAll
-  ].map(({ _tag }) => _tag)
-)
+const writeServices: ReadonlySet<string> = new Set(writes.map(({ _tag }) => _tag))
 
 /** Whether the service of that name writes into the database, and does nothing else. */
 export const isWrite = (service: string): boolean => writeServices.has(service)

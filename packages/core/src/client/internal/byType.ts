@@ -42,16 +42,10 @@ export const make = (runCall: RunCall): Calls => {
     method: "stream" | "upload",
     [service, payload, options]: CallArguments
   ) =>
-    Effect.map(
-      Streaming.split(method, service, payload),
-      ({ fields, input }): Streaming.Streamed => ({
-        input,
-        timeout: options?.timeout,
-        open: (onOpen) =>
-          Effect.withFiber(({ context }) =>
-            send(context, [service, fields, options], (_, form) => Effect.succeed(form), onOpen)
-          )
-      })
+    Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
+      Effect.withFiber(({ context }) =>
+        send(context, [service, fields, options], (_, form) => Effect.succeed(form), onOpen)
+      )
     )
   const upload = (...args: CallArguments) => Streaming.result(makeStreamingCall("upload", args))
   return {

@@ -95,8 +95,22 @@ const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
 const methodFor = (flow: Parts.Flow | undefined) =>
   flow === undefined ? "call" : flow === "a stream in" ? "upload" : "stream"
 
+/** Prepares a typed call of a client or a peer. `send` gets the payload without its stream. */
+export const prepare = (
+  method: "stream" | "upload",
+  service: Service.Any,
+  payload: unknown,
+  timeout: Streamed["timeout"],
+  send: (fields: unknown, onOpen: (stream: OpenStream) => void) => ReturnType<Streamed["open"]>
+): Effect.Effect<Streamed, InvalidPayload> =>
+  Effect.map(split(method, service, payload), ({ fields, input }): Streamed => ({
+    input,
+    timeout,
+    open: (onOpen) => send(fields, onOpen)
+  }))
+
 /** Splits a payload into its stream and its other fields. Throws if `method` is wrong for this service. */
-export const split = Effect.fnUntraced(function* (
+const split = Effect.fnUntraced(function* (
   method: "stream" | "upload",
   service: Service.Any,
   payload: unknown

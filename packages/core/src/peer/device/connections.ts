@@ -168,17 +168,11 @@ export const makeCallMethods = (connections: Connections) => {
     method: "stream" | "upload",
     [peer, service, payload, options]: CallArguments
   ) =>
-    Effect.map(
-      Streaming.split(method, service, payload),
-      ({ fields, input }): Streaming.Streamed => ({
-        input,
-        timeout: options?.timeout,
-        open: (onOpen) =>
-          Effect.map(
-            sendWithReconnect(connections, [peer, service, fields, options], onOpen),
-            ({ form }) => form
-          )
-      })
+    Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
+      Effect.map(
+        sendWithReconnect(connections, [peer, service, fields, options], onOpen),
+        ({ form }) => form
+      )
     )
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
