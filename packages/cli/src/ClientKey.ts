@@ -16,8 +16,8 @@ export const client = Command.make(
   { name },
   Effect.fnUntraced(function* ({ name }) {
     const key = yield* cloudKey
-    const text = yield* KeyFile.makeClient(name, key)
-    process.stdout.write(text)
+    const clientKey = yield* KeyFile.makeClient(name, key)
+    process.stdout.write(clientKey)
   })
 ).pipe(
   Command.withDescription(

@@ -28,17 +28,30 @@ export const compat = Command.make(
     after: moduleArgument("NEW", "The same module in the next release")
   },
   Effect.fnUntraced(function* (files) {
-    const [before, after] = [yield* loadRelease(files.before), yield* loadRelease(files.after)]
-    yield* print(`Services: ${[...new Set([...before.keys(), ...after.keys()])].join(", ")}`)
-    const oldClientsFit = yield* printDifferences("Old clients, new nodes", before, after)
-    const newClientsFit = yield* printDifferences("New clients, old nodes", after, before)
-    if (oldClientsFit) {
-      const advice = newClientsFit ? "Deploy in any order." : "Deploy the nodes first."
+    const [oldRelease, newRelease] = [
+      yield* loadRelease(files.before),
+      yield* loadRelease(files.after)
+    ]
+    yield* print(
+      `Services: ${[...new Set([...oldRelease.keys(), ...newRelease.keys()])].join(", ")}`
+    )
+    const areOldClientsCompatible = yield* printDifferences(
+      "Old clients, new nodes",
+      oldRelease,
+      newRelease
+    )
+    const areNewClientsCompatible = yield* printDifferences(
+      "New clients, old nodes",
+      newRelease,
+      oldRelease
+    )
+    if (areOldClientsCompatible) {
+      const advice = areNewClientsCompatible ? "Deploy in any order." : "Deploy the nodes first."
       // Exit explicitly: a timer or a socket of the imported modules would keep the process alive.
       return void process.stdout.write(`${advice}\n`, () => process.exit(0))
     }
     return yield* unusable(
-      newClientsFit
+      areNewClientsCompatible
         ? "calls of old clients can fail; deploy all clients first"
         : "calls can fail in either order; make new fields optional and keep old ones, or offer the changed service under a new name beside the old one"
     )
@@ -50,32 +63,38 @@ export const compat = Command.make(
 )
 
 const loadRelease = Effect.fnUntraced(function* (file: string) {
-  const exported = yield* Effect.tryPromise(
+  const moduleExports = yield* Effect.tryPromise(
     (): Promise<object> => import(pathToFileURL(file).href)
   ).pipe(Effect.catch(({ cause }) => unusable(`${file} cannot be imported: ${cause}`)))
-  const services = servicesIn(exported)
+  const services = findServices(moduleExports)
   if (services.length === 0)
     return yield* unusable(`${file} exports no service, and no group of services`)
   return new Map(services.map((service) => [service._tag, Shape.of(service)]))
 })
 
 /** Finds the exported services, including those nested in groups, namespaces, arrays and plain objects. */
-const servicesIn = (exported: object): ReadonlyArray<Service.Any> => {
-  const all = new Set<unknown>([exported])
-  for (const value of all) for (const inner of childrenOf(value)) all.add(inner)
-  return [...all].filter(Rpc.isRpc)
+const findServices = (moduleExports: object): ReadonlyArray<Service.Any> => {
+  const visited = new Set<unknown>([moduleExports])
+  for (const value of visited) for (const child of childrenOf(value)) visited.add(child)
+  return [...visited].filter(Rpc.isRpc)
 }
 
 const childrenOf = (value: unknown): Iterable<unknown> => {
   if (Predicate.hasProperty(value, "requests") && value.requests instanceof Map)
     return value.requests.values()
   const prototype: unknown = Object.getPrototypeOf(Object(value))
-  return [null, Object.prototype, Array.prototype].some((plain) => plain === prototype)
+  return [null, Object.prototype, Array.prototype].some(
+    (plainPrototype) => plainPrototype === prototype
+  )
     ? Object.values(Object(value))
     : []
 }
 
-const consequences = { all: "all calls fail ", some: "some calls fail", ignored: "is ignored     " }
+const severityLabels = {
+  all: "all calls fail ",
+  some: "some calls fail",
+  ignored: "is ignored     "
+}
 const missingService: Difference = {
   path: "",
   caller: "this service",
@@ -89,17 +108,17 @@ const printDifferences = Effect.fnUntraced(function* (
   clients: Release,
   nodes: Release
 ) {
-  const found = [...clients].flatMap(([name, shape]) =>
-    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((one) => ({
+  const differences = [...clients].flatMap(([name, shape]) =>
+    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((difference) => ({
       name,
-      ...one
+      ...difference
     }))
   )
-  const fits = found.every(({ severity }) => severity === "ignored")
-  yield* print(`${title}:${fits ? " all calls fit" : ""}`)
-  for (const { caller, name, node, path, severity } of found)
+  const isCompatible = differences.every(({ severity }) => severity === "ignored")
+  yield* print(`${title}:${isCompatible ? " all calls fit" : ""}`)
+  for (const { caller, name, node, path, severity } of differences)
     yield* print(
-      `  ${consequences[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
+      `  ${severityLabels[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
     )
-  return fits
+  return isCompatible
 })

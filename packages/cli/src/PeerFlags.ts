@@ -19,11 +19,13 @@ export const folder = Flag.String("folder").pipe(
  * Returns the peer's folder and seeds (the node addresses to dial first). If DISTRI_NODES is set, it
  * overrides the addresses that `distri enrol` stored.
  */
-export const homeOf = (given: Option.Option<string>): NodePeer.Home => {
+export const resolveHome = (folderFlag: Option.Option<string>): NodePeer.Home => {
   const { DISTRI_NODES, DISTRI_PEER } = process.env
   return {
     folder:
-      Option.getOrUndefined(given) || DISTRI_PEER || path.join(os.homedir(), ".distri", "peer"),
+      Option.getOrUndefined(folderFlag) ||
+      DISTRI_PEER ||
+      path.join(os.homedir(), ".distri", "peer"),
     seeds: DISTRI_NODES ? [DISTRI_NODES] : undefined
   }
 }
@@ -43,7 +45,7 @@ export const peerLayer = (flags: {
   readonly folder: Option.Option<string>
   readonly relayed: boolean
 }) =>
-  NodePeer.layer({ ...homeOf(flags.folder), direct: !flags.relayed }).pipe(
+  NodePeer.layer({ ...resolveHome(flags.folder), direct: !flags.relayed }).pipe(
     Layer.tapError((error) =>
       error._tag === "DiskFailed" && error.reason === "InUse"
         ? unusable(
@@ -77,16 +79,17 @@ export const durationFlag = (name: string) =>
     Flag.filterMap(
       (text) => {
         const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
-        const [, make] = units.find(([word]) => unit !== undefined && word.startsWith(unit)) ?? []
-        return make !== undefined && Number(amount) > 0
-          ? Option.some(make(Number(amount)))
+        const [, toDuration] =
+          units.find(([unitName]) => unit !== undefined && unitName.startsWith(unit)) ?? []
+        return toDuration !== undefined && Number(amount) > 0
+          ? Option.some(toDuration(Number(amount)))
           : Option.none()
       },
       () => "a time such as 30m, 12h or 7d"
     )
   )
 
-export const viewsText = (views: number) => `${views} ${views === 1 ? "view" : "views"}`
+export const formatViews = (views: number) => `${views} ${views === 1 ? "view" : "views"}`
 
-export const sizeText = (bytes: number) =>
+export const formatBytes = (bytes: number) =>
   bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`

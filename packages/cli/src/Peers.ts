@@ -17,7 +17,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { text } from "node:stream/consumers"
 import { cloudKey } from "./ClientKey.ts"
-import { durationFlag, folder, homeOf, sizeText } from "./PeerFlags.ts"
+import { durationFlag, folder, resolveHome, formatBytes } from "./PeerFlags.ts"
 import { print, unusable, warn } from "./Program.ts"
 import { CloudClient } from "./Refusals.ts"
 
@@ -69,10 +69,10 @@ export const enrol = Command.make(
     if (words.length === 0 && process.stdin.isTTY)
       return yield* unusable("give the invite: distri enrol INVITE, or distri enrol < FILE")
     // PowerShell writes files as UTF-16, so remove the NUL bytes.
-    const line =
+    const inviteText =
       words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
-    const home = homeOf(folder)
-    const { id, name } = yield* NodePeer.enrol(line, { ...home, again })
+    const home = resolveHome(folder)
+    const { id, name } = yield* NodePeer.enrol(inviteText, { ...home, again })
     yield* print(
       `enrolled as ${name}, with the id ${id}\nits keys are in ${home.folder}, and nowhere else`
     )
@@ -84,8 +84,8 @@ export const enrol = Command.make(
   )
 )
 
-const compareNames = (one: { readonly name: string }, other: { readonly name: string }) =>
-  one.name.localeCompare(other.name)
+const compareNames = (a: { readonly name: string }, b: { readonly name: string }) =>
+  a.name.localeCompare(b.name)
 
 export const peers = Command.make(
   "peers",
@@ -109,7 +109,9 @@ export const peers = Command.make(
       const resources = (catalog[id] ?? [])
         .map(({ bytes, name }) => ({ name, bytes }))
         .toSorted(compareNames)
-      const lines = resources.map((one) => `\n  ${one.name}  ${sizeText(one.bytes)}`)
+      const lines = resources.map(
+        (resource) => `\n  ${resource.name}  ${formatBytes(resource.bytes)}`
+      )
       yield* print(
         json ? JSON.stringify({ id, name, resources }) : `${name}  ${id}${lines.join("")}`
       )
@@ -122,6 +124,6 @@ export const peers = Command.make(
   Command.provide(({ folder }): Layer.Layer<Client, Error> =>
     Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
       ? CloudClient
-      : NodePeer.layerClient(homeOf(folder))
+      : NodePeer.layerClient(resolveHome(folder))
   )
 )

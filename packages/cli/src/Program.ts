@@ -29,6 +29,7 @@ export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
   }
 }
 
+/** Fails the command: prints `issue` as an error, and exits with status 1. */
 export const unusable = (issue: string) => Effect.fail(new Unusable({ issue }))
 
 /**
@@ -56,7 +57,7 @@ export const main = <Name extends string, Input, E, R extends PlatformServices, 
 ) =>
   // `pnpm run x -- --flag` passes the `--` through.
   Command.runWith(command, { version: release })(args[0] === "--" ? args.slice(1) : args).pipe(
-    Effect.provide(Layer.mergeAll(NodeServices.layer, presenter, helpAndVersionFlags)),
+    Effect.provide(Layer.mergeAll(NodeServices.layer, usageErrorPresenter, helpAndVersionFlags)),
     Effect.tapCause(printFailure)
   ) as Effect.Effect<void, unknown>
 
@@ -80,7 +81,7 @@ const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
   // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
     return warn(`internal error (a bug):\n${Cause.pretty(cause)}`)
-  // `presenter`, below, has already printed usage errors.
+  // `usageErrorPresenter`, below, has already printed usage errors.
   const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
   return isPrinted ? Effect.void : warn(errorLine(error))
 }
@@ -96,7 +97,7 @@ const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, " ")
 const helpAndVersionFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.Version] })
 
 /** Prints a usage error as one line. The full help text would bury it. */
-const presenter = CliOutput.layerPresenter({
+const usageErrorPresenter = CliOutput.layerPresenter({
   present: (event) =>
     event._tag === "InvalidInvocation"
       ? warn(

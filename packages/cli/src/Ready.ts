@@ -24,7 +24,7 @@ export const ready = Command.make(
   { address },
   Effect.fnUntraced(function* ({ address }) {
     const target = yield* Option.match(address, {
-      onSome: (given) => Effect.fromResult(Address.parse(given)),
+      onSome: (text) => Effect.fromResult(Address.parse(text)),
       onNone: () => localNodeAddress
     })
     const { state } = yield* Effect.flatMap(Client, ({ call }) =>

@@ -35,12 +35,11 @@ export const refuse = Command.make(
     yield* call(Refuse, { name })
     yield* print(`${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return
-    // Warn about a possibly mistyped node name. The node list arrived before the reply to `Refuse`. There is
-    // no such list of clients.
-    const views = Option.getOrThrow(yield* Stream.runHead(nodes))
-    const connected = Array.from(views.keys(), (node) => `node/${node}`)
-    if (!connected.includes(name))
-      yield* warn(`${name} is not connected; connected are ${connected.join(", ")}`)
+    // Warn if the node name may be mistyped. Client names cannot be checked: there is no list of them.
+    const nodeTable = Option.getOrThrow(yield* Stream.runHead(nodes))
+    const connectedNames = Array.from(nodeTable.keys(), (node) => `node/${node}`)
+    if (!connectedNames.includes(name))
+      yield* warn(`${name} is not connected; connected are ${connectedNames.join(", ")}`)
   })
 ).pipe(
   Command.withDescription(

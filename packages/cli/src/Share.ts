@@ -15,10 +15,17 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { createInterface } from "node:readline"
-import { durationFlag, peerLayer, peerFlags, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import {
+  durationFlag,
+  peerLayer,
+  peerFlags,
+  formatBytes,
+  viewsFlag,
+  formatViews
+} from "./PeerFlags.ts"
 import { errorLine, print, unusable, warn } from "./Program.ts"
 
-const caveat = "A quota binds honest programs only: a viewer can keep what it has seen once."
+const quotaWarning = "A quota binds honest programs only: a viewer can keep what it has seen once."
 
 const repeatableFlag = (name: string, value: string, description: string) =>
   Flag.String(name).pipe(
@@ -67,12 +74,14 @@ export const share = Command.make(
     const [peersToGrant, peersToRevoke] = [yield* findPeers(viewers), yield* findPeers(revoked)]
     const names = yield* publish(files, withdrawn)
     const grantOptions = Effect.map(DateTime.now, (now) => ({
-      expires: Option.getOrNull(Option.map(validFor, (time) => DateTime.addDuration(now, time)))
+      expires: Option.getOrNull(
+        Option.map(validFor, (duration) => DateTime.addDuration(now, duration))
+      )
     }))
 
     for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
       const isSelected =
-        peersToRevoke.some((one) => one.id === viewer) &&
+        peersToRevoke.some((revokedPeer) => revokedPeer.id === viewer) &&
         (names.length === 0 || names.includes(name))
       if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })
@@ -81,23 +90,23 @@ export const share = Command.make(
     for (const { id, name: viewer } of peersToGrant)
       for (const name of names) {
         yield* peer.grantResource(id, name, views, yield* grantOptions)
-        yield* print(`granted ${viewsText(views)} of ${name} to ${viewer} (${id})`)
+        yield* print(`granted ${formatViews(views)} of ${name} to ${viewer} (${id})`)
       }
 
-    yield* print(`${caveat}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
-    const requests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
+    yield* print(`${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
+    const answerRequests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
       promptAndGrant(request, grantOptions)
     )
-    const grants = Stream.runForEach(
+    const printGrantUsage = Stream.runForEach(
       eachItem(peer.sharedImagesChanges),
       ({ limit, name, state, used, viewerName }) =>
-        print(`${viewerName} has used ${used} of ${viewsText(limit)} of ${name} (${state})`)
+        print(`${viewerName} has used ${used} of ${formatViews(limit)} of ${name} (${state})`)
     )
-    yield* Effect.all([requests, grants], { concurrency: 2 })
+    yield* Effect.all([answerRequests, printGrantUsage], { concurrency: 2 })
   })
 ).pipe(
   Command.withDescription(
-    `Publishes files under their names, and serves them until it is stopped. On a terminal it asks you about each request. ${caveat}`
+    `Publishes files under their names, and serves them until it is stopped. On a terminal it asks you about each request. ${quotaWarning}`
   ),
   Command.withExamples([
     { command: "distri share cat.jpg --with ben --views 3" },
@@ -119,34 +128,36 @@ const publish = Effect.fnUntraced(function* (
 ) {
   const { publishInfo } = yield* Peer
   const fs = yield* FileSystem.FileSystem
-  const names = files.map(nameOf)
-  for (const [at, file] of files.entries()) {
+  const names = files.map(resourceNameOf)
+  for (const [index, file] of files.entries()) {
     const { size, type } = yield* fs
       .stat(file)
       .pipe(Effect.catch(({ reason }) => unusable(`cannot read ${file} (${reason._tag})`)))
     if (type !== "File") return yield* unusable(`${file} is not a file; name the files in it`)
     if (Number(size) === 0 || Number(size) > Envelope.contentMaxBytes)
       return yield* unusable(
-        `${file} has ${sizeText(Number(size))}, and a shared file has 1 byte to 16 MiB`
+        `${file} has ${formatBytes(Number(size))}, and a shared file has 1 byte to 16 MiB`
       )
-    if (names.indexOf(nameOf(file)) < at)
-      return yield* unusable(`two files are named ${nameOf(file)}; rename one`)
+    if (names.indexOf(resourceNameOf(file)) < index)
+      return yield* unusable(`two files are named ${resourceNameOf(file)}; rename one`)
   }
-  for (const name of withdrawn.map(nameOf)) {
+  for (const name of withdrawn.map(resourceNameOf)) {
     const { removed } = yield* publishInfo([], { keep: (other) => other !== name })
     yield* removed.length > 0 ? print(`withdrew ${name}`) : warn(`${name} was not published`)
   }
   for (const file of files) {
     const bytes = yield* fs.readFile(file)
-    const { changed } = yield* publishInfo([{ name: nameOf(file), bytes }], { keep: () => true })
+    const { changed } = yield* publishInfo([{ name: resourceNameOf(file), bytes }], {
+      keep: () => true
+    })
     yield* print(
-      `${changed.length > 0 ? "published" : "unchanged:"} ${nameOf(file)}, ${sizeText(bytes.length)}`
+      `${changed.length > 0 ? "published" : "unchanged:"} ${resourceNameOf(file)}, ${formatBytes(bytes.length)}`
     )
   }
   return names
 })
 
-const nameOf = (file: string) => path.basename(file).normalize()
+const resourceNameOf = (file: string) => path.basename(file).normalize()
 
 const promptAndGrant = Effect.fnUntraced(function* (
   { name, note, viewer, viewerName, views }: ResourceRequest,
@@ -154,11 +165,11 @@ const promptAndGrant = Effect.fnUntraced(function* (
 ) {
   const { grantResource } = yield* Peer
   yield* print(
-    `${viewerName} (${viewer}) asks for ${viewsText(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
+    `${viewerName} (${viewer}) asks for ${formatViews(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
   )
-  const granted = yield* promptForViews
-  if (granted === undefined) return
-  yield* grantResource(viewer, name, granted, yield* grantOptions).pipe(
+  const grantedViews = yield* promptForViews
+  if (grantedViews === undefined) return
+  yield* grantResource(viewer, name, grantedViews, yield* grantOptions).pipe(
     Effect.catch((error) => warn(errorLine(error)))
   )
 })
@@ -175,10 +186,11 @@ const promptForViews = Effect.gen(function* () {
     ),
     (reader) => Effect.sync(() => reader.close())
   )
-  const closed = Effect.callback<never>(
+  const interruptOnClose = Effect.callback<never>(
     (resume) => void reader.once("close", () => resume(Effect.interrupt))
   )
   const question = Effect.callback<string>((resume) => {
+    // Ctrl-U clears the line.
     reader.write(null, { ctrl: true, name: "u" })
     reader.question("How many views do you grant? 0 denies, Enter skips: ", (line) =>
       resume(Effect.succeed(line.trim()))
@@ -188,6 +200,6 @@ const promptForViews = Effect.gen(function* () {
     Effect.repeat({ until: (line) => /^\d*$/.test(line) }),
     Effect.delay("500 millis")
   )
-  const line = yield* Effect.raceFirst(closed, validLine)
+  const line = yield* Effect.raceFirst(interruptOnClose, validLine)
   return line === "" ? undefined : Number(line)
 }).pipe(Effect.scoped)

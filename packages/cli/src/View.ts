@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { peerLayer, peerFlags, sizeText, viewsFlag, viewsText } from "./PeerFlags.ts"
+import { peerLayer, peerFlags, formatBytes, viewsFlag, formatViews } from "./PeerFlags.ts"
 import { unusable, warn } from "./Program.ts"
 
 export const view = Command.make(
@@ -36,11 +36,11 @@ export const view = Command.make(
     ),
     ...peerFlags
   },
-  Effect.fnUntraced(function* ({ ask, name, note, out, ...given }) {
+  Effect.fnUntraced(function* ({ ask, name, note, out, ...args }) {
     const peer = yield* Peer
-    const write = yield* Option.match(out, { onSome: toFile, onNone: () => toStdout })
-    const owner = yield* peer.findPeer(given.owner)
-    if (Option.isSome(ask)) yield* askAndWait(owner, name, ask.value, note)
+    const write = yield* Option.match(out, { onSome: openFile, onNone: () => openStdout })
+    const owner = yield* peer.findPeer(args.owner)
+    if (Option.isSome(ask)) yield* requestGrantAndWait(owner, name, ask.value, note)
     // `route`: directly from the owner, relayed by the cloud, or from the local cache.
     const {
       bytes,
@@ -59,7 +59,7 @@ export const view = Command.make(
       )
     )
     yield* warn(
-      `${name} of ${owner.name}: ${sizeText(bytes.length)}, ${route}, ${viewsText(remaining)} left`
+      `${name} of ${owner.name}: ${formatBytes(bytes.length)}, ${route}, ${formatViews(remaining)} left`
     )
   })
 ).pipe(
@@ -77,13 +77,13 @@ export const view = Command.make(
  * Checks the destination and returns its writer. Runs before the download, so that a wrong path does not use
  * up a view.
  */
-type Output = Effect.Effect<
+type OpenOutput = Effect.Effect<
   (bytes: Uint8Array) => Effect.Effect<void, Error>,
   Error,
   FileSystem.FileSystem
 >
 
-const toFile = (path: string): Output =>
+const openFile = (path: string): OpenOutput =>
   Effect.gen(function* () {
     const fs = yield* FileSystem.FileSystem
     const write = (bytes: Uint8Array) => fs.writeFile(path, bytes, { flag: "wx", mode: 0o600 })
@@ -95,7 +95,7 @@ const toFile = (path: string): Output =>
     return write
   })
 
-const toStdout: Output = Effect.suspend(() =>
+const openStdout: OpenOutput = Effect.suspend(() =>
   process.stdout.isTTY
     ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
     : Effect.succeed((bytes) =>
@@ -108,12 +108,12 @@ const toStdout: Output = Effect.suspend(() =>
       )
 )
 
-const askAndWait = Effect.fnUntraced(
+const requestGrantAndWait = Effect.fnUntraced(
   function* (owner: PeerInfo, name: string, views: number, note: string) {
     const peer = yield* Peer
     const id = yield* peer.requestResource(owner.id, name, views, note)
     yield* warn(
-      `asked ${owner.name} for ${viewsText(views)}; waiting for the answer. The request stays if you stop this`
+      `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays if you stop this`
     )
     const state = yield* peer.pendingApprovalChanges.pipe(
       Stream.mapEffect(() => peer.pendingApproval),
@@ -136,7 +136,7 @@ const makeProgressPrinter = (): AccessOptions["onProgress"] => {
     const { isTTY } = process.stderr
     if (!isTTY && performance.now() - printedAtMs < 5000) return
     printedAtMs = performance.now()
-    const line = `${sizeText(received)} of ${sizeText(total)}, ${route}`
+    const line = `${formatBytes(received)} of ${formatBytes(total)}, ${route}`
     process.stderr.write(isTTY ? clearLine + line : `${line}\n`)
   }
 }
