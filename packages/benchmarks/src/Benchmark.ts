@@ -8,10 +8,10 @@
  * process that a contender starts, such as a node or a Redis server.
  */
 
-/** How hard a contender is driven, and for how long. */
+/** The number of concurrent operations, and the length of the run. */
 export interface Load {
   readonly inFlight: number
-  readonly ms: number
+  readonly durationMs: number
 }
 
 /** The measurements of one run of a contender. */
@@ -25,7 +25,7 @@ export interface Run {
   /** The name of the program that was the leader at the end of the run. */
   readonly leader?: string | undefined
   /** Additional measurements, by name. */
-  readonly seen?: Readonly<Record<string, number>>
+  readonly extraMetrics?: Readonly<Record<string, number>>
 }
 
 /** Processor time and memory of one process of a contender. */
@@ -43,7 +43,7 @@ export interface Usage {
 /** A run, with the processor time that it took and the memory at its end. */
 export interface MeasuredRun extends Run {
   readonly client: Usage
-  /** All zero if the contender serves nothing. */
+  /** All zero if the contender has no server process. */
   readonly server: Usage
 }
 
@@ -51,13 +51,13 @@ export interface Metric {
   readonly name: string
   /** Which direction is better. If absent, the printed table shows no ratio. */
   readonly better?: "more" | "less"
-  readonly of: (run: MeasuredRun) => number
+  readonly compute: (run: MeasuredRun) => number
 }
 
 export interface Benchmark {
   readonly name: string
   readonly title: string
-  /** The table shows minimum and maximum of the first one only. */
+  /** The printed table shows the minimum and maximum of the first metric only. */
   readonly metrics: ReadonlyArray<Metric>
   /** Operations in flight at once; each number is measured separately. */
   readonly inFlight: ReadonlyArray<number>
@@ -65,13 +65,13 @@ export interface Benchmark {
    * The label for the numbers in `inFlight`, if the benchmark uses them for another quantity, such as
    * nodes.
    */
-  readonly load?: string
+  readonly loadLabel?: string
   /** Length of one run. Default: `--ms`. */
-  readonly ms?: number
+  readonly durationMs?: number
   /** The number of measured rounds. Default: `--rounds`. */
   readonly rounds?: number
   /** Unmeasured rounds before the measured ones, for each load. Default 1. */
-  readonly warmUps?: number
+  readonly warmUpRounds?: number
   /** Operations that each contender does before the first round, so that V8 has compiled its code. Default 0. */
   readonly warmUpOperations?: number
   /** Contenders by name, with the module that implements `Contender`. Distri first. */

@@ -9,44 +9,44 @@ import type { Load, Run } from "./Benchmark.ts"
 
 export const loopPromise =
   (operation: () => Promise<unknown>) =>
-  async ({ inFlight, ms }: Load): Promise<Run> => {
-    const stopwatch = startStopwatch(ms)
+  async ({ inFlight, durationMs }: Load): Promise<Run> => {
+    const stopwatch = startStopwatch(durationMs)
     const worker = async () => {
-      while (stopwatch.running()) {
+      while (stopwatch.isRunning()) {
         const callStartMs = performance.now()
         await operation()
         stopwatch.record(callStartMs)
       }
     }
     await Promise.all(Array.from({ length: inFlight }, worker))
-    return stopwatch.run()
+    return stopwatch.finish()
   }
 
 /** For synchronous calls. They are timed in batches, because reading the clock takes time too. */
 export const loopSync =
   (operation: () => unknown) =>
-  async ({ ms }: Load): Promise<Run> => {
+  async ({ durationMs }: Load): Promise<Run> => {
     const startMs = performance.now()
     const batchMeansMs: Array<number> = []
     let operations = 0
     let batchSize = 1
-    while (performance.now() - startMs < ms) {
+    while (performance.now() - startMs < durationMs) {
       const callStartMs = performance.now()
-      for (let at = 0; at < batchSize; at += 1) operation()
-      const tookMs = performance.now() - callStartMs
+      for (let index = 0; index < batchSize; index += 1) operation()
+      const elapsedMs = performance.now() - callStartMs
       operations += batchSize
-      batchMeansMs.push(tookMs / batchSize)
-      if (tookMs < 1) batchSize *= 2
+      batchMeansMs.push(elapsedMs / batchSize)
+      if (elapsedMs < 1) batchSize *= 2
     }
     return summarize(batchMeansMs, operations, startMs)
   }
 
 export const loopEffect =
   <E>(operation: Effect.Effect<unknown, E>) =>
-  ({ inFlight, ms }: Load): Promise<Run> => {
-    const stopwatch = startStopwatch(ms)
+  ({ inFlight, durationMs }: Load): Promise<Run> => {
+    const stopwatch = startStopwatch(durationMs)
     const worker = Effect.gen(function* () {
-      while (stopwatch.running()) {
+      while (stopwatch.isRunning()) {
         const callStartMs = performance.now()
         yield* operation
         stopwatch.record(callStartMs)
@@ -56,16 +56,16 @@ export const loopEffect =
       concurrency: "unbounded",
       discard: true
     })
-    return Effect.runPromise(Effect.map(workers, () => stopwatch.run()))
+    return Effect.runPromise(Effect.map(workers, () => stopwatch.finish()))
   }
 
-const startStopwatch = (ms: number) => {
+const startStopwatch = (durationMs: number) => {
   const startMs = performance.now()
   const latenciesMs: Array<number> = []
   return {
-    running: () => performance.now() - startMs < ms,
+    isRunning: () => performance.now() - startMs < durationMs,
     record: (callStartMs: number) => void latenciesMs.push(performance.now() - callStartMs),
-    run: (): Run => summarize(latenciesMs, latenciesMs.length, startMs)
+    finish: (): Run => summarize(latenciesMs, latenciesMs.length, startMs)
   }
 }
 

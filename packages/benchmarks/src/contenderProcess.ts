@@ -40,6 +40,7 @@ const readUsage = (): Usage => {
 }
 
 const [module, role, port] = process.argv.slice(2)
+// A cloud key in the module's URL turns TLS on.
 const key = new URL(module!).searchParams.get("key")
 if (key !== null) process.env["DISTRI_KEY"] = key
 try {

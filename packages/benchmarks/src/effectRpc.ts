@@ -27,7 +27,7 @@ export const serve = async (
 }
 
 /** A runtime with the services that `RpcClient.make` needs. */
-export const runtimeOf = (port: number) =>
+export const makeClientRuntime = (port: number) =>
   ManagedRuntime.make(
     Layer.merge(
       RpcClient.layerProtocolSocket().pipe(

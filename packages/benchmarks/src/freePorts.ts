@@ -4,16 +4,16 @@
  */
 import { createServer } from "node:net"
 
-const low = 12_000
-const high = 32_000
+const portMin = 12_000
+const portMax = 32_000
 
 export const freePorts = async (count: number): Promise<ReadonlyArray<number>> => {
-  const found = new Set<number>()
-  while (found.size < count) {
-    const port = low + Math.floor(Math.random() * (high - low))
-    if (await isFree(port)) found.add(port)
+  const ports = new Set<number>()
+  while (ports.size < count) {
+    const port = portMin + Math.floor(Math.random() * (portMax - portMin))
+    if (await isFree(port)) ports.add(port)
   }
-  return [...found]
+  return [...ports]
 }
 
 export const freePort = async (): Promise<number> => (await freePorts(1))[0]!

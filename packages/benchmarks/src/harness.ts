@@ -1,5 +1,5 @@
 /**
- * Runs the contenders of a benchmark (the systems compared, see `Benchmark.ts`) in turns.
+ * Runs the contenders of a benchmark (the systems compared, see `Benchmark.ts`) in rotation.
  *
  * Each contender keeps its processes for the whole benchmark, so they stay warm. Every round runs each
  * contender once. A busy machine then slows all contenders alike, so the ratios stay valid even when the
@@ -14,11 +14,11 @@ import type { HarnessRequest, Reply } from "./contenderProcess.ts"
 export interface Options {
   readonly rounds: number
   /** Length of one run. */
-  readonly ms: number
+  readonly durationMs: number
   /** The time limit for the warm-up of one contender. */
   readonly warmUpMaxMs: number
   /** The folder for the CPU profiles of Distri's client and server. Default: no profiles. */
-  readonly profiles?: string | undefined
+  readonly profileFolder?: string | undefined
 }
 
 /** All rounds of one contender under one load, or why there are none. */
@@ -43,23 +43,30 @@ export const measure = async (
   benchmark: Benchmark,
   options: Options
 ): Promise<ReadonlyArray<Result>> => {
-  const { ms = options.ms, rounds = options.rounds, warmUps = 1, warmUpOperations = 0 } = benchmark
+  const {
+    durationMs = options.durationMs,
+    rounds = options.rounds,
+    warmUpRounds = 1,
+    warmUpOperations = 0
+  } = benchmark
   const results: Array<Result> = []
   const runners: Array<Runner> = []
   try {
     for (const [index, [name, module]] of benchmark.contenders.entries()) {
-      const profiles = index === 0 ? options.profiles : undefined
+      const profileFolder = index === 0 ? options.profileFolder : undefined
       runners.push(
-        await startRunner(name, module, profiles).catch((error) => makeFailedRunner(name, error))
+        await startRunner(name, module, profileFolder).catch((error) =>
+          makeFailedRunner(name, error)
+        )
       )
     }
-    const heaviest = { inFlight: Math.max(...benchmark.inFlight), ms }
+    const heaviestLoad = { inFlight: Math.max(...benchmark.inFlight), durationMs }
     for (const runner of runners) {
       // A failure repeats in the first round, which reports it.
-      await warmUp(runner, heaviest, warmUpOperations, options.warmUpMaxMs).catch(() => {})
+      await warmUp(runner, heaviestLoad, warmUpOperations, options.warmUpMaxMs).catch(() => {})
     }
     for (const inFlight of benchmark.inFlight) {
-      results.push(...(await runRounds(runners, { inFlight, ms }, rounds, warmUps)))
+      results.push(...(await runRounds(runners, { inFlight, durationMs }, rounds, warmUpRounds)))
     }
   } finally {
     await Promise.all(runners.map(({ stop }) => stop()))
@@ -70,15 +77,15 @@ export const measure = async (
 /** Runs until `operations` are done and the rate has stopped rising, but no longer than `maxMs`. */
 const warmUp = async ({ run }: Runner, load: Load, operations: number, maxMs: number) => {
   const startMs = performance.now()
-  let done = 0
-  let best = 0
+  let completedOperations = 0
+  let bestRate = 0
   let isSteady = operations === 0
-  while ((done < operations || !isSteady) && performance.now() - startMs < maxMs) {
-    const measured = await run(load)
-    const rate = measured.operations / measured.seconds
-    isSteady = rate < best * 1.05
-    best = Math.max(best, rate)
-    done += measured.operations
+  while ((completedOperations < operations || !isSteady) && performance.now() - startMs < maxMs) {
+    const measurement = await run(load)
+    const rate = measurement.operations / measurement.seconds
+    isSteady = rate < bestRate * 1.05
+    bestRate = Math.max(bestRate, rate)
+    completedOperations += measurement.operations
   }
 }
 
@@ -86,7 +93,7 @@ const runRounds = async (
   runners: ReadonlyArray<Runner>,
   load: Load,
   rounds: number,
-  warmUps: number
+  warmUpRounds: number
 ) => {
   const results = runners.map(({ name, run, version }) => ({
     run,
@@ -98,12 +105,12 @@ const runRounds = async (
       error: ""
     }
   }))
-  for (let round = 0; round < warmUps + rounds; round++) {
-    for (const { result, run } of orderOf(results, round)) {
+  for (let round = 0; round < warmUpRounds + rounds; round++) {
+    for (const { result, run } of orderForRound(results, round)) {
       if (result.error !== "") continue
       try {
-        const measured = await run(load)
-        if (round >= warmUps) result.rounds.push(measured)
+        const measurement = await run(load)
+        if (round >= warmUpRounds) result.rounds.push(measurement)
       } catch (error) {
         result.error = error instanceof Error ? error.message : String(error)
       }
@@ -118,10 +125,10 @@ const runRounds = async (
  * Orders the contenders of round r as r, r + 1, r - 1, r + 2, ... (a Williams design). With an even number
  * of contenders, each one follows every other one equally often.
  */
-const orderOf = <A>(all: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
-  all.map((_, at) => {
-    const step = at % 2 === 0 ? -at / 2 : (at + 1) / 2
-    return all[(round + step + all.length) % all.length]!
+const orderForRound = <A>(contenders: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
+  contenders.map((_, index) => {
+    const step = index % 2 === 0 ? -index / 2 : (index + 1) / 2
+    return contenders[(round + step + contenders.length) % contenders.length]!
   })
 
 /** A placeholder for a contender that failed to start. Its line in the table shows the error. */
@@ -131,11 +138,11 @@ const makeFailedRunner = (name: string, error: unknown): Runner => ({
   stop: () => Promise.resolve()
 })
 
-const startRunner = async (name: string, module: URL, profiles?: string): Promise<Runner> => {
+const startRunner = async (name: string, module: URL, profileFolder?: string): Promise<Runner> => {
   const contender: Contender = await import(module.href)
   const children: Array<ChildProcess> = []
   const launch = (...args: ReadonlyArray<string>) => {
-    const child = startProcess([module.href, ...args], profiles)
+    const child = startProcess([module.href, ...args], profileFolder)
     children.unshift(child)
     return child
   }
@@ -149,7 +156,7 @@ const startRunner = async (name: string, module: URL, profiles?: string): Promis
     await awaitReply(client, "port")
     const run = async (load: Load) => {
       const before = { client: await usageOf(client), server: await usageOf(server) }
-      const { run } = await ask(client, load, "run")
+      const { run } = await sendRequest(client, load, "run")
       return {
         ...run,
         client: usageBetween(before.client, await usageOf(client)),
@@ -166,7 +173,7 @@ const startRunner = async (name: string, module: URL, profiles?: string): Promis
 const usageOf = async (child: ChildProcess | undefined): Promise<Usage> =>
   child === undefined
     ? { cpuUs: 0, programsCpuUs: 0, cpuUsByProgram: {}, memoryBytes: 0 }
-    : (await ask(child, "usage", "usage")).usage
+    : (await sendRequest(child, "usage", "usage")).usage
 
 const usageBetween = (before: Usage, after: Usage): Usage => ({
   cpuUs: after.cpuUs - before.cpuUs,
@@ -192,15 +199,22 @@ const stopProcess = async (child: ChildProcess) => {
   clearTimeout(timer)
 }
 
-const startProcess = (args: ReadonlyArray<string>, profiles: string | undefined): ChildProcess =>
+const startProcess = (
+  args: ReadonlyArray<string>,
+  profileFolder: string | undefined
+): ChildProcess =>
   fork(fileURLToPath(new URL("contenderProcess.ts", import.meta.url)), args, {
-    execArgv: profiles === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${profiles}`],
+    execArgv: profileFolder === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileFolder}`],
     stdio: ["ignore", "inherit", "inherit", "ipc"]
   })
 
 type ReplyKind = "port" | "usage" | "run"
 
-const ask = <K extends ReplyKind>(child: ChildProcess, request: HarnessRequest, kind: K) => {
+const sendRequest = <K extends ReplyKind>(
+  child: ChildProcess,
+  request: HarnessRequest,
+  kind: K
+) => {
   const reply = awaitReply(child, kind)
   child.send(request)
   return reply

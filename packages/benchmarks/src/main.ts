@@ -83,9 +83,9 @@ const integerOption = (
 
 const options: Harness.Options = {
   rounds: integerOption("rounds"),
-  ms: integerOption("ms"),
+  durationMs: integerOption("ms"),
   warmUpMaxMs: integerOption("warm-up", 0) * 1000,
-  profiles: values.profile
+  profileFolder: values.profile
 }
 const windowMs = integerOption("window") * 1000
 const benchmarks = [
@@ -111,14 +111,14 @@ if (values.help) {
   process.exit()
 }
 
-const chosen = benchmarks.filter(({ name }) => name.startsWith(values.only))
-if (chosen.length === 0) {
+const selectedBenchmarks = benchmarks.filter(({ name }) => name.startsWith(values.only))
+if (selectedBenchmarks.length === 0) {
   const names = benchmarks.map(({ name }) => name).join(", ")
   exitWithError(`no benchmark is called ${values.only}; there are ${names}`)
 }
 
 const rows: Array<Summary.Row> = []
-for (const benchmark of chosen) {
+for (const benchmark of selectedBenchmarks) {
   const results = await Harness.measure(benchmark, options)
   rows.push(...Summary.toRows(benchmark, results))
   if (!values.json) process.stdout.write(`${Summary.formatTable(benchmark, results)}\n\n`)

@@ -4,37 +4,37 @@ import type { MeasuredRun, Metric } from "./Benchmark.ts"
 const rate = ({ operations, seconds }: MeasuredRun): number => operations / seconds
 
 /** Operations per second. `name` is the column heading. */
-export const perSecond = (name = "per second"): Metric => ({ name, better: "more", of: rate })
+export const perSecond = (name = "per second"): Metric => ({ name, better: "more", compute: rate })
 
-export const p50: Metric = { name: "p50 us", better: "less", of: ({ p50Us }) => p50Us }
-export const p99: Metric = { name: "p99 us", better: "less", of: ({ p99Us }) => p99Us }
+export const p50: Metric = { name: "p50 us", better: "less", compute: ({ p50Us }) => p50Us }
+export const p99: Metric = { name: "p99 us", better: "less", compute: ({ p99Us }) => p99Us }
 
 /** Processor time of one operation: the client, the server, and all child processes that they started. */
 export const cpu: Metric = {
   name: "CPU us",
   better: "less",
-  of: ({ client, operations, server }) =>
+  compute: ({ client, operations, server }) =>
     (client.cpuUs + client.programsCpuUs + server.cpuUs + server.programsCpuUs) / operations
 }
 
 const client: Metric = {
   name: "client",
-  of: ({ client, operations }) => client.cpuUs / operations
+  compute: ({ client, operations }) => client.cpuUs / operations
 }
 
 /** The parts of `cpu`, for contenders whose server may start a broker. */
 export const cpuByProcess: ReadonlyArray<Metric> = [
   client,
-  { name: "server", of: ({ operations, server }) => server.cpuUs / operations },
-  { name: "broker", of: ({ operations, server }) => server.programsCpuUs / operations }
+  { name: "server", compute: ({ operations, server }) => server.cpuUs / operations },
+  { name: "broker", compute: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 
 /** The parts of `cpu`, for contenders of up to three nodes. A single server counts as the leader. */
 export const cpuByNode: ReadonlyArray<Metric> = [
   client,
-  ...["leader", "2nd node", "3rd node"].map((name, at) => ({
+  ...["leader", "2nd node", "3rd node"].map((name, index) => ({
     name,
-    of: (run: MeasuredRun) => (nodesCpuUs(run)[at] ?? 0) / run.operations
+    compute: (run: MeasuredRun) => (nodesCpuUs(run)[index] ?? 0) / run.operations
   }))
 ]
 

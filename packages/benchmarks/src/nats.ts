@@ -12,7 +12,7 @@ export const startNats = (port: number, name = "nats", options: ReadonlyArray<st
   const listenArgs = ["--name", name, "--addr", "127.0.0.1", "--port", String(port)]
   return Programs.start(findNewestServer().command, [...listenArgs, ...options], {
     name,
-    install: installHint
+    installHint
   })
 }
 

@@ -1,11 +1,10 @@
 /**
- * Starts the programs (child processes) of a contender (a system under test), counts their processor time,
- * and leaves nothing behind: no process, no folder.
+ * Starts the programs (child processes) of a system under test, and measures their processor time. At the end
+ * it stops them and removes their folders.
  *
  * **Gotchas**
  *
- * Programs are in process groups of their own, so Ctrl-C does not reach them. The process that
- * started them stops each with the signal that it needs.
+ * Each program has its own process group, so Ctrl-C does not reach it. `stopAll` sends it its `stopSignal`.
  */
 import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process"
 import { once } from "node:events"
@@ -19,8 +18,8 @@ export type Storage = "disk" | "memory"
 export interface Options extends SpawnOptions {
   /** Distinguishes processes of the same command. Default: the command. */
   readonly name?: string
-  /** How to get the program, should it be missing: `apt-get install etcd-server`. */
-  readonly install?: string
+  /** The command to suggest if the program is missing: `apt-get install etcd-server`. */
+  readonly installHint?: string
   /** The signal that stops the program. Default SIGTERM. */
   readonly stopSignal?: NodeJS.Signals
 }
@@ -31,44 +30,44 @@ interface RunningProgram {
   readonly stopSignal: NodeJS.Signals
 }
 
-const running = new Set<RunningProgram>()
+const runningPrograms = new Set<RunningProgram>()
 const folders: Array<string> = []
 /** Processor time of the programs that have ended. */
-let endedUs = 0
+let exitedCpuUs = 0
 let isClosed = false
 
-let onEnd: (reason: Error) => void
+let onServerExit: (reason: Error) => void
 /**
- * Rejects when an external server (a program with the option `install`) exits, so that startup does not
+ * Rejects when an external server (a program with the option `installHint`) exits, so that startup does not
  * wait for it forever.
  */
-export const externalServerExit = new Promise<never>((_, reject) => (onEnd = reject))
+export const externalServerExit = new Promise<never>((_, reject) => (onServerExit = reject))
 // Programs normally exit long after startup, when this rejection would be unhandled.
 externalServerExit.catch(() => {})
 
 /** How long a program may take to stop before it gets SIGKILL. */
-const stopMaxMs = 15_000
+const stopTimeoutMs = 15_000
 
 /** Resolves once the program runs. `kill` or `stopAll` stops it. */
 export const start = async (
   command: string,
   args: ReadonlyArray<string>,
-  { install, name = command, stopSignal = "SIGTERM", ...options }: Options = {}
+  { installHint, name = command, stopSignal = "SIGTERM", ...options }: Options = {}
 ): Promise<ChildProcess> => {
   // A program started during shutdown would never be stopped.
   if (isClosed) throw new Error("cannot start a program during shutdown")
   const child = spawn(command, args, { stdio: "ignore", detached: true, ...options })
   await once(child, "spawn").catch((error: Error) => {
-    const hint = install === undefined ? error.message : `it is not installed: ${install}`
+    const hint = installHint === undefined ? error.message : `it is not installed: ${installHint}`
     throw new Error(`skipped, ${hint}`)
   })
   const entry = { name, child, stopSignal }
-  running.add(entry)
+  runningPrograms.add(entry)
   child.once("exit", (status) => {
-    running.delete(entry)
-    if (install === undefined) return
-    const hint = `to get another version: ${install}`
-    onEnd(new Error(`skipped, ${command} ended with ${status} at its start; ${hint}`))
+    runningPrograms.delete(entry)
+    if (installHint === undefined) return
+    const hint = `to get another version: ${installHint}`
+    onServerExit(new Error(`skipped, ${command} ended with ${status} at its start; ${hint}`))
   })
   return child
 }
@@ -76,23 +75,23 @@ export const start = async (
 /** Returns the name and version, as in "etcd 3.4.23", or undefined if `command` is not installed. */
 export const versionOf = (command: string): string | undefined => {
   const { stdout } = spawnSync(command, ["--version"], { encoding: "utf8" })
-  const number = /\d+(\.\d+)+/.exec(stdout ?? "")
-  return number === null ? undefined : `${basename(command)} ${number[0]}`
+  const match = /\d+(\.\d+)+/.exec(stdout ?? "")
+  return match === null ? undefined : `${basename(command)} ${match[0]}`
 }
 
-/** Ends one program now; resolves when it is gone. */
+/** Sends `signal` to one program, and resolves when it has exited. */
 export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
   if (child.exitCode !== null || child.signalCode !== null) return
   const exited = once(child, "exit")
-  endedUs += cpuUsOf(child.pid!)
+  exitedCpuUs += cpuUsOf(child.pid!)
   child.kill(signal)
-  const timer = setTimeout(() => child.kill("SIGKILL"), stopMaxMs)
+  const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
   await exited
   clearTimeout(timer)
 }
 
 export const stopAll = async (): Promise<void> => {
-  await Promise.all([...running].map(({ child, stopSignal }) => kill(child, stopSignal)))
+  await Promise.all([...runningPrograms].map(({ child, stopSignal }) => kill(child, stopSignal)))
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
 }
 
@@ -125,11 +124,11 @@ export interface User {
 
 /** The processor time of all programs, in microseconds. 0 on systems without /proc. */
 export const cpuUs = (): number =>
-  [...running].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), endedUs)
+  [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), exitedCpuUs)
 
 /** The processor time of each running program, by name. */
 export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
-  Object.fromEntries([...running].map(({ child, name }) => [name, cpuUsOf(child.pid!)]))
+  Object.fromEntries([...runningPrograms].map(({ child, name }) => [name, cpuUsOf(child.pid!)]))
 
 /** The processor time of a process and its children. PostgreSQL has a child for each connection. */
 const cpuUsOf = (pid: number): number => {

@@ -10,9 +10,9 @@ export const serveRedis = async (
 ): Promise<number> => {
   const port = await freePort()
   const serverArgs = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder]
-  const quiet = ["--save", "", "--loglevel", "warning"]
-  await Programs.start("redis-server", [...serverArgs, ...quiet, ...options], {
-    install: "apt-get install redis-server"
+  const defaultArgs = ["--save", "", "--loglevel", "warning"]
+  await Programs.start("redis-server", [...serverArgs, ...defaultArgs, ...options], {
+    installHint: "apt-get install redis-server"
   })
   await awaitReady(port)
   return port

@@ -26,7 +26,7 @@ export interface Row {
 export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): ReadonlyArray<Row> =>
   results.flatMap(({ contender, inFlight, rounds, version }) => {
     // Distri is the first contender of each load.
-    const ours = results.find((result) => result.inFlight === inFlight)!.rounds
+    const distriRuns = results.find((result) => result.inFlight === inFlight)!.rounds
     return rounds.length === 0
       ? []
       : benchmark.metrics.map((metric) => ({
@@ -35,23 +35,23 @@ export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): Re
           contender,
           version,
           metric: metric.name,
-          ...spread(rounds.map(metric.of)),
-          ...ratio(metric, ours, rounds)
+          ...spread(rounds.map(metric.compute)),
+          ...ratio(metric, distriRuns, rounds)
         }))
   })
 
 const ratio = (
-  { better, of }: Metric,
-  ours: ReadonlyArray<MeasuredRun>,
-  theirs: ReadonlyArray<MeasuredRun>
+  { better, compute }: Metric,
+  distriRuns: ReadonlyArray<MeasuredRun>,
+  otherRuns: ReadonlyArray<MeasuredRun>
 ): Pick<Row, "ratio"> => {
-  const rounds = Math.min(ours.length, theirs.length)
+  const rounds = Math.min(distriRuns.length, otherRuns.length)
   if (better === undefined || rounds === 0) return {}
   const ratios = Array.from({ length: rounds }, (_, round) => {
-    const [our, their] = [of(ours[round]!), of(theirs[round]!)]
+    const [distriValue, otherValue] = [compute(distriRuns[round]!), compute(otherRuns[round]!)]
     // Avoids dividing 0 by 0.
-    if (our === their) return 1
-    return better === "more" ? our / their : their / our
+    if (distriValue === otherValue) return 1
+    return better === "more" ? distriValue / otherValue : otherValue / distriValue
   })
   return { ratio: median(ratios) }
 }
@@ -70,12 +70,14 @@ const median = (values: ReadonlyArray<number>): number => {
 
 /** Formats the program versions and one table per load, with a line for each contender. */
 export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>): string => {
-  const all = toRows(benchmark, results)
+  const rows = toRows(benchmark, results)
   const line = ({ contender, error, inFlight }: Result) => {
-    const own = all.filter((row) => row.inFlight === inFlight && row.contender === contender)
-    const cells = own.flatMap(({ max, median, min, ratio = NaN }, at) =>
+    const contenderRows = rows.filter(
+      (row) => row.inFlight === inFlight && row.contender === contender
+    )
+    const cells = contenderRows.flatMap(({ max, median, min, ratio = NaN }, metricIndex) =>
       columns(
-        at,
+        metricIndex,
         formatNumber(median),
         `${formatNumber(min)}-${formatNumber(max)}`,
         `${ratio.toFixed(2)}x`
@@ -83,20 +85,22 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     )
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
-  /** The cells of metric `at`. Only the first metric shows its range, and only one with `better` a ratio. */
-  const columns = (at: number, figure: string, spread: string, ratio: string) => [
-    figure,
-    ...(at === 0 ? [spread] : []),
-    ...(benchmark.metrics[at]!.better === undefined ? [] : [ratio])
+  /** The cells of metric `metricIndex`. Only the first metric shows its range, and only one with `better` a ratio. */
+  const columns = (metricIndex: number, value: string, spread: string, ratio: string) => [
+    value,
+    ...(metricIndex === 0 ? [spread] : []),
+    ...(benchmark.metrics[metricIndex]!.better === undefined ? [] : [ratio])
   ]
-  const names = benchmark.metrics.flatMap(({ name }, at) => columns(at, name, "min-max", "ratio"))
-  const head = ["", ...names]
+  const names = benchmark.metrics.flatMap(({ name }, metricIndex) =>
+    columns(metricIndex, name, "min-max", "ratio")
+  )
+  const header = ["", ...names]
   const programs = new Set(results.flatMap(({ version }) => version ?? []))
   const versions = programs.size === 0 ? [] : [`With ${[...programs].join(", ")}`]
   const tables = benchmark.inFlight.map((inFlight) => {
     const lines = results.filter((result) => result.inFlight === inFlight).map(line)
-    const load = `${inFlight} ${benchmark.load ?? "in flight"}`
-    return `${benchmark.title}, ${load}\n\n${alignColumns([head, ...lines])}`
+    const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}`
+    return `${benchmark.title}, ${load}\n\n${alignColumns([header, ...lines])}`
   })
   return [...versions, ...tables].join("\n\n")
 }

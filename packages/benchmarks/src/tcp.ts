@@ -13,9 +13,9 @@ import * as tls from "node:tls"
 
 /** Creates a key and a certificate, and returns them with the certificate authority. */
 const makeCredentials = async (key: string) => {
-  const cloud = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
-  const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloud))
-  return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloud.signers[0]) }
+  const cloudKey = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
+  const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloudKey))
+  return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloudKey.signers[0]) }
 }
 
 /** Resolves with the port. */
@@ -42,14 +42,20 @@ export const dial = async (
   options: Partial<TcpNetConnectOpts> = {}
 ): Promise<Socket> => {
   const { DISTRI_KEY } = process.env
-  const to = { host: "127.0.0.1", noDelay: true, ...options, port }
+  const connectOptions = { host: "127.0.0.1", noDelay: true, ...options, port }
   if (DISTRI_KEY === undefined) {
-    const socket = createConnection(to)
+    const socket = createConnection(connectOptions)
     await once(socket, "connect")
     return socket
   }
   const { ca, cert, key } = await makeCredentials(DISTRI_KEY)
-  const socket = tls.connect({ ...to, ca, cert, key, checkServerIdentity: () => undefined })
+  const socket = tls.connect({
+    ...connectOptions,
+    ca,
+    cert,
+    key,
+    checkServerIdentity: () => undefined
+  })
   await once(socket, "secureConnect")
   return socket
 }

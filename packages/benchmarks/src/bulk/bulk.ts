@@ -13,12 +13,12 @@ const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
       {
         name: "MB/s one way",
         better: "more",
-        of: ({ operations, seconds }) => (megabytes * operations) / seconds
+        compute: ({ operations, seconds }) => (megabytes * operations) / seconds
       },
       p99,
       cpu,
       ...cpuByProcess.slice(0, 2),
-      { name: "server MB", of: ({ server }) => server.memoryBytes / 1e6 }
+      { name: "server MB", compute: ({ server }) => server.memoryBytes / 1e6 }
     ],
     contenders: [
       ["distri", contenderUrl(import.meta.url, "distri", options)],

@@ -10,17 +10,17 @@ export const serve = () => listen((socket) => socket.pipe(socket))
 
 export const connect: Contender["connect"] = async (port) => {
   const socket = await dial(port)
-  const waiting: Array<() => void> = []
-  let received = 0
+  const pendingReplies: Array<() => void> = []
+  let receivedBytes = 0
   socket.on("data", (chunk) => {
-    received += chunk.length
-    for (; received >= bodyBytes; received -= bodyBytes) waiting.shift()!()
+    receivedBytes += chunk.length
+    for (; receivedBytes >= bodyBytes; receivedBytes -= bodyBytes) pendingReplies.shift()!()
   })
   const body = new Uint8Array(bodyBytes).fill(7)
   return loopPromise(
     () =>
       new Promise<void>((resolve) => {
-        waiting.push(resolve)
+        pendingReplies.push(resolve)
         socket.write(body)
       })
   )

@@ -17,8 +17,8 @@ export const serve = () =>
   })
 
 export const connect: Contender["connect"] = async (port) => {
-  const waiting: Array<() => void> = []
-  const read = makeBodyReader(() => waiting.shift()!())
+  const pendingReplies: Array<() => void> = []
+  const read = makeBodyReader(() => pendingReplies.shift()!())
   // One buffer for all reads: each chunk is copied before the next read.
   const buffer = Buffer.alloc(256 * 1024)
   const socket = await dial(port, {
@@ -34,7 +34,7 @@ export const connect: Contender["connect"] = async (port) => {
   return loopPromise(
     () =>
       new Promise<void>((resolve) => {
-        waiting.push(resolve)
+        pendingReplies.push(resolve)
         send(socket, body)
       })
   )
@@ -49,24 +49,24 @@ const send = (socket: Socket, body: Uint8Array) => {
   socket.uncork()
 }
 
-/** Takes chunks as they arrive, and calls `receive` with each body that is complete. */
-const makeBodyReader = (receive: (body: Uint8Array) => void) => {
+/** Takes chunks as they arrive, and calls `onBody` with each body that is complete. */
+const makeBodyReader = (onBody: (body: Uint8Array) => void) => {
   const length = new Uint8Array(4)
   /** The buffer being filled: the length prefix or the body. */
   let target = length
-  let filled = 0
+  let filledBytes = 0
   return (chunk: Uint8Array) => {
-    for (let at = 0; at < chunk.length;) {
-      const part = chunk.subarray(at, at + target.length - filled)
-      target.set(part, filled)
-      filled += part.length
-      at += part.length
-      if (filled < target.length) return
-      filled = 0
+    for (let offset = 0; offset < chunk.length;) {
+      const part = chunk.subarray(offset, offset + target.length - filledBytes)
+      target.set(part, filledBytes)
+      filledBytes += part.length
+      offset += part.length
+      if (filledBytes < target.length) return
+      filledBytes = 0
       if (target === length) {
         target = Buffer.allocUnsafeSlow(Buffer.from(length.buffer).readUInt32BE())
       } else {
-        receive(target)
+        onBody(target)
         target = length
       }
     }

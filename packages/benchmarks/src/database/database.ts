@@ -5,7 +5,7 @@ import { cpu, perSecond } from "../metrics.ts"
 const usPerOperation: Metric = {
   name: "us each",
   better: "less",
-  of: ({ operations, seconds }) => (seconds / operations) * 1e6
+  compute: ({ operations, seconds }) => (seconds / operations) * 1e6
 }
 
 /** The contender's module reads `task` from its URL. */
@@ -15,14 +15,14 @@ const contender = (name: string, file: string, task: string) =>
 const makeComparison = (
   task: string,
   title: string,
-  rivals: ReadonlyArray<string>,
+  otherSystems: ReadonlyArray<string>,
   overrides: Partial<Benchmark> = {}
 ): Benchmark => ({
   name: `store-${task}`,
   title,
   metrics: [usPerOperation, cpu],
   inFlight: [1],
-  contenders: ["distri", ...rivals].map((system) => contender(system, system, task)),
+  contenders: ["distri", ...otherSystems].map((system) => contender(system, system, task)),
   ...overrides
 })
 
@@ -43,7 +43,7 @@ export const database: ReadonlyArray<Benchmark> = [
   {
     name: "store-growth",
     title: "Cost by the number of documents (each ratio: against reading by id)",
-    load: "documents",
+    loadLabel: "documents",
     metrics: [usPerOperation],
     inFlight: sizes,
     contenders: ["get", "find", "page", "insert", "update"].map((task) =>

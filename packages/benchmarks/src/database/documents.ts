@@ -11,17 +11,17 @@ export type Person = {
   readonly note: string
 }
 
-export const idOf = (at: number): string => `person-${String(at).padStart(8, "0")}`
+export const idOf = (index: number): string => `person-${String(index).padStart(8, "0")}`
 
 /** Every 10 consecutive people share a city. */
-export const makePerson = (at: number): Person => ({
-  _id: idOf(at),
-  name: `name ${at % 1000}`,
-  age: at % 97,
-  city: `city ${Math.floor(at / 10)}`,
-  active: at % 3 === 0,
-  address: { street: `${at} Long Street`, zip: at % 13 },
-  tags: [`tag-${at % 5}`, "everyone"],
+export const makePerson = (index: number): Person => ({
+  _id: idOf(index),
+  name: `name ${index % 1000}`,
+  age: index % 97,
+  city: `city ${Math.floor(index / 10)}`,
+  active: index % 3 === 0,
+  address: { street: `${index} Long Street`, zip: index % 13 },
+  tags: [`tag-${index % 5}`, "everyone"],
   note: "a few words about this person, as programs keep them, to make it as long as usual"
 })
 
@@ -31,7 +31,7 @@ export const documentCount = 100_000
 export const replicatedCount = 10_000
 
 export const makePeople = (count: number): ReadonlyArray<Person> =>
-  Array.from({ length: count }, (_, at) => makePerson(at))
+  Array.from({ length: count }, (_, index) => makePerson(index))
 
 /** A range, a nested equality and a list of values on an array. */
 export const scanFilter = {
@@ -43,5 +43,5 @@ export const scanFilter = {
 /** Returns a pseudo-random integer below the argument. The sequence is the same in every run. */
 export const randomBelow = (() => {
   let seed = 1
-  return (below: number) => (seed = (seed * 48_271) % 2_147_483_647) % below
+  return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound
 })()

@@ -13,22 +13,22 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
     readFirstPage(state, { city: `city ${randomBelow(Math.ceil(size / 10))}` }),
   page: (state) => () => readFirstPage(state, { age: { $gte: 18, $lt: 65 } }),
   insert: (state, size) => {
-    let grown = state
-    let at = size
+    let current = state
+    let nextIndex = size
     return () => {
       // Reset the collection when it has doubled, so that it stays near the size being measured.
-      if (at > size * 2) [grown, at] = [state, size]
-      const document = makePerson(at++) as never
-      grown = applyOperation(grown, { _tag: "AddDocument", collection: "people", document })
+      if (nextIndex > size * 2) [current, nextIndex] = [state, size]
+      const document = makePerson(nextIndex++) as never
+      current = applyOperation(current, { _tag: "AddDocument", collection: "people", document })
     }
   },
   update: (state, size) => {
-    let changed = state
+    let current = state
     let age = 0
     return () => {
       const id = idOf(randomBelow(size))
       const set = { age: ++age }
-      changed = applyOperation(changed, { _tag: "UpdateDocument", collection: "people", id, set })
+      current = applyOperation(current, { _tag: "UpdateDocument", collection: "people", id, set })
     }
   }
 }

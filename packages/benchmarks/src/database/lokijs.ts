@@ -44,8 +44,8 @@ const tasks: Tasks = {
   },
   insert: () => {
     const { collection } = makeFilledDatabase()
-    let at = documentCount
-    return loopSync(() => collection.insertOne(makePerson(at++)))
+    let nextIndex = documentCount
+    return loopSync(() => collection.insertOne(makePerson(nextIndex++)))
   },
   snapshot: () => {
     const { database } = makeFilledDatabase()

@@ -9,9 +9,9 @@ const tasks: Tasks = {
     const documents = makePeople(documentCount)
     return loopSync(() => {
       const query = new Query(scanFilter)
-      let matched = 0
-      for (const document of documents) if (query.test(document)) matched += 1
-      if (matched === 0) throw new Error("nothing was found")
+      let matchCount = 0
+      for (const document of documents) if (query.test(document)) matchCount += 1
+      if (matchCount === 0) throw new Error("nothing was found")
     })
   }
 }

@@ -9,10 +9,10 @@ export { version } from "../redis.ts"
 
 const connectAndFill = async (port: number) => {
   const client = await connectRedis(port)
-  for (let at = 0; at < documentCount; at += 1000)
+  for (let index = 0; index < documentCount; index += 1000)
     await Promise.all(
       makePeople(1000).map((_, offset) =>
-        client.set(idOf(at + offset), JSON.stringify(makePerson(at + offset)))
+        client.set(idOf(index + offset), JSON.stringify(makePerson(index + offset)))
       )
     )
   return client
@@ -27,9 +27,9 @@ const tasks: Tasks = {
   },
   insert: async (port) => {
     const client = await connectAndFill(port)
-    let at = documentCount
+    let index = documentCount
     return loopPromise(() => {
-      const document = makePerson(at++)
+      const document = makePerson(index++)
       return client
         .multi()
         .set(document._id, JSON.stringify(document))

@@ -21,6 +21,6 @@ export const connect: Contender["connect"] = async () => {
     })
   )
   const { file } = await Effect.runPromise(encrypt)
-  const drive = loopEffect(encrypt)
-  return async (load) => ({ ...(await drive(load)), resultBytes: file.length })
+  const runLoad = loopEffect(encrypt)
+  return async (load) => ({ ...(await runLoad(load)), resultBytes: file.length })
 }

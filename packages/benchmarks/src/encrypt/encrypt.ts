@@ -7,9 +7,9 @@ export const encrypt: Benchmark = {
   title: "Encrypt a picture of 600 x 400",
   inFlight: [1],
   metrics: [
-    { name: "ms", better: "less", of: ({ p50Us }) => p50Us / 1000 },
-    { name: "CPU ms", better: "less", of: (run) => cpu.of(run) / 1000 },
-    { name: "kB", better: "less", of: ({ resultBytes = 0 }) => resultBytes / 1000 }
+    { name: "ms", better: "less", compute: ({ p50Us }) => p50Us / 1000 },
+    { name: "CPU ms", better: "less", compute: (run) => cpu.compute(run) / 1000 },
+    { name: "kB", better: "less", compute: ({ resultBytes = 0 }) => resultBytes / 1000 }
   ],
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri")],

@@ -15,7 +15,7 @@ const coverSize = { width: 960, height: 640 }
 
 export const connect: Contender["connect"] = async () => {
   const input = await Effect.runPromise(samplePicture)
-  const cover = await paintCover()
+  const cover = await generateCover()
   const encrypt = async () => {
     const { data: samples, info } = await sharp(cover)
       .removeAlpha()
@@ -28,8 +28,8 @@ export const connect: Contender["connect"] = async () => {
       .toBuffer()
   }
   const resultBytes = (await encrypt()).length
-  const drive = loopPromise(encrypt)
-  return async (load) => ({ ...(await drive(load)), resultBytes })
+  const runLoad = loopPromise(encrypt)
+  return async (load) => ({ ...(await runLoad(load)), resultBytes })
 }
 
 const seal = (content: Uint8Array): Uint8Array => {
@@ -37,17 +37,17 @@ const seal = (content: Uint8Array): Uint8Array => {
   return Buffer.concat([cipher.update(content), cipher.final(), cipher.getAuthTag()])
 }
 
-const embed = (samples: Uint8Array, sealed: Uint8Array) => {
-  for (let at = 0; at < sealed.length * 4; at++) {
-    const bits = (sealed[at >> 2]! >> (6 - 2 * (at & 3))) & 3
-    samples[at] = (samples[at]! & 0xfc) | bits
+const embed = (samples: Uint8Array, ciphertext: Uint8Array) => {
+  for (let index = 0; index < ciphertext.length * 4; index++) {
+    const bits = (ciphertext[index >> 2]! >> (6 - 2 * (index & 3))) & 3
+    samples[index] = (samples[index]! & 0xfc) | bits
   }
 }
 
-const paintCover = async (): Promise<Uint8Array> => {
-  const painting = landscape({ ...coverSize, seed: 20, grain: 3 })
-  let step = painting.next()
-  while (step.done !== true) step = painting.next()
+const generateCover = async (): Promise<Uint8Array> => {
+  const generator = landscape({ ...coverSize, seed: 20, grain: 3 })
+  let step = generator.next()
+  while (step.done !== true) step = generator.next()
   return sharp(step.value, { raw: { ...coverSize, channels: 3 } })
     .jpeg({ quality: 92 })
     .toBuffer()

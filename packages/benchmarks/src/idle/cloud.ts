@@ -16,9 +16,9 @@ export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {
   const leader = await leaderOf(port)
-  return async ({ inFlight, ms }) => {
+  return async ({ inFlight, durationMs }) => {
     const startMs = performance.now()
-    await sleep(ms)
+    await sleep(durationMs)
     const seconds = (performance.now() - startMs) / 1000
     // `inFlight` is the number of nodes here. There are no requests, and so no latencies.
     return { operations: inFlight, seconds, p50Us: 0, p99Us: 0, leader }

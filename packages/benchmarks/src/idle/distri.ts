@@ -16,13 +16,13 @@ export const connect: Contender["connect"] = async (port) => {
     awaitConnected
   )
   let clients: ReadonlyArray<Client["Service"]> = []
-  return async ({ inFlight, ms }) => {
+  return async ({ inFlight, durationMs }) => {
     if (clients.length === 0) {
-      const all = Array.from({ length: inFlight }, () => connectOne)
-      clients = await Effect.runPromise(Effect.all(all, { concurrency: 50 }))
+      const connectEffects = Array.from({ length: inFlight }, () => connectOne)
+      clients = await Effect.runPromise(Effect.all(connectEffects, { concurrency: 50 }))
     }
     const startMs = performance.now()
-    await sleep(ms)
+    await sleep(durationMs)
     const seconds = (performance.now() - startMs) / 1000
     return { operations: clients.length, seconds, p50Us: 0, p99Us: 0 }
   }

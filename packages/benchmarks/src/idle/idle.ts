@@ -12,23 +12,23 @@ type Side = "client" | "server"
 
 const cpuPercent = (name: string, side: Side): Metric => ({
   name: `${name}, % of a core`,
-  of: (run: MeasuredRun) => run[side].cpuUs / run.seconds / 10_000
+  compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / 10_000
 })
 const cpuUsPerClientSecond = (name: string, side: Side): Metric => ({
   name: `${name}, us/s each`,
-  of: (run: MeasuredRun) => run[side].cpuUs / run.seconds / run.operations
+  compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / run.operations
 })
 const memoryMegabytes = (name: string, side: Side): Metric => ({
   name: `${name}, MB`,
-  of: (run: MeasuredRun) => run[side].memoryBytes / 1e6
+  compute: (run: MeasuredRun) => run[side].memoryBytes / 1e6
 })
 
 export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   name: "idle",
   title: `Clients that do nothing, over ${windowMs / 1000} s`,
-  load: "clients in one process, one node in another",
+  loadLabel: "clients in one process, one node in another",
   inFlight: [clients],
-  ms: windowMs,
+  durationMs: windowMs,
   metrics: [cpuPercent, cpuUsPerClientSecond, memoryMegabytes].flatMap((metric) => [
     metric("clients", "client"),
     metric("node", "server")
@@ -42,13 +42,13 @@ const warmUpMs = 60_000
 export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark => ({
   name: "idle-cloud",
   title: `Nodes without requests, over ${windowMs / 1000} s`,
-  load: "nodes",
+  loadLabel: "nodes",
   inFlight: [3],
-  ms: windowMs,
-  warmUps: Math.ceil(warmUpMs / windowMs),
-  metrics: ["leader", "2nd node", "3rd node"].map((name, at) => ({
+  durationMs: windowMs,
+  warmUpRounds: Math.ceil(warmUpMs / windowMs),
+  metrics: ["leader", "2nd node", "3rd node"].map((name, index) => ({
     name: `${name}, % of a core`,
-    of: (run: MeasuredRun) => nodesCpuUs(run)[at]! / run.seconds / 10_000
+    compute: (run: MeasuredRun) => nodesCpuUs(run)[index]! / run.seconds / 10_000
   })),
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,

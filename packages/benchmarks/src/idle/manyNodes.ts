@@ -66,8 +66,8 @@ const countWhileOpen = Effect.acquireRelease(
 const instrumentTransport = ({ dial, listen }: Transport["Service"]) =>
   Transport.of({
     dial: (address) => Effect.tap(Effect.map(dial(address), instrumentConnection), countWhileOpen),
-    listen: (at) =>
-      Effect.map(listen(at), ({ address, run }) => ({
+    listen: (listenAddress) =>
+      Effect.map(listen(listenAddress), ({ address, run }) => ({
         address,
         run: (handler) => run((connection) => handler(instrumentConnection(connection)))
       }))
@@ -75,7 +75,7 @@ const instrumentTransport = ({ dial, listen }: Transport["Service"]) =>
 
 const countReachableNodes = (seed: string) =>
   Client.use(({ collectStats }) => Effect.delay(collectStats, "1 second")).pipe(
-    Effect.map((all) => Array.from(all.values()).filter(Result.isSuccess).length),
+    Effect.map((statsByNode) => Array.from(statsByNode.values()).filter(Result.isSuccess).length),
     Effect.provide(Client.layer({ seeds: [seed] }))
   )
 
@@ -118,8 +118,8 @@ if (args[0] === "--child") {
 } else if (args.every((arg) => /^[1-9]\d*$/.test(arg))) {
   print(columns)
   for (const nodes of args.length > 0 ? args : ["3", "7", "10", "30", "100"]) {
-    const child = [...process.execArgv, import.meta.filename, "--child", nodes]
-    if (spawnSync(process.execPath, child, { stdio: "inherit" }).status !== 0) process.exit(1)
+    const childArgs = [...process.execArgv, import.meta.filename, "--child", nodes]
+    if (spawnSync(process.execPath, childArgs, { stdio: "inherit" }).status !== 0) process.exit(1)
   }
 } else {
   process.stdout.write(help)

@@ -14,7 +14,7 @@ import type { LongestStep } from "./node.ts"
 import { scenarios, type Scenario } from "./scenarios.ts"
 
 const stepMaxMs = 200
-const waitMaxMs = 300_000
+const timeoutMs = 300_000
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
@@ -42,32 +42,32 @@ const run = async (scenario: Scenario): Promise<number> => {
     Array.from({ length: 4 }, () => Cloud.connect([address]))
   )
   const operations = { ...scenario(client!, watchers), "start again": restart }
-  let worstMs = 0
+  let longestStepMs = 0
   await takeLongestStep(node)
-  for (const [what, operation] of Object.entries(operations)) {
+  for (const [label, operation] of Object.entries(operations)) {
     const startMs = performance.now()
-    const timeout = sleep(waitMaxMs, "late", { ref: false })
+    const timeout = sleep(timeoutMs, "timeout", { ref: false })
     const outcome = await Promise.race([Effect.runPromise(operation), timeout])
-    if (outcome === "late") throw new Error(`"${what}" took over ${waitMaxMs / 1000} s`)
-    const tookMs = performance.now() - startMs
-    const { ms, withCollectorMs } = await takeLongestStep(node)
-    printRow(`  ${what}`, ...[ms, withCollectorMs, tookMs].map((each) => each.toFixed(0)))
-    worstMs = Math.max(worstMs, ms)
+    if (outcome === "timeout") throw new Error(`"${label}" took over ${timeoutMs / 1000} s`)
+    const elapsedMs = performance.now() - startMs
+    const { ms, withGcMs } = await takeLongestStep(node)
+    printRow(`  ${label}`, ...[ms, withGcMs, elapsedMs].map((durationMs) => durationMs.toFixed(0)))
+    longestStepMs = Math.max(longestStepMs, ms)
   }
-  return worstMs
+  return longestStepMs
 }
 
-const known = Object.keys(scenarios)
-const names = process.argv.length > 2 ? process.argv.slice(2) : known
-if (!names.every((name) => known.includes(name))) {
-  print(`pnpm check-limits [${known.join(" | ")}] ...`)
+const scenarioNames = Object.keys(scenarios)
+const names = process.argv.length > 2 ? process.argv.slice(2) : scenarioNames
+if (!names.every((name) => scenarioNames.includes(name))) {
+  print(`pnpm check-limits [${scenarioNames.join(" | ")}] ...`)
   print(`Takes a node to the limits of the database. Fails if one step takes over ${stepMaxMs} ms.`)
   process.exit(names.includes("--help") ? 0 : 2)
 }
-let worstMs = 0
+let longestStepMs = 0
 for (const name of names) {
   printRow(name, "step, ms", "with GC", "in all")
-  worstMs = Math.max(worstMs, await run(scenarios[name]!).finally(Programs.stopAll))
+  longestStepMs = Math.max(longestStepMs, await run(scenarios[name]!).finally(Programs.stopAll))
 }
-print(`longest step: ${worstMs.toFixed(0)} ms of ${stepMaxMs} allowed`)
-process.exit(worstMs > stepMaxMs ? 1 : 0)
+print(`longest step: ${longestStepMs.toFixed(0)} ms of ${stepMaxMs} allowed`)
+process.exit(longestStepMs > stepMaxMs ? 1 : 0)

@@ -8,12 +8,12 @@ import "../log/node.ts"
 /** A step is the main thread's CPU time between two timer ticks. `ms` excludes garbage collection. */
 export interface LongestStep {
   readonly ms: number
-  readonly withCollectorMs: number
+  readonly withGcMs: number
 }
 
 interface Step {
-  readonly from: number
-  readonly to: number
+  readonly startMs: number
+  readonly endMs: number
   readonly cpuMs: number
 }
 
@@ -23,27 +23,32 @@ new PerformanceObserver((list) => gcEntries.push(...list.getEntries())).observe(
 
 const readClocks = () => {
   const { system, user } = process.threadCpuUsage()
-  return { at: performance.now(), cpuMs: (system + user) / 1000 }
+  return { wallMs: performance.now(), cpuMs: (system + user) / 1000 }
 }
 
 let last = readClocks()
 setInterval(() => {
   const next = readClocks()
-  steps.push({ from: last.at, to: next.at, cpuMs: next.cpuMs - last.cpuMs })
+  steps.push({ startMs: last.wallMs, endMs: next.wallMs, cpuMs: next.cpuMs - last.cpuMs })
   last = next
 }, 2).unref()
 
 /** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
-const cpuMsWithoutGc = ({ cpuMs, from, to }: Step) => {
-  const inside = gcEntries.filter(({ startTime }) => startTime >= from && startTime < to)
-  return cpuMs * (1 - inside.reduce((sum, { duration }) => sum + duration, 0) / (to - from))
+const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Step) => {
+  const gcEntriesInStep = gcEntries.filter(
+    ({ startTime }) => startTime >= startMs && startTime < endMs
+  )
+  return (
+    cpuMs *
+    (1 - gcEntriesInStep.reduce((sum, { duration }) => sum + duration, 0) / (endMs - startMs))
+  )
 }
 
 process.on("message", () => {
   const longSteps = steps.splice(0).filter(({ cpuMs }) => cpuMs > 3)
   const longest: LongestStep = {
     ms: Math.max(0, ...longSteps.map(cpuMsWithoutGc)),
-    withCollectorMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
+    withGcMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
   }
   gcEntries.length = 0
   process.send?.(longest)

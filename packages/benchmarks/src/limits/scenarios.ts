@@ -21,11 +21,14 @@ const longTimeout = { timeout: "5 minutes" } as const
 
 const times = <A>(length: number, make: (n: number) => A) =>
   Array.from({ length }, (_, n) => make(n))
-const each = (count: number, concurrency: number | "unbounded", run: (n: number) => Operation) =>
-  Effect.forEach(times(count, Number), run, { concurrency, discard: true })
-const fields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
+const runTimes = (
+  count: number,
+  concurrency: number | "unbounded",
+  run: (n: number) => Operation
+) => Effect.forEach(times(count, Number), run, { concurrency, discard: true })
+const makeFields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
   Object.fromEntries(times(count, (n) => [name(n), 1]))
-const anyOf = (clause: (n: number) => Fields) => ({
+const largestOrFilter = (clause: (n: number) => Fields) => ({
   $or: times(Limits.filterClausesMax - 2, clause)
 })
 const indexOn = (...keys: ReadonlyArray<string>) => ({ name: keys.join("-"), keys })
@@ -43,9 +46,9 @@ const makeOperations = (
     batch,
     create: (options = {}) => execute({ _tag: "CreateCollection", collection, ...options }),
     fill: (batches: number, size: number, make: (n: number) => Fields) =>
-      each(batches, 4, (at) =>
+      runTimes(batches, 4, (batchIndex) =>
         batch(size, (n) => {
-          const document = { _id: `${at * size + n}`, ...make(at * size + n) }
+          const document = { _id: `${batchIndex * size + n}`, ...make(batchIndex * size + n) }
           return { _tag: "AddDocument", collection, document }
         })
       ),
@@ -60,17 +63,18 @@ const makeOperations = (
       documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
     /** Opens watches, 2,000 a second, runs `write`, and waits until each watch has seen a change. */
     watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
-      const opened = Latch.makeUnsafe()
+      const allOpen = Latch.makeUnsafe()
       let events = 0
-      const one = (n: number) =>
+      const runWatch = (n: number) =>
         watchers[n % watchers.length]!.documents.watch({ collection, filter: filter(n) }).pipe(
           Stream.take(2),
-          Stream.runForEach(() => (++events === count ? opened.open : Effect.void)),
+          Stream.runForEach(() => (++events === count ? allOpen.open : Effect.void)),
           Effect.delay(n / 2)
         )
-      const written = Effect.andThen(opened.await, Effect.delay(write, "1 second"))
-      // At a numeric limit, Effect 4.2 interrupts recursively: one failed watch would overflow the stack.
-      return Effect.all([each(count, "unbounded", one), written], { concurrency: 2 })
+      const writeWhenOpen = Effect.andThen(allOpen.await, Effect.delay(write, "1 second"))
+      // Unbounded, because with a numeric concurrency Effect 4.2 interrupts fibers recursively, and one
+      // failed watch would overflow the stack.
+      return Effect.all([runTimes(count, "unbounded", runWatch), writeWhenOpen], { concurrency: 2 })
     }
   }
 }
@@ -78,21 +82,21 @@ const makeOperations = (
 const lists: Scenario = (client) => {
   const { count, create, deleteAll, fill, read, update, watch } = makeOperations(client)
   const list = [...times(255_000, () => 0), ...times(1000, Number)]
-  const all = { list: { $all: times(Limits.filterListMax, Number) } }
-  const ranges = anyOf((n) => ({ list: { $lt: -n } }))
+  const allFilter = { list: { $all: times(Limits.filterListMax, Number) } }
+  const ranges = largestOrFilter((n) => ({ list: { $lt: -n } }))
   return {
     "add 4 lists of 256,000 numbers": Effect.andThen(
       create(),
       fill(4, 1, () => ({ list }))
     ),
-    "count, $all of 1,000": count(all),
-    "200 such counts at once": each(200, 200, () => count(all)),
+    "count, $all of 1,000": count(allFilter),
+    "200 such counts at once": runTimes(200, 200, () => count(allFilter)),
     "count, 198 ranges": count(ranges),
     "count, $type of 2,000": count({ list: { $type: times(2000, () => "date") } }),
     "deleteAll, 198 ranges": deleteAll(ranges),
     "sort by the list": read({ sort: [["list", -1]] }),
     "a batch of 100 updates": update(100, { inc: { n: 1 } }),
-    "100 updates at once": each(100, 100, () => update(1, { inc: { n: 1 } })),
+    "100 updates at once": runTimes(100, 100, () => update(1, { inc: { n: 1 } })),
     "3 watches of 198 ranges": watch(3, () => ({ $nor: [ranges] }), update(1, { inc: { n: 1 } }))
   }
 }
@@ -100,19 +104,19 @@ const lists: Scenario = (client) => {
 const objects: Scenario = (client) => {
   const { count, create, fill, read } = makeOperations(client)
   const list = times(170_000, () => ({}))
-  const mixedSizes = [fields(25_000), ...times(30_000, () => ({ z: 1 }))]
+  const mixedSizes = [makeFields(25_000), ...times(30_000, () => ({ z: 1 }))]
   const add = fill(2, 1, (n) => ({ list: n === 0 ? list : mixedSizes }))
-  const inside = (filter: Fields) => count({ list: { $elemMatch: filter } })
+  const countElemMatch = (filter: Fields) => count({ list: { $elemMatch: filter } })
   return {
     "add lists of up to 170,000 objects": Effect.andThen(create(), add),
-    "count, $elemMatch of 198": inside(anyOf((n) => ({ n }))),
-    "count, $elemMatch of 1,000 empty filters": inside({
+    "count, $elemMatch of 198": countElemMatch(largestOrFilter((n) => ({ n }))),
+    "count, $elemMatch of 1,000 empty filters": countElemMatch({
       $or: times(1000, () => ({ $nor: [{}] }))
     }),
-    "count, 198 paths through the list": count(anyOf((n) => ({ [`list.f${n}`]: 2 }))),
+    "count, 198 paths through the list": count(largestOrFilter((n) => ({ [`list.f${n}`]: 2 }))),
     "count, $in of 1,000 objects": count({ list: { $in: times(1000, (n) => ({ n })) } }),
     "count, $all of 1,000 objects": count({ list: { $all: times(1000, (n) => ({ n })) } }),
-    "count, equal to an object of 1,500 fields": count({ list: fields(1500) }),
+    "count, equal to an object of 1,500 fields": count({ list: makeFields(1500) }),
     "sort by the list": read({ sort: [["list", 1]], projection: { include: ["n"] } }),
     "sort by 8 paths through the list": read({ sort: times(8, (n) => [`list.f${n}`, 1]) }),
     "project 200 paths": read({ projection: { exclude: times(200, (n) => `list.f${n}`) } })
@@ -121,22 +125,25 @@ const objects: Scenario = (client) => {
 
 const wide: Scenario = (client) => {
   const { count, create, fill, read, update } = makeOperations(client)
-  const map = fields(55_000)
-  const one = { _tag: "AddDocument", collection, document: { map } } as const
-  const deep = fields(23_000, (n) => `${n.toString(36)}${".a".repeat(Limits.pathMax - 1)}`)
+  const map = makeFields(55_000)
+  const addOperation = { _tag: "AddDocument", collection, document: { map } } as const
+  const deepPaths = makeFields(23_000, (n) => `${n.toString(36)}${".a".repeat(Limits.pathMax - 1)}`)
   return {
     "add 12 objects of 55,000 fields": Effect.andThen(
       create(),
       fill(12, 1, () => ({ map }))
     ),
-    "add one under a key": client.documents.execute(one, { ...longTimeout, idempotencyKey: "k" }),
+    "add one under a key": client.documents.execute(addOperation, {
+      ...longTimeout,
+      idempotencyKey: "k"
+    }),
     "count, 20 times $in of objects": count({
       $or: times(20, (n) => ({ map: { $in: [{ n }, {}] } }))
     }),
     "sort by the object": read({ sort: [["map", 1]], projection: { include: ["n"] } }),
     "a batch of 20 updates": update(20, { inc: { "map.f1": 1 } }),
-    "update 55,000 paths": update(1, { inc: fields(55_000, (n) => `map.f${n.toString(36)}`) }),
-    "unset 23,000 paths of 16 segments": update(1, { unset: Object.keys(deep) })
+    "update 55,000 paths": update(1, { inc: makeFields(55_000, (n) => `map.f${n.toString(36)}`) }),
+    "unset 23,000 paths of 16 segments": update(1, { unset: Object.keys(deepPaths) })
   }
 }
 
@@ -156,7 +163,7 @@ const indexes: Scenario = (client) => {
   const { create, fill, index, read } = makeOperations(client)
   const add = fill(Limits.indexBuildMax / 100, 100, (n) => ({
     n,
-    tags: times(9, (at) => `tag-${(n * 7919 + at) % 50_000}`),
+    tags: times(9, (tag) => `tag-${(n * 7919 + tag) % 50_000}`),
     text: `${(n * 7919) % Limits.indexBuildMax}`.padStart(2600, "x")
   }))
   return {
@@ -177,7 +184,7 @@ const million: Scenario = (client) => {
     ),
     "update at the limit": update(1, { inc: { n: 1 } }),
     "count without an index": count({ text: "y" }),
-    "deleteAll, 198 clauses, no match": deleteAll(anyOf((n) => ({ text: `${n}` }))),
+    "deleteAll, 198 clauses, no match": deleteAll(largestOrFilter((n) => ({ text: `${n}` }))),
     "deleteAll of 10,000": deleteAll({ n: { $gte: 500_000 } })
   }
 }
@@ -186,14 +193,24 @@ const expiry: Scenario = (client) => {
   const { batch, create, execute, fill } = makeOperations(client)
   const until = new Date(Date.now() + 15_000)
   const add = fill(10, 100, () => ({ until, list: times(Limits.indexEntriesMax - 1, Number) }))
-  const added = Effect.andThen(create({ expires: "until", indexes: [indexOn("list")] }), add)
-  const due = Effect.suspend(() => Effect.sleep(until.getTime() + 2000 - Date.now()))
-  const sixteen = times(Limits.indexesMax, (n) => indexOn(`f${n}`))
+  const createAndFill = Effect.andThen(
+    create({ expires: "until", indexes: [indexOn("list")] }),
+    add
+  )
+  const awaitExpiry = Effect.suspend(() => Effect.sleep(until.getTime() + 2000 - Date.now()))
+  const maxIndexes = times(Limits.indexesMax, (n) => indexOn(`f${n}`))
   return {
-    "add 1,000 documents of 1,000 index entries": added,
-    "all expire at once": Effect.andThen(due, execute({ _tag: "DeleteCollection", collection })),
-    "1,000 collections of 16 indexes": each(10, 10, (at) =>
-      batch(100, (n) => ({ _tag: "CreateCollection", collection: `c${at}-${n}`, indexes: sixteen }))
+    "add 1,000 documents of 1,000 index entries": createAndFill,
+    "all expire at once": Effect.andThen(
+      awaitExpiry,
+      execute({ _tag: "DeleteCollection", collection })
+    ),
+    "1,000 collections of 16 indexes": runTimes(10, 10, (batchIndex) =>
+      batch(100, (n) => ({
+        _tag: "CreateCollection",
+        collection: `c${batchIndex}-${n}`,
+        indexes: maxIndexes
+      }))
     )
   }
 }
@@ -211,24 +228,24 @@ const keys: Scenario = (client) => {
   return {
     "200,000 idempotency keys": Effect.andThen(
       makeOperations(client).create(),
-      each(200_000, 100, write)
+      runTimes(200_000, 100, write)
     )
   }
 }
 
 const sessions: Scenario = (client) => ({
-  "100,000 sessions": each(100_000, 100, () => client.call(OpenSession, undefined, longTimeout))
+  "100,000 sessions": runTimes(100_000, 100, () => client.call(OpenSession, undefined, longTimeout))
 })
 
 const watches: Scenario = (client, watchers) => {
   const { create, fill, update, watch } = makeOperations(client, watchers)
-  const own = watch(
+  const oneChangePerWatch = watch(
     10_000,
     (to) => ({ to }),
     fill(100, 100, (to) => ({ to }))
   )
   return {
-    "10,000 watches, a change for each": Effect.andThen(create(), own),
+    "10,000 watches, a change for each": Effect.andThen(create(), oneChangePerWatch),
     "10,000 watches, one change for all": watch(
       10_000,
       (n) => ({ to: { $gte: -n } }),

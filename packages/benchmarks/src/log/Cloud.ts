@@ -55,11 +55,11 @@ export const startNode = async (
   })
   let lastOutput = ""
   node.stdout!.on("data", (text) => (lastOutput = String(text)))
-  const failed = once(node, "exit").then(([status]) => {
+  const earlyExit = once(node, "exit").then(([status]) => {
     throw new Error(`node ${address} ended with ${status} before it was ready: ${lastOutput}`)
   })
-  await Promise.race([failed, once(node, "message")])
-  failed.catch(() => {})
+  await Promise.race([earlyExit, once(node, "message")])
+  earlyExit.catch(() => {})
   return { ...options, process: node }
 }
 
@@ -80,7 +80,9 @@ export const entriesOf = (client: Client["Service"]) => client.collection(Entrie
 export const leaderOf = (client: Client["Service"]): Promise<string> =>
   pollUntil("there was a leader", async () => {
     const stats = await Effect.runPromise(client.collectStats)
-    return [...stats].find(([, own]) => Result.isSuccess(own) && own.success.role === "leader")?.[0]
+    return [...stats].find(
+      ([, result]) => Result.isSuccess(result) && result.success.role === "leader"
+    )?.[0]
   })
 
 /** Waits until `node` has applied the log up to `written.version`. */
@@ -96,17 +98,17 @@ export const awaitCaughtUp = (
   })
 }
 
-const waitMaxMs = 120_000
+const timeoutMs = 120_000
 
 const pollUntil = async <A>(
   description: string,
   poll: () => Promise<A | undefined>
 ): Promise<A> => {
   const startMs = performance.now()
-  while (performance.now() - startMs < waitMaxMs) {
+  while (performance.now() - startMs < timeoutMs) {
     const result = await poll()
     if (result !== undefined) return result
     await sleep(20)
   }
-  throw new Error(`it took over ${waitMaxMs / 1000} s until ${description}`)
+  throw new Error(`it took over ${timeoutMs / 1000} s until ${description}`)
 }

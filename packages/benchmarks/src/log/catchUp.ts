@@ -53,18 +53,24 @@ export const connect: Contender["connect"] = async () => {
   }
 
   let filledMegabytes = 0
-  return async ({ inFlight: megabytes, ms }): Promise<Run> => {
+  return async ({ inFlight: megabytes, durationMs }): Promise<Run> => {
     await Effect.runPromise(fill(client.collection(Bulk), filledMegabytes, megabytes))
     filledMegabytes = megabytes
-    const writing = Effect.runFork(Effect.replicateEffect(write, writers, concurrently))
-    const rateBefore = await writeRateDuring(sleep(ms))
-    const joining = join()
-    const rateDuringJoin = await writeRateDuring(joining)
-    await Effect.runPromise(Fiber.interrupt(writing))
-    const { node, seconds } = await joining
+    const writerFiber = Effect.runFork(Effect.replicateEffect(write, writers, concurrently))
+    const rateBefore = await writeRateDuring(sleep(durationMs))
+    const joinResult = join()
+    const rateDuringJoin = await writeRateDuring(joinResult)
+    await Effect.runPromise(Fiber.interrupt(writerFiber))
+    const { node, seconds } = await joinResult
     await Programs.kill(node.process, "SIGTERM")
-    const seen = { keptPercent: (rateDuringJoin / rateBefore) * 100 }
-    return { operations: megabytes, seconds, p50Us: seconds * 1e6, p99Us: seconds * 1e6, seen }
+    const extraMetrics = { writeRatePercent: (rateDuringJoin / rateBefore) * 100 }
+    return {
+      operations: megabytes,
+      seconds,
+      p50Us: seconds * 1e6,
+      p99Us: seconds * 1e6,
+      extraMetrics
+    }
   }
 }
 
@@ -81,14 +87,20 @@ const fill = (
 ) => {
   const text = "t".repeat(documentBytes)
   const perMegabyte = 1_000_000 / documentBytes
-  const addMegabyte = (at: number) => {
+  const addMegabyte = (megabyte: number) => {
     const documents = Array.from({ length: perMegabyte }, (_, offset) => ({
-      _id: String(at * perMegabyte + offset).padStart(9, "0"),
+      _id: String(megabyte * perMegabyte + offset).padStart(9, "0"),
       text
     }))
-    const adding = bulk.addAll(documents, { idempotencyKey: `megabyte ${at}` })
-    return Effect.retry(adding, { times: 100, schedule: Schedule.spaced("500 millis") })
+    const addDocuments = bulk.addAll(documents, { idempotencyKey: `megabyte ${megabyte}` })
+    return Effect.retry(addDocuments, { times: 100, schedule: Schedule.spaced("500 millis") })
   }
-  const missing = Array.from({ length: toMegabytes - fromMegabytes }, (_, at) => fromMegabytes + at)
-  return Effect.andThen(bulk.create, Effect.forEach(missing, addMegabyte, { concurrency: 4 }))
+  const missingMegabytes = Array.from(
+    { length: toMegabytes - fromMegabytes },
+    (_, megabyte) => fromMegabytes + megabyte
+  )
+  return Effect.andThen(
+    bulk.create,
+    Effect.forEach(missingMegabytes, addMegabyte, { concurrency: 4 })
+  )
 }

@@ -17,11 +17,11 @@ export const serve = () => serveWithStorage(storageOf(import.meta.url))
 /** Resolves with the port of the leader. */
 export const serveWithStorage = async (storage: Programs.Storage): Promise<number> => {
   const ports = await freePorts(6)
-  const nodes = [0, 1, 2].map((at) => ({
-    name: `node-${at}`,
-    client: ports[at]!,
+  const nodes = [0, 1, 2].map((index) => ({
+    name: `node-${index}`,
+    client: ports[index]!,
     // etcd calls the other members of its cluster peers.
-    peer: `http://127.0.0.1:${ports[at + 3]}`
+    peer: `http://127.0.0.1:${ports[index + 3]}`
   }))
   const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",")
   for (const { client, name, peer } of nodes) {
@@ -38,7 +38,7 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
       "quota-backend-bytes": String(8 * 1024 ** 3)
     }
     const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
-    await Programs.start("etcd", args, { name, install: "apt-get install etcd-server" })
+    await Programs.start("etcd", args, { name, installHint: "apt-get install etcd-server" })
   }
   return awaitLeaderPort(nodes.map(({ client }) => client))
 }
@@ -49,8 +49,9 @@ export const connect: Contender["connect"] = async (port) => {
   const session = await openSession(port)
   const nextKey = makeKeyGenerator()
   const count = async () => {
-    const everything = Buffer.from("\0").toString("base64")
-    const body = { key: everything, range_end: everything, count_only: true }
+    // In etcd, the range from "\0" to "\0" means all keys.
+    const zeroByte = Buffer.from("\0").toString("base64")
+    const body = { key: zeroByte, range_end: zeroByte, count_only: true }
     const { count = 0 } = (await callGateway(port, "kv/range", body)) as { readonly count?: string }
     return Number(count)
   }
@@ -130,36 +131,36 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
       if (status === "0") resolve(Buffer.concat(reply).subarray(5))
       else reject(new Error(`etcd answered with gRPC status ${String(status)}`))
     })
-    const head = Buffer.alloc(5)
-    head.writeUInt32BE(message.length, 1)
-    stream.end(Buffer.concat([head, message]))
+    const header = Buffer.alloc(5)
+    header.writeUInt32BE(message.length, 1)
+    stream.end(Buffer.concat([header, message]))
   })
 
 /** Encodes a protobuf string field. */
-const encodeField = (number: number, text: string): Buffer => {
+const encodeField = (fieldNumber: number, text: string): Buffer => {
   const bytes = Buffer.from(text)
   const { length } = bytes
   const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7]
-  return Buffer.concat([Buffer.from([(number << 3) | 2, ...size]), bytes])
+  return Buffer.concat([Buffer.from([(fieldNumber << 3) | 2, ...size]), bytes])
 }
 
-/** The first field `number` of a message whose fields are all integers, text or messages. */
-const decodeField = (message: Buffer, number: number): Buffer => {
-  let at = 0
+/** The first field `fieldNumber` of a message whose fields are all integers, text or messages. */
+const decodeField = (message: Buffer, fieldNumber: number): Buffer => {
+  let offset = 0
   const readVarint = () => {
     let value = 0
     for (let scale = 1; ; scale *= 128) {
-      const byte = message.readUInt8(at++)
+      const byte = message.readUInt8(offset++)
       value += (byte & 127) * scale
       if (byte < 128) return value
     }
   }
-  while (at < message.length) {
+  while (offset < message.length) {
     const tag = readVarint()
     const valueOrLength = readVarint()
     if ((tag & 7) === 0) continue
-    if (tag >> 3 === number) return message.subarray(at, at + valueOrLength)
-    at += valueOrLength
+    if (tag >> 3 === fieldNumber) return message.subarray(offset, offset + valueOrLength)
+    offset += valueOrLength
   }
-  throw new Error(`etcd answered without field ${number}`)
+  throw new Error(`etcd answered without field ${fieldNumber}`)
 }

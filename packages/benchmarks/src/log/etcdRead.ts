@@ -16,11 +16,11 @@ const fillConcurrency = 100
 
 export const connect: Contender["connect"] = async (port) => {
   const session = await openSession(port)
-  const all = makePeople(replicatedCount)
-  for (let at = 0; at < replicatedCount; at += fillConcurrency)
+  const people = makePeople(replicatedCount)
+  for (let offset = 0; offset < replicatedCount; offset += fillConcurrency)
     await Promise.all(
-      all
-        .slice(at, at + fillConcurrency)
+      people
+        .slice(offset, offset + fillConcurrency)
         .map((person) => put(session, person._id, JSON.stringify(person)))
     )
   return loopPromise(async () => JSON.parse(await get(session, idOf(randomBelow(replicatedCount)))))

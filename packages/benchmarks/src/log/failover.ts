@@ -33,13 +33,13 @@ export const connect: Contender["connect"] = async () => {
   return async (): Promise<Run> => {
     const leader = await Cloud.leaderOf(client)
     const leaderIndex = nodes.findIndex(({ address }) => address === leader)
-    const writing = startWriting(() => entries.add({ _id: nextKey(), value }))
+    const writer = startWriting(() => entries.add({ _id: nextKey(), value }))
     await sleep(steadyMs)
     const signalMs = performance.now()
     const exited = Programs.kill(nodes[leaderIndex]!.process, signal)
-    const recoveredMs = await Promise.race([writing.answeredAfter(signalMs), failAfterTimeout()])
+    const recoveredMs = await Promise.race([writer.firstSuccessAfter(signalMs), failAfterTimeout()])
     await sleep(steadyMs)
-    const writeStats = await writing.stop()
+    const writeStats = await writer.stop()
     await exited
     nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
     await Cloud.awaitCaughtUp(
@@ -50,12 +50,18 @@ export const connect: Contender["connect"] = async () => {
 
     acknowledged += writeStats.written + 1
     inDoubt += writeStats.failed
-    const found = await Effect.runPromise(entries.count())
-    if (found < acknowledged || found > acknowledged + inDoubt) {
-      throw new Error(`${found} values, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
+    const storedCount = await Effect.runPromise(entries.count())
+    if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
+      throw new Error(`${storedCount} values, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
     const seconds = (recoveredMs - signalMs) / 1000
-    return { operations: 1, seconds, p50Us: seconds * 1e6, p99Us: seconds * 1e6, seen: writeStats }
+    return {
+      operations: 1,
+      seconds,
+      p50Us: seconds * 1e6,
+      p99Us: seconds * 1e6,
+      extraMetrics: writeStats
+    }
   }
 }
 
@@ -66,37 +72,37 @@ const failAfterTimeout = async (): Promise<never> => {
   throw new Error(`no write was answered for ${outageMaxMs / 1000} s`)
 }
 
-interface Write {
+interface WriteSample {
   readonly startMs: number
-  readonly tookMs: number
-  readonly written: boolean
+  readonly latencyMs: number
+  readonly isAcknowledged: boolean
 }
 
 const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
-  const running: Array<Promise<Write>> = []
-  let onWritten: ((write: Write) => void) | undefined
-  const begin = async (): Promise<Write> => {
+  const pendingWrites: Array<Promise<WriteSample>> = []
+  let onAcknowledged: ((write: WriteSample) => void) | undefined
+  const timeWrite = async (): Promise<WriteSample> => {
     const startMs = performance.now()
     const result = await Effect.runPromise(Effect.result(write()))
-    const tookMs = performance.now() - startMs
-    const ended = { startMs, tookMs, written: Result.isSuccess(result) }
-    if (ended.written) onWritten?.(ended)
-    return ended
+    const latencyMs = performance.now() - startMs
+    const sample = { startMs, latencyMs, isAcknowledged: Result.isSuccess(result) }
+    if (sample.isAcknowledged) onAcknowledged?.(sample)
+    return sample
   }
-  const timer = setInterval(() => running.push(begin()), writeIntervalMs)
+  const timer = setInterval(() => pendingWrites.push(timeWrite()), writeIntervalMs)
   return {
     /** Resolves with the time of the first success of a write that started after `afterMs`. */
-    answeredAfter: (afterMs: number) =>
+    firstSuccessAfter: (afterMs: number) =>
       new Promise<number>((resolve) => {
-        onWritten = ({ startMs }) => {
+        onAcknowledged = ({ startMs }) => {
           if (startMs >= afterMs) resolve(performance.now())
         }
       }),
     stop: async () => {
       clearInterval(timer)
-      const writes = await Promise.all(running)
-      const written = writes.filter((write) => write.written).length
-      const longestMs = Math.max(...writes.map(({ tookMs }) => tookMs))
+      const writes = await Promise.all(pendingWrites)
+      const written = writes.filter((write) => write.isAcknowledged).length
+      const longestMs = Math.max(...writes.map(({ latencyMs }) => latencyMs))
       return { written, failed: writes.length - written, longestMs }
     }
   }

@@ -14,12 +14,12 @@ export const connect: Contender["connect"] = async () => {
   let cached:
     | { readonly nodes: number; readonly run: ReturnType<typeof startCloudAndClient> }
     | undefined
-  return async ({ inFlight: nodes, ms }) => {
+  return async ({ inFlight: nodes, durationMs }) => {
     if (cached?.nodes !== nodes) {
       await Programs.stopAll()
       cached = { nodes, run: startCloudAndClient(nodes) }
     }
-    return (await cached.run)({ inFlight, ms })
+    return (await cached.run)({ inFlight, durationMs })
   }
 }
 

@@ -6,45 +6,45 @@ import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByNode, p50, p99, perSecond } from "../metrics.ts"
 import type { Storage } from "../programs.ts"
 
-const perOperation = [perSecond(), p50, p99, cpu]
+const operationMetrics = [perSecond(), p50, p99, cpu]
 
-const seconds: Metric = { name: "seconds", better: "less", of: ({ seconds }) => seconds }
+const seconds: Metric = { name: "seconds", better: "less", compute: ({ seconds }) => seconds }
 const outageMs: Metric = {
   name: "ms until answered",
   better: "less",
-  of: ({ seconds }) => seconds * 1000
+  compute: ({ seconds }) => seconds * 1000
 }
-/** A metric that a run reports under `key` in `Run.seen`. */
+/** A metric that a run reports under `key` in `Run.extraMetrics`. */
 const extraMetric = (key: string, name: string, better: "more" | "less"): Metric => ({
   name,
   better,
-  of: ({ seen }) => seen![key]!
+  compute: ({ extraMetrics }) => extraMetrics![key]!
 })
 
-const module = (file: string, options: Readonly<Record<string, string>>) =>
+const moduleUrl = (file: string, options: Readonly<Record<string, string>>) =>
   contenderUrl(import.meta.url, file, options)
 
 /** By default JetStream acknowledges writes before it syncs them, so both settings are measured. */
 const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
   disk: [
-    ["JetStream, syncs every 2 min", module("nats", { storage: "disk" })],
-    ["JetStream, syncs each write", module("nats", { storage: "disk", sync: "always" })]
+    ["JetStream, syncs every 2 min", moduleUrl("nats", { storage: "disk" })],
+    ["JetStream, syncs each write", moduleUrl("nats", { storage: "disk", sync: "always" })]
   ],
-  memory: [["JetStream, 3 replicas", module("nats", { storage: "memory" })]]
+  memory: [["JetStream, 3 replicas", moduleUrl("nats", { storage: "memory" })]]
 }
 
 const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
   name: `log-${storage}`,
   title,
   warmUpOperations: 20_000,
-  metrics: [...perOperation, ...cpuByNode],
+  metrics: [...operationMetrics, ...cpuByNode],
   inFlight: [1, 64, 256],
   contenders: [
-    ["distri, 3 nodes", module("distri", { storage })],
-    ["etcd, 3 nodes", module("etcd", { storage })],
+    ["distri, 3 nodes", moduleUrl("distri", { storage })],
+    ["etcd, 3 nodes", moduleUrl("etcd", { storage })],
     ...jetStream[storage],
-    ["Redis, one server", module("redis", { storage })],
-    ["PostgreSQL, one server", module("postgres", { storage })]
+    ["Redis, one server", moduleUrl("redis", { storage })],
+    ["PostgreSQL, one server", moduleUrl("postgres", { storage })]
   ]
 })
 
@@ -52,16 +52,16 @@ const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
 const growthBenchmark = (storage: Storage): Benchmark => ({
   name: `log-growth-${storage}`,
   title: `Writes at 64 in flight, by the number of nodes, ${storage}`,
-  load: "nodes",
-  metrics: perOperation,
+  loadLabel: "nodes",
+  metrics: operationMetrics,
   inFlight: [1, 3, 5, 7],
-  contenders: [["distri", module("growth", { storage })]]
+  contenders: [["distri", moduleUrl("growth", { storage })]]
 })
 
 const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string): Benchmark => ({
   name: `failover-${name}`,
   title,
-  load: "nodes",
+  loadLabel: "nodes",
   metrics: [
     outageMs,
     extraMetric("longestMs", "longest write, ms", "less"),
@@ -71,7 +71,7 @@ const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string):
   rounds: 20,
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,
-    module("failover", { storage, signal })
+    moduleUrl("failover", { storage, signal })
   ])
 })
 
@@ -81,25 +81,25 @@ export const log: ReadonlyArray<Benchmark> = [
   {
     name: "log-read",
     title: "Reads by id through the client (each ratio: of local reads)",
-    metrics: perOperation,
+    metrics: operationMetrics,
     inFlight: [1, 64],
     warmUpOperations: 20_000,
     contenders: [
       ...["local", "session", "bounded", "linearizable"].map(
-        (consistency) => [`distri, ${consistency}`, module("read", { consistency })] as const
+        (consistency) => [`distri, ${consistency}`, moduleUrl("read", { consistency })] as const
       ),
-      ["Redis, GET", module("../database/redis", { task: "get" })]
+      ["Redis, GET", moduleUrl("../database/redis", { task: "get" })]
     ]
   },
   {
     name: "log-read-linearizable",
     title: "Linearizable reads by id through the client",
-    metrics: perOperation,
+    metrics: operationMetrics,
     inFlight: [1, 64],
     warmUpOperations: 20_000,
     contenders: [
-      ["distri, 3 nodes", module("read", { consistency: "linearizable" })],
-      ["etcd, 3 nodes", module("etcdRead", {})]
+      ["distri, 3 nodes", moduleUrl("read", { consistency: "linearizable" })],
+      ["etcd, 3 nodes", moduleUrl("etcdRead", {})]
     ]
   },
   growthBenchmark("disk"),
@@ -107,16 +107,16 @@ export const log: ReadonlyArray<Benchmark> = [
   {
     name: "log-catch-up",
     title: "A fourth node joins while others write",
-    load: "MB in the cloud",
+    loadLabel: "MB in the cloud",
     metrics: [
       seconds,
       perSecond("MB per second"),
-      extraMetric("keptPercent", "writes kept, %", "more")
+      extraMetric("writeRatePercent", "writes kept, %", "more")
     ],
     inFlight: [100],
     contenders: ["1", "64"].map((writers) => [
       `${writers} in flight`,
-      module("catchUp", { storage: "disk", writers })
+      moduleUrl("catchUp", { storage: "disk", writers })
     ])
   },
   failoverBenchmark("kill", "SIGKILL", "The leader is killed"),

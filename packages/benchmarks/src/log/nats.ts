@@ -29,17 +29,17 @@ const stream = "benchmark"
 export const serve: NonNullable<Contender["serve"]> = async () => {
   const ports = await freePorts(6)
   const routes = ports.slice(3).map((port) => `nats-route://127.0.0.1:${port}`)
-  for (const at of [0, 1, 2]) {
-    const routing = ["--cluster", routes[at]!, "--routes", routes.join(",")]
-    const cluster = ["--cluster_name", "benchmark", ...routing]
+  for (const index of [0, 1, 2]) {
+    const routeArgs = ["--cluster", routes[index]!, "--routes", routes.join(",")]
+    const cluster = ["--cluster_name", "benchmark", ...routeArgs]
     const folder = Programs.makeTempFolder("nats", storage)
-    const data = [
+    const storageArgs = [
       "--jetstream",
       "--store_dir",
       folder,
       ...(syncsAlways ? writeSyncConfig(folder) : [])
     ]
-    await startNats(ports[at]!, `node-${at}`, [...cluster, ...data])
+    await startNats(ports[index]!, `node-${index}`, [...cluster, ...storageArgs])
   }
   const leader = await createStream(ports[0]!)
   return ports[Number(leader.split("-")[1])]!

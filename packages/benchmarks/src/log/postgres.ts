@@ -16,7 +16,7 @@ import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
 const storage = storageOf(import.meta.url)
 const connectionsMax = 64
-const install = "apt-get install postgresql"
+const installHint = "apt-get install postgresql"
 
 export const serve: NonNullable<Contender["serve"]> = async () => {
   const binFolder = findBinFolder()
@@ -37,7 +37,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
   const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
   await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
     ...options,
-    install,
+    installHint,
     // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
     stopSignal: "SIGINT"
   })
@@ -76,13 +76,15 @@ const findBinFolder = (): string => {
   const root = "/usr/lib/postgresql"
   const versions = existsSync(root) ? readdirSync(root) : []
   const newest = versions.toSorted((a, b) => Number(b) - Number(a))[0]
-  if (newest === undefined) throw new Error(`skipped, it is not installed: ${install}`)
+  if (newest === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
   return join(root, newest, "bin")
 }
 
 /** PostgreSQL does not run as root, so root uses the `postgres` user that the package creates. */
 const serverUser = (): Programs.User | undefined =>
-  process.getuid?.() === 0 ? { uid: idOf("--user"), gid: idOf("--group") } : undefined
+  process.getuid?.() === 0
+    ? { uid: postgresUserId("--user"), gid: postgresUserId("--group") }
+    : undefined
 
-const idOf = (option: string): number =>
+const postgresUserId = (option: string): number =>
   Number(execFileSync("id", [option, "postgres"], { encoding: "utf8" }))

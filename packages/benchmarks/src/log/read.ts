@@ -37,10 +37,10 @@ const warmUpConcurrency = 64
 const warmUp = (collection: CollectionClient<typeof People.document, CallError>) =>
   Effect.forEach(
     Array.from({ length: warmUpRequests }).keys(),
-    (at) =>
-      collection.get(idOf(at % replicatedCount), {
+    (index) =>
+      collection.get(idOf(index % replicatedCount), {
         consistency,
-        timeout: 10_000 + (at % warmUpConcurrency)
+        timeout: 10_000 + (index % warmUpConcurrency)
       }),
     { concurrency: warmUpConcurrency, discard: true }
   )

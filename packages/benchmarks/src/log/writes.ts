@@ -13,8 +13,8 @@ export const value = "v".repeat(200)
 /** Returns a generator of unique keys. A random prefix keeps the keys of different processes apart. */
 export const makeKeyGenerator = (): (() => string) => {
   const prefix = Math.random().toString(36).slice(2, 8)
-  let at = 0
-  return () => `${prefix}-${String(at++).padStart(9, "0")}`
+  let counter = 0
+  return () => `${prefix}-${String(counter++).padStart(9, "0")}`
 }
 
 /** Queries that are run against a contender after each run. */
@@ -44,8 +44,9 @@ const withCountCheck = async (
   return async (load) => {
     const run = await loop(load)
     acknowledged += run.operations
-    const found = await count()
-    if (found !== acknowledged) throw new Error(`${found} values, and ${acknowledged} acknowledged`)
+    const storedCount = await count()
+    if (storedCount !== acknowledged)
+      throw new Error(`${storedCount} values, and ${acknowledged} acknowledged`)
     return { ...run, leader: await leader?.() }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Distri in the peer benchmark. Each operation grants one view and downloads the resource. The node and the
- * owner share a process.
+ * Distri in the peer benchmark. In each operation the owner grants one view (one access to its file), and the
+ * viewer downloads the file. The node and the owner share a process.
  */
 import {
   Address,
@@ -39,7 +39,7 @@ const enrolPeer = Effect.fnUntraced(
     })
     return { folder, direct }
   },
-  (enrolling) => Effect.runPromise(enrolling)
+  (effect) => Effect.runPromise(effect)
 )
 
 export const serve = async () => {

@@ -13,7 +13,7 @@ export const peer: Benchmark = {
     {
       name: "MB/s",
       better: "more",
-      of: (run) => (run.operations * resourceBytes) / 1e6 / run.seconds
+      compute: (run) => (run.operations * resourceBytes) / 1e6 / run.seconds
     },
     cpu
   ],

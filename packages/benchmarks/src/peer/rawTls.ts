@@ -10,7 +10,7 @@ import * as Programs from "../programs.ts"
 import { dial, listen } from "../tcp.ts"
 import { resourceBytes } from "./peer.ts"
 
-const hasWork = new URL(import.meta.url).searchParams.has("work")
+const storesAndDecrypts = new URL(import.meta.url).searchParams.has("work")
 
 export const serve = () => {
   const resource = crypto.randomBytes(resourceBytes)
@@ -22,21 +22,25 @@ export const connect: Contender["connect"] = async (port) => {
   const file = `${Programs.makeTempFolder("peer", "disk")}/resource`
   const chunks: Array<Buffer> = []
   let remainingBytes = 0
-  let done: () => void
+  let onReceived: () => void
   socket.on("data", (chunk: Buffer) => {
-    if (hasWork) chunks.push(chunk)
-    if ((remainingBytes -= chunk.length) === 0) done()
+    if (storesAndDecrypts) chunks.push(chunk)
+    if ((remainingBytes -= chunk.length) === 0) onReceived()
   })
   return loopPromise(async () => {
     remainingBytes = resourceBytes
     socket.write("?")
-    await new Promise<void>((resolve) => (done = resolve))
-    if (!hasWork) return
-    const sealed = Buffer.concat(chunks.splice(0))
-    await writeFile(file, sealed)
+    await new Promise<void>((resolve) => (onReceived = resolve))
+    if (!storesAndDecrypts) return
+    const ciphertext = Buffer.concat(chunks.splice(0))
+    await writeFile(file, ciphertext)
     crypto
-      .createDecipheriv("aes-256-gcm", crypto.hash("sha256", sealed, "buffer"), Buffer.alloc(12))
-      .update(sealed)
+      .createDecipheriv(
+        "aes-256-gcm",
+        crypto.hash("sha256", ciphertext, "buffer"),
+        Buffer.alloc(12)
+      )
+      .update(ciphertext)
     await rm(file)
   })
 }

@@ -12,7 +12,7 @@ interface Entry {
 }
 
 /** The number of entries that each log keeps when it is compacted. */
-const retained = 1000
+const retainedEntries = 1000
 
 export const connect = async () => {
   const nodes = Number(new URL(import.meta.url).searchParams.get("nodes"))
@@ -27,7 +27,7 @@ export const connect = async () => {
         log.push(...message.entries)
         const response = { from: message.to, to: message.from, index: log.at(-1)!.index }
         matchIndex[response.from] = response.index
-        if (log.length > retained * 1.5) log.splice(0, log.length - retained)
+        if (log.length > retainedEntries * 1.5) log.splice(0, log.length - retainedEntries)
       }
       if (Math.min(...matchIndex) !== lastIndex) throw new Error("an entry was lost")
     })

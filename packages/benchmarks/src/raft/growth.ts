@@ -8,16 +8,16 @@ import { measureProposals, makePayload } from "./load.ts"
 
 const batchSize = 16
 
-const makeClusterWithLog = (retained: number): Cluster => {
-  const cluster = new Cluster({ nodes: 3, retained })
+const makeClusterWithLog = (retainedEntries: number): Cluster => {
+  const cluster = new Cluster({ nodes: 3, retainedEntries })
   const batch = Array.from({ length: 256 }, makePayload)
-  while (cluster.committed < retained) cluster.propose(batch)
+  while (cluster.commitIndex < retainedEntries) cluster.propose(batch)
   return cluster
 }
 
 const clusterFactories: Readonly<Record<string, (load: number) => Cluster>> = {
   retained: makeClusterWithLog,
-  silent: (silent) => new Cluster({ nodes: 5, silent })
+  silent: (unreachableFollowers) => new Cluster({ nodes: 5, unreachableFollowers })
 }
 
 export const connect = async () => {

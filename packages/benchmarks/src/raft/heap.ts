@@ -24,7 +24,7 @@ const [nodes, batchSize, entries] = [values.nodes, values.batch, values.entries]
 const cluster = new Cluster({ nodes })
 const data = makePayload()
 const proposeAll = (count: number) => {
-  for (let done = 0; done < count; done += batchSize) {
+  for (let proposedCount = 0; proposedCount < count; proposedCount += batchSize) {
     cluster.propose(Array.from({ length: batchSize }, () => data))
   }
 }
@@ -64,6 +64,6 @@ const formatLine = (size: number, text: string) =>
   `${(size / entries).toFixed(1).padStart(9)}  ${text}\n`
 process.stdout.write(`bytes per entry, ${nodes} nodes, ${batchSize} entries per proposal\n`)
 process.stdout.write(formatLine(total, "all"))
-for (const [place, size] of [...bytesByCallSite].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
-  process.stdout.write(formatLine(size, place))
+for (const [callSite, size] of [...bytesByCallSite].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
+  process.stdout.write(formatLine(size, callSite))
 }

@@ -10,7 +10,7 @@ const entriesPerSecond = perSecond("entries per second")
 const proposalBenchmark = (nodes: number): Benchmark => ({
   name: `raft-${nodes}`,
   title: `Proposals of 100 bytes through ${nodes} cores in one process`,
-  load: "entries in a proposal",
+  loadLabel: "entries in a proposal",
   metrics: [entriesPerSecond, cpu],
   inFlight: [1, 16, 256],
   contenders: ["distri", "arrays"].map((name) => [
@@ -19,16 +19,16 @@ const proposalBenchmark = (nodes: number): Benchmark => ({
   ])
 })
 
-/** `by` selects the quantity that `growth.ts` varies, `load` labels it, and `inFlight` lists its values. */
+/** `by` selects the quantity that `growth.ts` varies, `loadLabel` labels it, and `inFlight` lists its values. */
 const growthBenchmark = (
   by: string,
-  load: string,
+  loadLabel: string,
   title: string,
   inFlight: ReadonlyArray<number>
 ): Benchmark => ({
   name: `raft-${by}`,
   title,
-  load,
+  loadLabel,
   metrics: [entriesPerSecond],
   inFlight,
   contenders: [["distri", contenderUrl(import.meta.url, "growth", { by })]]

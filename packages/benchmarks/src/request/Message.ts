@@ -1,4 +1,4 @@
-/** The request payloads: one small object, or 100 of them whose fields are checked. */
+/** The request payloads: one small object, or 100 objects whose schema validates every field. */
 import * as Schema from "effect/Schema"
 
 export interface Message {
@@ -37,12 +37,12 @@ const messages = {
     schema: Schema.Struct({ people: Schema.Array(CheckedPerson) }),
     // All different: an encoding must not gain from repetition.
     value: {
-      people: Array.from({ length: 100 }, (_, at) => ({
+      people: Array.from({ length: 100 }, (_, index) => ({
         ...person,
-        id: person.id + at,
-        name: `${person.name} ${at}`,
-        email: `${at}.${person.email}`,
-        age: at
+        id: person.id + index,
+        name: `${person.name} ${index}`,
+        email: `${index}.${person.email}`,
+        age: index
       }))
     }
   }

@@ -18,6 +18,6 @@ export const serve = () =>
   EffectRpc.serve(Layer.provide(RpcServer.layer(Echoes), Echoes.toLayer({ Echo: Effect.succeed })))
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await EffectRpc.runtimeOf(port).runPromise(RpcClient.make(Echoes))
+  const client = await EffectRpc.makeClientRuntime(port).runPromise(RpcClient.make(Echoes))
   return loopEffect(client.Echo(value))
 }

@@ -16,35 +16,38 @@ export const serve = () =>
   })
 
 export const connect: Contender["connect"] = async (port) => {
-  const { value: sent } = messageOf(import.meta.url)
-  const waiting = new Map<number, (value: unknown) => void>()
+  const { value: payload } = messageOf(import.meta.url)
+  const pendingRequests = new Map<number, (value: unknown) => void>()
   const send = attachFraming(await dial(port), ({ id, value }) => {
-    waiting.get(id)!(value)
-    waiting.delete(id)
+    pendingRequests.get(id)!(value)
+    pendingRequests.delete(id)
   })
   let lastId = 0
   return loopPromise(
     () =>
       new Promise((resolve) => {
-        waiting.set(++lastId, resolve)
-        send({ id: lastId, value: sent })
+        pendingRequests.set(++lastId, resolve)
+        send({ id: lastId, value: payload })
       })
   )
 }
 
 /** Reads messages from `socket`, and returns a function that sends one. */
-const attachFraming = (socket: Socket, receive: (message: Message) => void) => {
+const attachFraming = (socket: Socket, onMessage: (message: Message) => void) => {
   let unparsed: Buffer = Buffer.alloc(0)
   let frames: Array<Buffer> = []
   socket.on("data", (chunk) => {
     unparsed = unparsed.length === 0 ? chunk : Buffer.concat([unparsed, chunk])
-    let at = 0
-    while (unparsed.length >= at + 4 && unparsed.length >= at + 4 + unparsed.readUInt32BE(at)) {
-      const end = at + 4 + unparsed.readUInt32BE(at)
-      receive(JSON.parse(unparsed.toString("utf8", at + 4, end)))
-      at = end
+    let offset = 0
+    while (
+      unparsed.length >= offset + 4 &&
+      unparsed.length >= offset + 4 + unparsed.readUInt32BE(offset)
+    ) {
+      const end = offset + 4 + unparsed.readUInt32BE(offset)
+      onMessage(JSON.parse(unparsed.toString("utf8", offset + 4, end)))
+      offset = end
     }
-    unparsed = unparsed.subarray(at)
+    unparsed = unparsed.subarray(offset)
   })
   return (message: Message) => {
     const text = JSON.stringify(message)

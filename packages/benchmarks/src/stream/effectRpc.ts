@@ -19,6 +19,6 @@ export const serve = () =>
   EffectRpc.serve(Layer.provide(RpcServer.layer(Group), Group.toLayer({ People: streamPeople })))
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await EffectRpc.runtimeOf(port).runPromise(RpcClient.make(Group))
+  const client = await EffectRpc.makeClientRuntime(port).runPromise(RpcClient.make(Group))
   return loopStream((chunkSize) => Stream.suspend(() => client.People(chunkSize)))
 }

@@ -10,7 +10,7 @@ export const stream: Benchmark = {
   name: "stream",
   title: "A stream of items of 100 bytes",
   inFlight: [1, 64, 4096],
-  load: "in each chunk of the source",
+  loadLabel: "in each chunk of the source",
   warmUpOperations: 200_000,
   metrics: [perSecond("items/s"), cpu, ...cpuByProcess.slice(0, 2)],
   contenders: [
@@ -27,13 +27,16 @@ const people = Array.from({ length: 20_000 }, (_, id) => ({
 }))
 
 export const streamPeople = (chunkSize: number) =>
-  Stream.map(Stream.range(0, people.length - 1, chunkSize), (at) => people[at]!)
+  Stream.map(Stream.range(0, people.length - 1, chunkSize), (index) => people[index]!)
 
 /** Runs one stream after the other. Each item counts as an operation. `inFlight` holds the chunk size. */
 export const loopStream =
   (open: (chunkSize: number) => Stream.Stream<unknown, unknown>) =>
-  async ({ inFlight: chunk, ms }: Load): Promise<Run> => {
+  async ({ inFlight: chunkSize, durationMs }: Load): Promise<Run> => {
     let operations = 0
-    const consumeStream = Effect.map(Stream.runCount(open(chunk)), (count) => (operations += count))
-    return { ...(await loopEffect(consumeStream)({ inFlight: 1, ms })), operations }
+    const consumeStream = Effect.map(
+      Stream.runCount(open(chunkSize)),
+      (count) => (operations += count)
+    )
+    return { ...(await loopEffect(consumeStream)({ inFlight: 1, durationMs })), operations }
   }
