@@ -2,10 +2,10 @@
  * Makes and reads invites: one line that lets one device join a cloud as a peer.
  *
  * ```
- *   distri-invite-1.TERMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it
+ *   distri-invite-1.CLAIMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it
  * ```
  *
- * TERMS is JSON with the peer's name, the expiry and the node addresses. CERTIFICATE is the cloud's CA
+ * CLAIMS is JSON with the peer's name, the expiry and the node addresses. CERTIFICATE is the cloud's CA
  * certificate, so the device can authenticate a node before it sends the invite there.
  *
  * **Gotchas**: until it is used, an invite is a secret. The first device that uses it becomes the peer that
@@ -25,7 +25,7 @@ import * as KeyFile from "./KeyFile.ts"
 
 const prefix = "distri-invite-1"
 
-const Terms = Schema.fromJsonString(
+const Claims = Schema.fromJsonString(
   Schema.Struct({
     id: Schema.String,
     name: Schema.String.check(Schema.makeFilter(isClientName)),
@@ -34,8 +34,13 @@ const Terms = Schema.fromJsonString(
   })
 )
 
-/** `authority`: the certificate of the cloud, as PEM. @category models @since 0.1.0 */
-export type Invite = typeof Terms.Type & { readonly authority: string }
+/**
+ * `authority` is the cloud's CA certificate, as PEM.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Invite = typeof Claims.Type & { readonly authority: string }
 
 /**
  * Makes an invite for the peer `name`. It needs no running cloud. `nodes`: where the device finds the cloud.
@@ -53,7 +58,7 @@ export const make = Effect.fnUntraced(function* (
   }: { readonly nodes: ReadonlyArray<string>; readonly validFor?: Duration.Input }
 ) {
   if (!isClientName(name)) return yield* new KeyFile.ClientNameRefused({ name })
-  const terms = Schema.encodeSync(Terms)({
+  const claims = Schema.encodeSync(Claims)({
     id: crypto.randomBytes(16).toString("hex"),
     name,
     expiresMs: Math.min(
@@ -63,10 +68,12 @@ export const make = Effect.fnUntraced(function* (
     nodes: yield* Effect.fromResult(Address.list(nodes.join(",")))
   })
   const { raw } = new crypto.X509Certificate(KeyFile.authority(signer))
-  const signed = [prefix, Buffer.from(terms).toString("base64url"), raw.toString("base64url")].join(
-    "."
-  )
-  return `${signed}.${crypto.sign(null, Buffer.from(signed), signer).toString("base64url")}`
+  const signedPart = [
+    prefix,
+    Buffer.from(claims).toString("base64url"),
+    raw.toString("base64url")
+  ].join(".")
+  return `${signedPart}.${crypto.sign(null, Buffer.from(signedPart), signer).toString("base64url")}`
 })
 
 /**
@@ -87,15 +94,17 @@ export const lineIn = (text: string): string | undefined =>
 export const read = (line: string): Invite | undefined =>
   Result.getOrUndefined(
     Result.try(() => {
-      const [, signed = "", terms = "", certificate = "", signature = ""] = pattern.exec(line) ?? []
-      const { publicKey, raw } = new crypto.X509Certificate(bytesOf(certificate))
+      const [, signedPart = "", claims = "", certificate = "", signature = ""] =
+        pattern.exec(line) ?? []
+      const { publicKey, raw } = new crypto.X509Certificate(decodeBase64Url(certificate))
       if (publicKey.asymmetricKeyType !== "ed25519") return undefined
-      if (!crypto.verify(null, Buffer.from(signed), publicKey, bytesOf(signature))) return undefined
+      if (!crypto.verify(null, Buffer.from(signedPart), publicKey, decodeBase64Url(signature)))
+        return undefined
       return {
-        ...Schema.decodeSync(Terms)(bytesOf(terms).toString()),
+        ...Schema.decodeSync(Claims)(decodeBase64Url(claims).toString()),
         authority: Certificate.pem("CERTIFICATE", raw)
       }
     })
   )
 
-const bytesOf = (part: string) => Buffer.from(part, "base64url")
+const decodeBase64Url = (part: string) => Buffer.from(part, "base64url")

@@ -151,7 +151,7 @@ export const certify = (name: string, subject: crypto.KeyObject, { signers }: Cl
   const clientCertificate = Certificate.make({
     subject,
     signer: signers[0],
-    uri: clientUri + name,
+    uri: clientUriPrefix + name,
     isAuthority: false
   })
   return [clientCertificate, ...signers.map(authority)].join("")
@@ -161,24 +161,24 @@ export const certify = (name: string, subject: crypto.KeyObject, { signers }: Cl
 export const authority = (signer: crypto.KeyObject): string =>
   Certificate.make({ subject: signer, signer, uri: "distri:cloud", isAuthority: true })
 
-const clientUri = "distri:client/"
+const clientUriPrefix = "distri:client/"
 
 /** Returns the client name in a certificate, or `undefined` if it is not a client certificate. */
 export const clientNameIn = ({
   subjectAltName = ""
 }: crypto.X509Certificate): string | undefined => {
-  const start = `URI:${clientUri}`
-  const name = subjectAltName.slice(start.length)
-  return subjectAltName.startsWith(start) && isClientName(name) ? name : undefined
+  const prefix = `URI:${clientUriPrefix}`
+  const name = subjectAltName.slice(prefix.length)
+  return subjectAltName.startsWith(prefix) && isClientName(name) ? name : undefined
 }
 
 /** Fails with a description of the problem. */
 const parse = (text: string): Result.Result<Key, string> =>
-  text.includes("-----BEGIN") ? parseClient(text) : parseCloud(text)
+  text.includes("-----BEGIN") ? parseClientKey(text) : parseCloudKey(text)
 
-const parseCloud = (text: string): Result.Result<CloudKey, string> => {
+const parseCloudKey = (text: string): Result.Result<CloudKey, string> => {
   const lines = text.split(/\s+/).filter((line) => line !== "")
-  const invalidIndex = lines.findIndex((line) => !isSecret(line))
+  const invalidIndex = lines.findIndex((line) => !isValidSecret(line))
   if (invalidIndex !== -1) return Result.fail(`line ${invalidIndex + 1} is not 32 bytes in base64`)
   const [first, ...others] = lines.map(deriveSigningKey)
   if (first === undefined) return Result.fail("it is empty")
@@ -188,7 +188,7 @@ const parseCloud = (text: string): Result.Result<CloudKey, string> => {
 }
 
 /** Checks for exactly 32 bytes by a round trip, because Node.js silently skips invalid base64 characters. */
-const isSecret = (line: string) => {
+const isValidSecret = (line: string) => {
   const bytes = Buffer.from(line, "base64")
   return bytes.length === 32 && bytes.toString("base64").startsWith(line)
 }
@@ -201,16 +201,16 @@ const deriveSigningKey = (line: string): crypto.KeyObject => {
   )
 }
 
-const parseClient = (text: string): Result.Result<ClientKey, string> => {
+const parseClientKey = (text: string): Result.Result<ClientKey, string> => {
   // In an environment variable, line breaks may be missing or escaped as \n.
-  const parts = Array.from(
+  const pemBlocks = Array.from(
     text.matchAll(/-----BEGIN ([A-Z ]+)-----([^-]*)-----END \1-----/g),
     ([, label = "", body = ""]) =>
       Certificate.pem(label, Buffer.from(body.replaceAll("\\n", ""), "base64"))
   )
   return Result.mapError(
     Result.try(() => {
-      const [secret = "", certificate = "", first = "", ...others] = parts
+      const [secret = "", certificate = "", first = "", ...others] = pemBlocks
       const privateKey = crypto.createPrivateKey(secret)
       const clientCertificate = new crypto.X509Certificate(certificate)
       const name = clientNameIn(clientCertificate)

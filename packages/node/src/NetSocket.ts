@@ -49,8 +49,8 @@ const copyToSlab = (bytes: number): Uint8Array => {
  * @since 0.1.0
  */
 export class ReadBuffer {
-  private dedicated: Buffer | undefined
-  private filled = 0
+  private dedicatedBuffer: Buffer | undefined
+  private filledBytes = 0
   private isBulk = false
   onBytes: Events["onBytes"] = () => {}
 
@@ -58,24 +58,24 @@ export class ReadBuffer {
   readonly onread: net.OnReadOpts = {
     buffer: () => {
       if (
-        this.dedicated === undefined
+        this.dedicatedBuffer === undefined
           ? this.isBulk
-          : this.dedicated.length - this.filled < readMinBytes
+          : this.dedicatedBuffer.length - this.filledBytes < readMinBytes
       ) {
-        this.dedicated = this.isBulk ? Buffer.allocUnsafeSlow(dedicatedBytes) : undefined
-        this.filled = 0
+        this.dedicatedBuffer = this.isBulk ? Buffer.allocUnsafeSlow(dedicatedBytes) : undefined
+        this.filledBytes = 0
       }
-      return this.dedicated?.subarray(this.filled) ?? sharedBuffer
+      return this.dedicatedBuffer?.subarray(this.filledBytes) ?? sharedBuffer
     },
     callback: (bytes) => {
       this.isBulk = bytes >= bulkReadMinBytes
-      const start = this.filled
-      if (this.dedicated !== undefined) this.filled += bytes
-      const chunk = this.dedicated?.subarray(start, this.filled) ?? copyToSlab(bytes)
+      const start = this.filledBytes
+      if (this.dedicatedBuffer !== undefined) this.filledBytes += bytes
+      const chunk = this.dedicatedBuffer?.subarray(start, this.filledBytes) ?? copyToSlab(bytes)
       // `true` means that the receiver has copied the chunk, so its memory can be reused.
       if (this.onBytes(chunk) === true) {
         BulkMemory.countReceived(bytes)
-        this.filled = start
+        this.filledBytes = start
       }
       return true
     }
@@ -100,14 +100,14 @@ const makeReader = (socket: net.Socket) => {
   return {
     start: (onBytes: Events["onBytes"]) =>
       socket.on("data", (chunk: Buffer) => {
-        const unsent = socket.writableLength
+        const queuedBytesBefore = socket.writableLength
         const { length } = chunk
         if (onBytes(chunk) === true && length >= bulkReadMinBytes) {
           BulkMemory.countReceived(length)
           BulkMemory.free(chunk)
         }
         // Pause only if the read was large, and handling it queued replies.
-        if (length < yieldMinBytes || socket.writableLength <= unsent) return
+        if (length < yieldMinBytes || socket.writableLength <= queuedBytesBefore) return
         socket.pause()
         setImmediate(resumeUnlessPaused)
       }),
@@ -153,13 +153,13 @@ export const fromNet = (
       },
       resume: reader.resume,
       pause: reader.pause,
-      write: (pieces) => {
-        if (pieces.length === 1) return socket.write(pieces[0])
+      write: (chunks) => {
+        if (chunks.length === 1) return socket.write(chunks[0])
         socket.cork()
-        let takesMore = true
-        for (const piece of pieces) takesMore = socket.write(piece)
+        let canWriteMore = true
+        for (const chunk of chunks) canWriteMore = socket.write(chunk)
         socket.uncork()
-        return takesMore
+        return canWriteMore
       },
       end: () => void socket.end(),
       cut: () => void socket.destroy(),

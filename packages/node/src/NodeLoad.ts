@@ -46,21 +46,21 @@ const make = Effect.gen(function* () {
   const { memory, ratio } = yield* Memory.make()
   const { eventLoopUtilization } = perfHooks.performance
   let older = yield* makeHistogram
-  let younger = yield* makeHistogram
+  let newer = yield* makeHistogram
   let utilizationAtReset = eventLoopUtilization()
   const isBusy = () =>
     eventLoopUtilization(eventLoopUtilization(), utilizationAtReset).active >= busyMinMs
 
   yield* Effect.sync(() => {
-    if (!isBusy()) for (const histogram of [older, younger]) histogram.disable()
+    if (!isBusy()) for (const histogram of [older, newer]) histogram.disable()
     older.reset()
-    ;[older, younger] = [younger, older]
+    ;[older, newer] = [newer, older]
     utilizationAtReset = eventLoopUtilization()
   }).pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
 
   return Load.of({
     sample: Effect.sync(() => {
-      if (isBusy()) for (const histogram of [older, younger]) histogram.enable()
+      if (isBusy()) for (const histogram of [older, newer]) histogram.enable()
       const tickMs = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
       return {
         eventLoopP99Ms: Math.max(0, tickMs - intervalMs),

@@ -72,16 +72,18 @@ export const enrol = Effect.fnUntraced(
     const disk = yield* Disk
     yield* disk.makeDirectory(folder)
     yield* disk.lock(folder)
-    const existing = yield* PeerFile.read(folder)
-    const issue = existing && findEnrolmentConflict(existing, invite, again)
+    const existingFile = yield* PeerFile.read(folder)
+    const issue = existingFile && findEnrolmentConflict(existingFile, invite, again)
     if (issue !== undefined) return yield* new PeerFile.PeerFolderRefused({ folder, issue })
 
     const { call } = yield* connectAnonymously(nodes, invite)
     const cloud = yield* call(CloudName, undefined)
     const secrets =
-      existing?.name === name ? existing : { signing: randomBytes(32), exchange: randomBytes(32) }
+      existingFile?.name === name
+        ? existingFile
+        : { signing: randomBytes(32), exchange: randomBytes(32) }
     const file = { ...secrets, format: 1, name, cloud, nodes } as const
-    if (secrets !== existing) yield* PeerFile.write(folder, file)
+    if (secrets !== existingFile) yield* PeerFile.write(folder, file)
     const card = yield* cardOf(keysOf(file))
     yield* PeerFile.write(folder, {
       ...file,
@@ -107,13 +109,13 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 ): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
   Layer.unwrap(
     Effect.gen(function* () {
-      const { Cloud, Identity, seeds } = yield* loadPeer(options)
+      const { ClientLayer, IdentityLayer, seeds } = yield* loadPeer(options)
       const listen =
         options.listen ??
         (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* wildcardAddress(0))
       return Peer.layer({ ...options, listen }).pipe(
-        Layer.provide(Identity),
-        Layer.provideMerge(Cloud)
+        Layer.provide(IdentityLayer),
+        Layer.provideMerge(ClientLayer)
       )
     })
   ).pipe(Layer.provide(PlatformWithoutTransport))
@@ -127,24 +129,24 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 export const layerClient = (
   home: Home
 ): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
-  Layer.unwrap(Effect.map(loadPeer(home), ({ Cloud }) => Cloud)).pipe(
+  Layer.unwrap(Effect.map(loadPeer(home), ({ ClientLayer }) => ClientLayer)).pipe(
     Layer.provide(PlatformWithoutTransport)
   )
 
 /**
- * Connects without a certificate. Fails immediately if no node is reachable. By default a client would keep
- * the user waiting for 30 s.
+ * Connects without a certificate. Dials the seeds first, to fail immediately if none is reachable: a call
+ * would retry for 30 s.
  */
 const connectAnonymously = Effect.fnUntraced(function* (
   seeds: ReadonlyArray<Address.Address>,
   { authority }: Invite.Invite
 ) {
   const credentials = Credentials.fromAuthorities([authority])
-  const Anonymous = Layer.provideMerge(
+  const AnonymousClient = Layer.provideMerge(
     Client.layer({ seeds, warm: 1 }),
     layerNodeTransport(() => credentials)
   )
-  const services = yield* Layer.build(Anonymous)
+  const services = yield* Layer.build(AnonymousClient)
   const { dial } = Context.get(services, Transport)
   yield* Effect.raceAll(seeds.map((node) => Effect.scoped(dial(node))))
   return Context.get(services, Client)
@@ -201,7 +203,7 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
       Effect.logWarning(`this peer keeps its old certificate: ${message}`)
     )
   )
-  const Identity = Layer.mergeAll(
+  const IdentityLayer = Layer.mergeAll(
     layerNodeTransport(() => current.tls),
     Layer.succeed(PeerKeys, { ...keysOf(file), renewed: installCredential }),
     Layer.effect(
@@ -209,8 +211,8 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
       TlsPeerTransport.make(() => current.tls)
     )
   )
-  const Cloud = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), Identity)
-  return { Cloud, Identity, seeds }
+  const ClientLayer = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), IdentityLayer)
+  return { ClientLayer, IdentityLayer, seeds }
 })
 
 const checkFolder = (folder: unknown) =>

@@ -28,7 +28,7 @@ const cloudKey = Effect.fnUntraced(function* (given: string) {
 })
 const signersIn = (given: string) =>
   Effect.map(cloudKey(given), ({ signers }) =>
-    signers.map((signer) => Certificate.publicBytes(signer).toString("base64"))
+    signers.map((signer) => Certificate.exportSpki(signer).toString("base64"))
   )
 
 it.effect("a cloud key gives the same signing key on every machine and in every release", () =>

@@ -1,7 +1,7 @@
 import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Memory from "../src/internal/memory.ts"
-import { usableCores, oldHeapLimitBytes } from "../src/internal/processLimits.ts"
+import { usableCores, findOldSpaceLimitBytes } from "../src/internal/processLimits.ts"
 
 const mebibyte = 1024 * 1024
 
@@ -14,7 +14,11 @@ it.each([
 ])(
   "[LI5] with the flags '%s' and a heap of %i MiB, the old generation has %i",
   (flags, total, old) => {
-    assert.closeTo(oldHeapLimitBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte, old, 1)
+    assert.closeTo(
+      findOldSpaceLimitBytes(total * mebibyte, flags, 1024 * mebibyte) / mebibyte,
+      old,
+      1
+    )
   }
 )
 

@@ -17,13 +17,13 @@ const maySetFlag =
   v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
   !process.execArgv.some((argument) => argument.includes(flag))
 
-let bytesUntilSet = maySetFlag ? 128 * 1024 * 1024 : Infinity
+let bytesUntilThreshold = maySetFlag ? 128 * 1024 * 1024 : Infinity
 
 /** Counts received bytes of large frames, and sets the V8 flag at the threshold. */
 export const countReceived = (bytes: number): void => {
-  bytesUntilSet -= bytes
-  if (bytesUntilSet > 0) return
-  bytesUntilSet = Infinity
+  bytesUntilThreshold -= bytes
+  if (bytesUntilThreshold > 0) return
+  bytesUntilThreshold = Infinity
   v8.setFlagsFromString(`--${flag}`)
 }
 

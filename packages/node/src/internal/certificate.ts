@@ -22,8 +22,8 @@ export interface CertificateOptions {
 
 /** Returns the signed certificate as PEM. */
 export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions): string => {
-  const [subjectBytes, signerBytes] = [publicBytes(subject), publicBytes(signer)]
-  const serial = sha256(subjectBytes, signerBytes).subarray(0, 16)
+  const [subjectSpki, signerSpki] = [exportSpki(subject), exportSpki(signer)]
+  const serial = sha256(subjectSpki, signerSpki).subarray(0, 16)
   // Makes the DER integer positive and free of leading zeros.
   serial[0] = (serial[0]! & 0x3f) | 0x40
   // RFC 5280, 4.1: version 3, serial, algorithm, issuer, validity, subject, public key, extensions.
@@ -34,15 +34,15 @@ export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions):
     distinguishedName("distri"),
     validity,
     distinguishedName(isAuthority ? "distri" : "distri key"),
-    subjectBytes,
+    subjectSpki,
     tlv(
       0xa3,
       sequence(
         // Basic constraints, key usage, the identifiers of both keys, and the alternative name.
         extension("551d13", isAuthority ? sequence(derTrue) : sequence(), "critical"),
         extension("551d0f", tlv(0x03, Buffer.from(isAuthority ? [2, 4] : [7, 0x80])), "critical"),
-        extension("551d0e", octets(keyId(subjectBytes))),
-        extension("551d23", sequence(tlv(0x80, keyId(signerBytes)))),
+        extension("551d0e", octetString(keyId(subjectSpki))),
+        extension("551d23", sequence(tlv(0x80, keyId(signerSpki)))),
         extension("551d11", sequence(tlv(0x86, Buffer.from(uri))))
       )
     )
@@ -59,7 +59,7 @@ export const pem = (label: string, bytes: Uint8Array): string =>
 
 /** Creates an Ed25519 private key from a 32-byte seed. */
 export const privateKey = (seed: Uint8Array): crypto.KeyObject => {
-  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519Algorithm, octets(octets(seed)))
+  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519Algorithm, octetString(octetString(seed)))
   return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
 }
 
@@ -71,8 +71,8 @@ export const publicKey = (bytes: Uint8Array): crypto.KeyObject =>
     type: "spki"
   })
 
-/** The public half of a key (SPKI). */
-export const publicBytes = (key: crypto.KeyObject): Buffer =>
+/** The public key as DER-encoded SubjectPublicKeyInfo. */
+export const exportSpki = (key: crypto.KeyObject): Buffer =>
   (key.type === "public" ? key : crypto.createPublicKey(key)).export({
     type: "spki",
     format: "der"
@@ -87,19 +87,19 @@ const keyId = (bytes: Uint8Array) => sha256(bytes).subarray(0, 20)
 const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
   const body = Buffer.concat(parts)
   const { length } = body
-  const size =
+  const lengthBytes =
     length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
-  return Buffer.concat([Buffer.of(tag, ...size), body])
+  return Buffer.concat([Buffer.of(tag, ...lengthBytes), body])
 }
 const sequence = (...parts: ReadonlyArray<Uint8Array>) => tlv(0x30, ...parts)
-const octets = (bytes: Uint8Array) => tlv(0x04, bytes)
+const octetString = (bytes: Uint8Array) => tlv(0x04, bytes)
 const oid = (hex: string) => tlv(0x06, Buffer.from(hex, "hex"))
 const derTrue = tlv(0x01, Buffer.of(0xff))
 const ed25519Algorithm = sequence(oid("2b6570"))
 const distinguishedName = (text: string) =>
   sequence(tlv(0x31, sequence(oid("550403"), tlv(0x0c, Buffer.from(text)))))
 const extension = (id: string, value: Uint8Array, criticality?: "critical") =>
-  sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octets(value))
+  sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octetString(value))
 /** Starts in 1970, because a machine without a clock battery boots with that date. */
 const validity = sequence(
   tlv(0x17, Buffer.from("700101000000Z")),

@@ -1,6 +1,6 @@
 /**
- * Implements `CloudKeys`, which a node uses to verify invites, issue certificates to peers, and encrypt the
- * keys of `peer/cloud/Vault.ts` in `@distri/core`. `KeyFile.ts` describes the cloud key.
+ * Implements `CloudKeys` from the cloud key, the secret that all nodes share. A node uses it to verify
+ * invites, issue certificates to peers, and encrypt the secrets that it stores for peers (`sealing`).
  */
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import * as Arr from "effect/Array"

@@ -13,7 +13,7 @@ import * as Certificate from "./certificate.ts"
 
 export interface Credentials {
   readonly context: tls.SecureContext
-  /** The public key of each line of the cloud key. */
+  /** The public keys of the trusted CAs. */
   readonly authorities: ReadonlyArray<crypto.KeyObject>
 }
 
@@ -69,6 +69,6 @@ export const proofOf = (
   if (certificate.subjectAltName === `URI:${nodeUri}`) return { _tag: "Node" }
   const name = KeyFile.clientNameIn(certificate)
   if (name === undefined) return { _tag: "Nothing" }
-  const id = Certificate.sha256(Certificate.publicBytes(certificate.publicKey))
+  const id = Certificate.sha256(Certificate.exportSpki(certificate.publicKey))
   return { _tag: "Client", id: PeerId.make(id.toString("base64url")), name }
 }

@@ -24,22 +24,22 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
     return yield* Effect.die(
       new Error(`a node with data needs Node.js 22.19 or later, and this is ${process.version}`)
     )
-  const attempt = <A>(run: () => A) =>
+  const trySqlite = <A>(run: () => A) =>
     Effect.try({ try: run, catch: (cause) => toDiskFailed(directory, cause) })
   const database = yield* Effect.acquireRelease(
-    attempt(() => new sqlite.DatabaseSync(`${fs.realpathSync.native(directory)}/lock`)),
-    (opened) => Effect.sync(() => opened.close())
+    trySqlite(() => new sqlite.DatabaseSync(`${fs.realpathSync.native(directory)}/lock`)),
+    (handle) => Effect.sync(() => handle.close())
   )
-  const execute = (sql: string) => attempt(() => database.exec(sql))
+  const execute = (sql: string) => trySqlite(() => database.exec(sql))
   // On a read-only file SQLite takes just a shared lock, and fails only at the first write. This write
   // detects that case, and is never committed.
   yield* execute("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
   // An open query holds a shared lock, which keeps the file locked between two transactions.
   const query = yield* Effect.acquireRelease(
-    attempt(() => database.prepare("SELECT count(*) FROM sqlite_schema").iterate()),
+    trySqlite(() => database.prepare("SELECT count(*) FROM sqlite_schema").iterate()),
     (rows) => Effect.sync(() => rows.return?.())
   )
-  yield* attempt(() => query.next())
+  yield* trySqlite(() => query.next())
   // Errors are ignored: a statement can fail while another process tries to take the lock.
   const renew = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
     Effect.ignore(execute(sql))

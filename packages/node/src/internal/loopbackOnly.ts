@@ -11,9 +11,9 @@ export const isLoopback = (ip: string): boolean => ip.startsWith("127.") || ip =
 export const loopbackOnly =
   (lookup: typeof dns.lookup): net.LookupFunction =>
   (host, options, done) =>
-    lookup(host, { ...options, all: true }, (error, found) => {
+    lookup(host, { ...options, all: true }, (error, addresses) => {
       if (error !== null) return done(error, [])
-      const loopbackAddresses = found.filter(({ address }) => isLoopback(address))
+      const loopbackAddresses = addresses.filter(({ address }) => isLoopback(address))
       const [first] = loopbackAddresses
       if (first === undefined) return done(new NotLoopback(host), [])
       if (options.all === true) return done(null, loopbackAddresses)

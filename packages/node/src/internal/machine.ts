@@ -26,8 +26,8 @@ interface LocalMachine {
 export const LocalMachine = Context.Reference<LocalMachine>("@distri/node/internal/machine/Self", {
   defaultValue: () => ({
     hostname: os.hostname(),
-    addresses: Object.values(os.networkInterfaces()).flatMap((all = []) =>
-      all.map(({ address }) => address)
+    addresses: Object.values(os.networkInterfaces()).flatMap((interfaceAddresses = []) =>
+      interfaceAddresses.map(({ address }) => address)
     )
   })
 })

@@ -1,8 +1,4 @@
-/**
- * Measures heap usage against V8's limit, and total memory usage against the container's limit.
- *
- * "Old" is V8's old generation, which holds long-lived objects. A collection is a garbage collection.
- */
+/** Measures heap usage against V8's limit, and total memory usage against the container's limit. */
 import type { Memory } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -15,7 +11,7 @@ import {
 } from "node:perf_hooks"
 import * as v8 from "node:v8"
 import * as vm from "node:vm"
-import { oldHeapLimitBytes } from "./processLimits.ts"
+import { findOldSpaceLimitBytes } from "./processLimits.ts"
 
 /**
  * The fractions of each limit that the process may fill. Both are below 0.85, where a node starts to shed
@@ -24,33 +20,40 @@ import { oldHeapLimitBytes } from "./processLimits.ts"
 const heapSafeRatio = 0.7
 const containerSafeRatio = 0.8
 
-/** Forced collections are one second apart per 50 MB of heap limit, which bounds their share of CPU time. */
+/** The minimum interval between forced GCs is one second per 50 MB of heap limit. This bounds their CPU time. */
 const heapBytesPerIntervalMs = 50_000
 
-export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = heapAndBuffers) {
+export const make = Effect.fnUntraced(function* (
+  allocatedBytes: () => number = heapAndBufferBytes
+) {
   const containerBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
-  const oldLimitBytes = oldHeapLimitBytes(
+  const oldSpaceLimitBytes = findOldSpaceLimitBytes(
     v8.getHeapStatistics().heap_size_limit,
     flags,
     containerBytes
   )
-  let spare = { bytes: Infinity }
-  let lastCollectionMs = 0
+  let headroom = { bytes: Infinity }
+  let lastGcMs = 0
 
-  yield* onFullCollection(() => {
-    lastCollectionMs = performance.now()
-    const containerSpareBytes = containerSafeRatio * containerBytes - residentBytes()
-    spare = { bytes: Math.min(heapSafeRatio * oldLimitBytes - usedOldBytes(), containerSpareBytes) }
+  yield* onMajorGc(() => {
+    lastGcMs = performance.now()
+    const containerHeadroomBytes = containerSafeRatio * containerBytes - residentBytes()
+    headroom = {
+      bytes: Math.min(
+        heapSafeRatio * oldSpaceLimitBytes - oldSpaceUsedBytes(),
+        containerHeadroomBytes
+      )
+    }
   })
 
   const memory: Memory = {
-    heapBytes: Math.min(oldLimitBytes, containerBytes / 2),
-    spare: () => spare,
+    heapBytes: Math.min(oldSpaceLimitBytes, containerBytes / 2),
+    spare: () => headroom,
     collect: () => {
-      if (performance.now() - lastCollectionMs < oldLimitBytes / heapBytesPerIntervalMs) return
-      lastCollectionMs = performance.now()
-      // This is the only way to trigger an incremental collection, which does not block the event loop.
+      if (performance.now() - lastGcMs < oldSpaceLimitBytes / heapBytesPerIntervalMs) return
+      lastGcMs = performance.now()
+      // This is the only way to trigger an incremental GC, which does not block the event loop.
       void vm.measureMemory({ execution: "eager" })
     }
   }
@@ -59,13 +62,13 @@ export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = 
   /** The used fraction of the heap limit or of the container limit, whichever is higher. */
   const ratio = () => {
     // RSS is not used here: freed buffers stay resident for reuse, so load shedding might never end.
-    const used = Math.max(
-      usedOldBytes() / oldLimitBytes,
+    const usedRatio = Math.max(
+      oldSpaceUsedBytes() / oldSpaceLimitBytes,
       (baselineBytes + allocatedBytes()) / containerBytes
     )
-    // The memory may be garbage, and a node that sheds load allocates too little to trigger a collection.
-    if (used > containerSafeRatio) memory.collect()
-    return used
+    // The memory may be garbage, and a node that sheds load allocates too little to trigger a GC.
+    if (usedRatio > containerSafeRatio) memory.collect()
+    return usedRatio
   }
   return { memory, ratio }
 })
@@ -73,12 +76,12 @@ export const make = Effect.fnUntraced(function* (allocatedBytes: () => number = 
 /** Returns 0 on failure: `rss` reads a file, which fails when the process is out of descriptors. */
 const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
 
-const heapAndBuffers = () => {
+const heapAndBufferBytes = () => {
   const heap = v8.getHeapStatistics()
   return heap.total_physical_size + heap.external_memory
 }
 
-const usedOldBytes = () =>
+const oldSpaceUsedBytes = () =>
   v8
     .getHeapSpaceStatistics()
     .reduce(
@@ -86,11 +89,11 @@ const usedOldBytes = () =>
       0
     )
 
-const onFullCollection = (listener: () => void) =>
+const onMajorGc = (listener: () => void) =>
   Effect.acquireRelease(
     Effect.sync(() => {
       const observer = new PerformanceObserver((list) => {
-        if (list.getEntries().some(isFullCollection)) listener()
+        if (list.getEntries().some(isMajorGc)) listener()
       })
       observer.observe({ entryTypes: ["gc"] })
       return observer
@@ -98,5 +101,5 @@ const onFullCollection = (listener: () => void) =>
     (observer) => Effect.sync(() => observer.disconnect())
   )
 
-const isFullCollection = (entry: object) =>
+const isMajorGc = (entry: object) =>
   (entry as { detail: NodeGCPerformanceDetail }).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR

@@ -92,7 +92,7 @@ export const awaitConnected = (
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
       // TCP connected but TLS failed, so the remote end has another key or protocol.
-      const isMismatch = isTcpConnected && !isBroken(error)
+      const isMismatch = isTcpConnected && !isNetworkError(error)
       resume(
         Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused, isMismatch }))
       )
@@ -100,7 +100,7 @@ export const awaitConnected = (
   })
 
 /** The connection broke, as when a node stops during the handshake. Other errors come from TLS itself. */
-const isBroken = (error: Error) => "syscall" in error || codeOf(error) === "ECONNRESET"
+const isNetworkError = (error: Error) => "syscall" in error || codeOf(error) === "ECONNRESET"
 
 export const codeOf = (cause: unknown): string =>
   Predicate.hasProperty(cause, "code") && typeof cause.code === "string" ? cause.code : ""

@@ -25,7 +25,7 @@ export class PeerFolderRefused extends Schema.TaggedError<PeerFolderRefused>()(
   }
 }
 
-const Secret = Schema.Uint8ArrayFromBase64.check(Schema.isMinLength(32), Schema.isMaxLength(32))
+const PrivateKey = Schema.Uint8ArrayFromBase64.check(Schema.isMinLength(32), Schema.isMaxLength(32))
 
 const PeerFile = Schema.fromJsonString(
   Schema.Struct({
@@ -34,9 +34,9 @@ const PeerFile = Schema.fromJsonString(
     cloud: Schema.String,
     nodes: Schema.Array(Address),
     /** The Ed25519 private key. */
-    signing: Secret,
+    signing: PrivateKey,
     /** The X25519 private key. */
-    exchange: Secret,
+    exchange: PrivateKey,
     /**
      * The peer's certificate and the cloud's CA certificates. Absent until the cloud has admitted the peer.
      */
@@ -55,7 +55,7 @@ export const damagedFileError = (folder: string) =>
 
 /** Returns `undefined` if the file does not exist. */
 export const read = Effect.fnUntraced(function* (folder: string) {
-  const text = yield* attempt(folder, "read", () =>
+  const text = yield* tryFs(folder, "read", () =>
     fs
       .readFile(`${folder}/peer.json`, "utf8")
       .catch((error) => (codeOf(error) === "ENOENT" ? undefined : Promise.reject(error)))
@@ -69,7 +69,7 @@ export const read = Effect.fnUntraced(function* (folder: string) {
 /** Replaces the file atomically. Only the file's owner can read it. */
 export const write = Effect.fnUntraced(function* (folder: string, content: PeerFile) {
   const file = `${folder}/peer.json`
-  yield* attempt(folder, "written", async () => {
+  yield* tryFs(folder, "written", async () => {
     await fs.writeFile(`${file}.part`, Schema.encodeSync(PeerFile)(content), {
       mode: 0o600,
       flush: true
@@ -79,7 +79,7 @@ export const write = Effect.fnUntraced(function* (folder: string, content: PeerF
   yield* (yield* Disk).syncDirectory(folder)
 })
 
-const attempt = <A>(folder: string, verb: string, run: () => Promise<A>) =>
+const tryFs = <A>(folder: string, verb: string, run: () => Promise<A>) =>
   Effect.tryPromise({
     try: run,
     catch: (error) =>

@@ -44,12 +44,12 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
 const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
   const { host, port } = Address.parts(listener)
   if (host !== "0.0.0.0" && host !== "::") return [listener]
-  const all = Object.values(os.networkInterfaces())
-    .flatMap((some = []) => some)
+  const externalAddresses = Object.values(os.networkInterfaces())
+    .flatMap((addresses = []) => addresses)
     // Only link-local IPv6 addresses have a non-zero `scopeid`.
     .filter(({ internal, scopeid }) => !internal && !scopeid)
-  const ofFamily = (wanted: string) =>
-    all.filter(({ family }) => family === wanted).map(({ address }) => address)
+  const ofFamily = (ipFamily: string) =>
+    externalAddresses.filter(({ family }) => family === ipFamily).map(({ address }) => address)
   const hosts = [
     ...ofFamily("IPv4"),
     ...(host === "::" ? ofFamily("IPv6").map((ip) => `[${ip}]`) : [])
@@ -66,10 +66,10 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
   const readRequested = Latch.makeUnsafe(false)
   const stream = new Duplex({
     read: () => void readRequested.openUnsafe(),
-    writev: (pieces, done) => {
-      const frames = Wire.chunks(Buffer.concat(pieces.map(({ chunk }) => chunk)), 0)
-      const sent = Effect.forEach(frames, (frame) => relayConnection.send(frame))
-      fork(Effect.match(sent, { onSuccess: () => done(), onFailure: done }))
+    writev: (writes, done) => {
+      const frames = Wire.chunks(Buffer.concat(writes.map(({ chunk }) => chunk)), 0)
+      const sendFrames = Effect.forEach(frames, (frame) => relayConnection.send(frame))
+      fork(Effect.match(sendFrames, { onSuccess: () => done(), onFailure: done }))
     }
   })
   // Aborting is safe: when the stream closes, TLS has either shut down cleanly or never will.

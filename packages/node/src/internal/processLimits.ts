@@ -7,14 +7,14 @@ const mebibyte = 1024 * 1024
  * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which includes
  * the young generation: by default less than a tenth, but 192 of 320 MiB with `--max-old-space-size=128`.
  */
-export const oldHeapLimitBytes = (
+export const findOldSpaceLimitBytes = (
   totalBytes: number,
   flags: string,
   machineBytes: number
 ): number => {
   const flagValue = (name: string) => {
-    const all = flags.replaceAll("_", "-").matchAll(new RegExp(`--${name}[= ]"?([\\d.]+)`, "g"))
-    return Number(Array.from(all).at(-1)?.[1] ?? 0)
+    const matches = flags.replaceAll("_", "-").matchAll(new RegExp(`--${name}[= ]"?([\\d.]+)`, "g"))
+    return Number(Array.from(matches).at(-1)?.[1] ?? 0)
   }
   const configuredBytes =
     (flagValue("max-old-space-size-percentage") / 100) * machineBytes ||
@@ -29,14 +29,14 @@ export const oldHeapLimitBytes = (
  * rounded up. With a quota below one core, Node.js 22 reports all cores of the machine. `read` must return ""
  * for a missing file.
  */
-export const usableCores = (reported: number, read: (file: string) => string): number => {
-  let lowest = reported
+export const usableCores = (reportedCores: number, read: (file: string) => string): number => {
+  let cores = reportedCores
   for (const [, controllers, group] of read("/proc/self/cgroup").matchAll(
     /^\d+:([^:]*):(\/.*)$/gm
   )) {
     // The line of cgroup v2 lists no controllers. In v1, only the `cpu` controller has the quota.
     if (controllers !== "" && !controllers!.split(",").includes("cpu")) continue
-    for (const folder of withParents(group!)) {
+    for (const folder of withAncestors(group!)) {
       const file = (name: string) =>
         read(path.posix.join("/sys/fs/cgroup", controllers!, folder, name))
       const [quota, period] =
@@ -44,11 +44,11 @@ export const usableCores = (reported: number, read: (file: string) => string): n
           ? file("cpu.max").split(" ")
           : [file("cpu.cfs_quota_us"), file("cpu.cfs_period_us")]
       const quotaCores = Number(quota) / Number(period)
-      if (quotaCores > 0) lowest = Math.min(lowest, Math.ceil(quotaCores))
+      if (quotaCores > 0) cores = Math.min(cores, Math.ceil(quotaCores))
     }
   }
-  return lowest
+  return cores
 }
 
-const withParents = (folder: string): ReadonlyArray<string> =>
-  folder === "/" ? [folder] : [folder, ...withParents(path.posix.dirname(folder))]
+const withAncestors = (folder: string): ReadonlyArray<string> =>
+  folder === "/" ? [folder] : [folder, ...withAncestors(path.posix.dirname(folder))]

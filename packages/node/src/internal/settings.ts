@@ -129,10 +129,10 @@ const findSelf = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Addre
 
 /** Either name may have a domain suffix. */
 const isSameHost = (host: string, hostname: string) => {
-  const own = hostname.toLowerCase()
+  const localName = hostname.toLowerCase()
   return (
     net.isIP(host) === 0 &&
-    (host === own || host.startsWith(`${own}.`) || own.startsWith(`${host}.`))
+    (host === localName || host.startsWith(`${localName}.`) || localName.startsWith(`${host}.`))
   )
 }
 
@@ -140,10 +140,10 @@ const resolvesToThisMachine = Effect.fnUntraced(function* (node: Address.Address
   const lookup = yield* Lookup
   const { addresses } = yield* LocalMachine
   return yield* Effect.callback<boolean>((resume) =>
-    lookup(Address.parts(node).host, { all: true }, (_, all = []) =>
+    lookup(Address.parts(node).host, { all: true }, (_, results = []) =>
       resume(
         Effect.succeed(
-          all.some(({ address }) => isLoopback(address) || addresses.includes(address))
+          results.some(({ address }) => isLoopback(address) || addresses.includes(address))
         )
       )
     )

@@ -27,9 +27,9 @@ const handshakesPerTickMax = 16
  * This many connections over `connectionsMax` still get a handshake and a clean close. Further ones are
  * destroyed.
  */
-const refusalsMax = 64
+const excessConnectionsMax = 64
 
-/** The kind of process a dial expects. For a peer, the code that dials must check `Connection.proof`. */
+/** The kind of process a dial expects. For a peer, the caller must check the identity in `Connection.proof`. */
 type RemoteKind = "node" | "peer"
 
 /**
@@ -38,7 +38,7 @@ type RemoteKind = "node" | "peer"
  */
 export const makeTransport = Effect.fnUntraced(function* (
   credentials: () => Credentials.Credentials,
-  expected: RemoteKind,
+  remoteKind: RemoteKind,
   keyMismatchMessage: string
 ) {
   const limits = yield* TransportLimits.current
@@ -51,14 +51,14 @@ export const makeTransport = Effect.fnUntraced(function* (
       noDelay: true,
       onread: readBuffer.onread
     }
-    const socket = yield* connect(connectOptions, credentials(), expected)
+    const socket = yield* connect(connectOptions, credentials(), remoteKind)
     yield* NetTransport.awaitConnected(socket, "secureConnect", address, (error) =>
       describeDialError(error, keyMismatchMessage)
     )
     return yield* NetSocket.fromNet(
       socket,
       readBuffer,
-      expected === "node" ? nodeProof : proofOf(socket, credentials())
+      remoteKind === "node" ? nodeProof : proofOf(socket, credentials())
     )
   })
   return Transport.make({
@@ -90,7 +90,7 @@ const proofOf = (socket: tls.TLSSocket, credentials: Credentials.Credentials) =>
 const connect = (
   connectOptions: tls.ConnectionOptions,
   { context }: Credentials.Credentials,
-  expected: RemoteKind
+  remoteKind: RemoteKind
 ) =>
   Effect.acquireRelease(
     Effect.sync(() =>
@@ -102,7 +102,7 @@ const connect = (
         rejectUnauthorized: true,
         // Without this check a client could impersonate a node.
         checkServerIdentity: (_, { subjectaltname }) =>
-          expected === "peer" || subjectaltname === `URI:${Credentials.nodeUri}`
+          remoteKind === "peer" || subjectaltname === `URI:${Credentials.nodeUri}`
             ? undefined
             : new Error("it has the key of a client, not of a node")
       })
@@ -134,7 +134,7 @@ const describeDialError = (error: Error, keyMismatchMessage: string): string => 
 }
 
 /** The TLS handshake failed, timed out or was not attempted. */
-export class HandshakeBroken extends Data.TaggedError("HandshakeBroken")<{
+export class TlsHandshakeFailed extends Data.TaggedError("TlsHandshakeFailed")<{
   readonly message: string
 }> {}
 
@@ -149,20 +149,21 @@ const makeAccept = (
     Effect.sync(() => ++openCount),
     () => Effect.sync(() => openCount--)
   )
-  return Effect.fnUntraced(function* (raw) {
-    const countWithThis = yield* countConnection
+  return Effect.fnUntraced(function* (rawSocket) {
+    const connectionCount = yield* countConnection
     const socket = yield* Effect.interruptible(
-      countWithThis > connectionsMax + refusalsMax
-        ? Effect.fail(new HandshakeBroken({ message: "there are too many connections" }))
-        : awaitClientHello(raw).pipe(
+      connectionCount > connectionsMax + excessConnectionsMax
+        ? Effect.fail(new TlsHandshakeFailed({ message: "there are too many connections" }))
+        : awaitClientHello(rawSocket).pipe(
             Effect.andThen(handshakePermits.withPermit(nextTick)),
-            Effect.andThen(serverHandshake(raw, credentials())),
+            Effect.andThen(serverHandshake(rawSocket, credentials())),
             Effect.timeoutOrElse({
               duration: handshakeTimeout,
-              orElse: () => Effect.fail(new HandshakeBroken({ message: "no handshake within 5 s" }))
+              orElse: () =>
+                Effect.fail(new TlsHandshakeFailed({ message: "no handshake within 5 s" }))
             })
           )
-    ).pipe(Effect.onError(() => Effect.sync(() => raw.destroy())))
+    ).pipe(Effect.onError(() => Effect.sync(() => rawSocket.destroy())))
     return yield* NetSocket.fromNet(socket, undefined, proofOf(socket, credentials()))
   })
 }
@@ -177,28 +178,28 @@ const handshakeType = 22
 const alert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
 
 /** Waits until a handshake has begun. Until then a connection costs no more than its socket. */
-const awaitClientHello = (raw: net.Socket) =>
-  Effect.callback<void, HandshakeBroken>((resume) => {
-    const fail = (message: string) => resume(Effect.fail(new HandshakeBroken({ message })))
+const awaitClientHello = (rawSocket: net.Socket) =>
+  Effect.callback<void, TlsHandshakeFailed>((resume) => {
+    const fail = (message: string) => resume(Effect.fail(new TlsHandshakeFailed({ message })))
     const onReadable = () => {
-      const first: Buffer | null = raw.read()
+      const firstChunk: Buffer | null = rawSocket.read()
       // End of stream, which the close listener handles.
-      if (first === null) return
-      raw.off("readable", onReadable)
-      raw.unshift(first)
-      if (first[0] === handshakeType) return resume(Effect.void)
-      raw.write(alert)
+      if (firstChunk === null) return
+      rawSocket.off("readable", onReadable)
+      rawSocket.unshift(firstChunk)
+      if (firstChunk[0] === handshakeType) return resume(Effect.void)
+      rawSocket.write(alert)
       fail("it speaks no TLS: it has no key (DISTRI_KEY), or is another program")
     }
     const onClose = () => fail("it was cut before its handshake")
-    if (raw.destroyed) return onClose()
-    raw.on("readable", onReadable)
-    raw.once("close", onClose)
+    if (rawSocket.destroyed) return onClose()
+    rawSocket.on("readable", onReadable)
+    rawSocket.once("close", onClose)
   })
 
-const serverHandshake = (raw: Duplex, { context }: Credentials.Credentials) =>
+const serverHandshake = (rawSocket: Duplex, { context }: Credentials.Credentials) =>
   Effect.suspend(() => {
-    const socket = new tls.TLSSocket(raw, {
+    const socket = new tls.TLSSocket(rawSocket, {
       ALPNProtocols,
       isServer: true,
       // Anonymous clients may connect. `proofOf` verifies the certificate, if there is one.
@@ -212,8 +213,8 @@ const serverHandshake = (raw: Duplex, { context }: Credentials.Credentials) =>
   })
 
 const awaitSecure = (socket: tls.TLSSocket, event: "secure" | "secureConnect") =>
-  Effect.callback<tls.TLSSocket, HandshakeBroken>((resume) => {
-    const fail = (message: string) => resume(Effect.fail(new HandshakeBroken({ message })))
+  Effect.callback<tls.TLSSocket, TlsHandshakeFailed>((resume) => {
+    const fail = (message: string) => resume(Effect.fail(new TlsHandshakeFailed({ message })))
     socket.on("error", ({ message }) => fail(message))
     socket.once("close", () => fail("it was cut during the handshake"))
     socket.once(event, () => resume(Effect.succeed(socket)))
