@@ -26,8 +26,8 @@ export const make = (values: ReadonlyArray<Value>): ValueSet => {
   return { size, find: (value) => byType[rank(value)]?.get(keyOf(value ?? null)) }
 }
 
-/** A `Map` key that is identical for equal values of one type. */
-const keyOf = (value: Value): unknown => {
+/** A `Map` key that is identical for equal values of one type. @category getters */
+export const keyOf = (value: Value): unknown => {
   if (typeof value !== "object" || value === null) return value
   return isDate(value) ? value.getTime() : KeyText.of(value)
 }

@@ -2,7 +2,7 @@
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Stored } from "../state/State.ts"
-import * as Canonical from "../value/Canonical.ts"
+import { jsonBytes } from "../value/Canonical.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type { Page } from "./Query.ts"
@@ -22,10 +22,12 @@ export class PageBuilder {
   private readonly found: Array<Page["found"][number]> = []
   private last: Stored | undefined
   private bytes = 0
+  private toSkip: number
 
-  constructor(located: Located, limit: number) {
+  constructor(located: Located, limit: number, skip: number) {
     this.located = located
     this.limit = limit
+    this.toSkip = skip
   }
 
   /**
@@ -33,6 +35,10 @@ export class PageBuilder {
    * `documentMaxBytes`.
    */
   add(stored: Stored): boolean {
+    if (this.toSkip > 0) {
+      this.toSkip -= 1
+      return true
+    }
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
     if (project !== undefined) Work.spend(stored.bytes)
@@ -70,9 +76,4 @@ const cursorTooLong: ReadRefused = {
   _tag: "InvalidQuery",
   path: "sort",
   issue: `a document's sort values exceed ${positionMaxBytes} bytes, the limit for a cursor`
-}
-
-const jsonBytes = (value: Value): number => {
-  const measured = Canonical.measure(value)
-  return measured._tag === "Measured" ? measured.bytes : 0
 }

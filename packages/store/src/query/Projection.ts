@@ -8,10 +8,10 @@
  *
  * A numeric segment always names a field, never an array index, because projection can shift elements.
  */
-import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, type Path } from "../filter/Path.ts"
 import { isFields } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
 import type { Query } from "./Query.ts"
 
 /** @category models */
@@ -26,19 +26,17 @@ type FieldTree = Map<string, FieldTree | undefined>
 const pathsMax = 200
 
 /** @category constructors */
-export const parse = (
-  projection: NonNullable<Query["projection"]>
-): Projection | typeof InvalidQuery.Encoded => {
+export const parse = (projection: NonNullable<Query["projection"]>): Projection | QueryRefused => {
   const isInclude = "include" in projection
   const errorPath = isInclude ? "projection.include" : "projection.exclude"
   const paths = isInclude ? projection.include : projection.exclude
   if (paths.length > pathsMax)
-    return invalid(errorPath, `a projection has at most ${pathsMax} paths`)
+    return invalidQuery(errorPath, `a projection has at most ${pathsMax} paths`)
   const names: FieldTree = new Map()
   for (const [place, text] of paths.entries()) {
     const path = parsePath(text)
     const issue = path._tag === "Issue" ? path.issue : addPath(names, path, isInclude)
-    if (issue !== undefined) return invalid(`${errorPath}[${place}]`, issue)
+    if (issue !== undefined) return invalidQuery(`${errorPath}[${place}]`, issue)
   }
   if (isInclude) names.set("_id", undefined)
   const walk = isInclude ? include : exclude
@@ -92,9 +90,3 @@ const exclude = (fields: Fields, names: FieldTree): Fields => {
   }
   return out
 }
-
-const invalid = (path: string, issue: string): typeof InvalidQuery.Encoded => ({
-  _tag: "InvalidQuery",
-  path,
-  issue
-})

@@ -13,6 +13,7 @@ import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
 import * as Work from "../Work.ts"
+import { checkWindow } from "./invalidQuery.ts"
 import { PageBuilder } from "./PageBuilder.ts"
 import type { Matches } from "./Matches.ts"
 import { plan, type Access } from "./plan.ts"
@@ -46,6 +47,8 @@ export interface PageRead {
 export interface ReadOptions {
   /** Documents on the page; default 100, at most 1,000. */
   readonly limit?: number | undefined
+  /** Matches to leave out before the first page; default 0. Has no effect with `resume`. */
+  readonly skip?: number | undefined
   /** The `next` of the previous page of the same query. */
   readonly resume?: Resume | undefined
 }
@@ -54,14 +57,14 @@ export interface ReadOptions {
 export const open = (
   state: State,
   query: Query | Prepared,
-  { limit = Limits.pageDefault, resume }: ReadOptions = {}
+  { limit = Limits.pageDefault, resume, skip = 0 }: ReadOptions = {}
 ): Reader<PageRead> | ReadRefused => {
   const located = locate(state, query)
   if (located._tag !== "Located") return located
-  if (!Number.isInteger(limit) || limit < 1)
-    return { _tag: "InvalidQuery", path: "limit", issue: "the limit must be a positive integer" }
+  const refused = checkWindow(skip, limit)
+  if (refused !== undefined) return refused
   if (resume !== undefined && !belongsToQuery(resume, located)) return { _tag: "CursorInvalid" }
-  return new PageReader(located, Math.min(limit, Limits.pageMax), resume)
+  return new PageReader(located, Math.min(limit, Limits.pageMax), resume ? 0 : skip, resume)
 }
 
 export const more: More = { _tag: "More" }
@@ -86,16 +89,16 @@ class PageReader implements Reader<PageRead> {
   private matched = 0
   private paused: Work.Paused<Progress> | undefined
 
-  constructor(located: Located, limit: number, resume: Resume | undefined) {
+  constructor(located: Located, limit: number, skip: number, resume: Resume | undefined) {
     const { prepared, search } = located
     const { access, fallback } = plan(search.collection, search.clauses, prepared.sort)
     const after = resume?.position
     this.located = located
     this.resume = resume
-    this.page = new PageBuilder(located, limit)
+    this.page = new PageBuilder(located, limit, skip)
     this.fallback = fallback
     this.matches = openMatches(search, access, prepared.sort, access.ordered ? after : undefined)
-    this.top = access.ordered ? undefined : new TopK(prepared.sort, limit + 1, after)
+    this.top = access.ordered ? undefined : new TopK(prepared.sort, skip + limit + 1, after)
   }
 
   next(budget: number): Progress {

@@ -10,7 +10,6 @@
  * element, and a descending sort the largest. An index over arrays has an entry for each element, so it
  * cannot provide a sort order.
  */
-import type { InvalidQuery } from "../command/Refusal.ts"
 import { parsePath, values, type Path } from "../filter/Path.ts"
 import { singleValueAt, multiValued } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
@@ -18,6 +17,7 @@ import type { Stored } from "../state/State.ts"
 import { compare as compareValues, isDate, isFields } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
+import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
 import type { Position } from "./Query.ts"
 
 /** 1 is ascending, -1 is descending. @category models */
@@ -45,17 +45,15 @@ const keysMax = 8
 export const byId: Sort = { _tag: "Sort", keys: [], idSign: 1 }
 
 /** @category constructors */
-export const parse = (
-  sort: ReadonlyArray<readonly [string, Direction]>
-): Sort | typeof InvalidQuery.Encoded => {
-  if (sort.length > keysMax) return invalid("sort", `a sort has at most ${keysMax} paths`)
+export const parse = (sort: ReadonlyArray<readonly [string, Direction]>): Sort | QueryRefused => {
+  if (sort.length > keysMax) return invalidQuery("sort", `a sort has at most ${keysMax} paths`)
   const keys: Array<SortKey> = []
   let idSign: Direction | undefined
   for (const [at, [text, sign]] of sort.entries()) {
     const path = parsePath(text)
-    if (path._tag === "Issue") return invalid(`sort[${at}]`, path.issue)
+    if (path._tag === "Issue") return invalidQuery(`sort[${at}]`, path.issue)
     if (keys.some((key) => key.path.text === text))
-      return invalid(`sort[${at}]`, "the path is given twice")
+      return invalidQuery(`sort[${at}]`, "the path is given twice")
     if (text === "_id") idSign ??= sign
     else if (idSign === undefined) keys.push({ path, sign })
   }
@@ -63,7 +61,10 @@ export const parse = (
 }
 
 /** Computes a document's position in the sort order. @category getters */
-export const positionOf = ({ keys }: Sort, { bytes, document }: Stored): Work.Work<Position> => {
+export const positionOf = (
+  { keys }: Sort,
+  { bytes, document }: Pick<Stored, "bytes" | "document">
+): Work.Work<Position> => {
   const { _id: id } = document
   if (keys.length === 0) return { values: [], id }
   const found = Work.map(keys, (key) => {
@@ -143,9 +144,3 @@ const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
 }
 
 const isNested = (value: Value | undefined) => Array.isArray(value) || isFields(value)
-
-const invalid = (path: string, issue: string): typeof InvalidQuery.Encoded => ({
-  _tag: "InvalidQuery",
-  path,
-  issue
-})

@@ -60,6 +60,12 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
   return { _tag: "Measured", bytes: out.length + out.extra, fingerprint }
 }
 
+/** The size of a valid value as canonical JSON. @category getters */
+export const jsonBytes = (value: unknown): number => {
+  const measured = measure(value)
+  return measured._tag === "Measured" ? measured.bytes : 0
+}
+
 const serialize = (value: unknown, isFilter: boolean): Canonical | Issue.Issue => {
   TextBuffer.clear(out)
   const issue = write(value, 1, isFilter)

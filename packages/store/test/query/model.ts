@@ -273,7 +273,7 @@ export const finish = <A extends { readonly _tag: string }>(
 export const readPage = (
   state: State.State,
   asks: Query,
-  options: { limit: number; resume?: Resume | undefined; budget?: number }
+  options: { limit: number; skip?: number; resume?: Resume | undefined; budget?: number }
 ) => {
   const result = finish(open(state, asks, options), options.budget)
   invariant(result._tag === "Page", `a page: ${JSON.stringify(result)}`)

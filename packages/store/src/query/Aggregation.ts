@@ -1,0 +1,154 @@
+/** Defines aggregations. Compiles them, and queries for distinct values, to a `Grouping`. */
+import * as Schema from "effect/Schema"
+import { FieldsSchema } from "../command/Command.ts"
+import { parsePath, step, values, type Segment } from "../filter/Path.ts"
+import { isFields } from "../value/Compare.ts"
+import { quoteName } from "../value/Issue.ts"
+import type { Fields, Value } from "../value/Value.ts"
+import { byOperator, type Accumulator } from "./Accumulator.ts"
+import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
+import { Query } from "./Query.ts"
+import * as Sort from "./Sort.ts"
+
+const { collection, filter, sort } = Query.fields
+
+/**
+ * Groups the documents that match `filter`, and computes `fields` for each group.
+ *
+ * - `groupBy`: a path, or a list of paths. The `_id` of a group is the value there, or the list of values.
+ *   Default: one group, whose `_id` is null.
+ * - `fields`: by name, `{ $count: {} }`, or one of `$sum`, `$avg`, `$min` and `$max` with a path.
+ * - `sort`, `skip` and `limit` apply to the groups. Default: all groups, by `_id`.
+ *
+ * @category schemas
+ */
+export const Aggregation = Schema.Struct({
+  collection,
+  filter,
+  groupBy: Schema.optionalKey(Schema.Union([Schema.String, Schema.Array(Schema.String)])),
+  fields: Schema.optionalKey(FieldsSchema),
+  sort,
+  skip: Schema.optionalKey(Schema.Number),
+  limit: Schema.optionalKey(Schema.Number)
+})
+/** @category models */
+export type Aggregation = typeof Aggregation.Type
+
+/** @category models */
+export interface Grouping {
+  readonly _tag: "Grouping"
+  /** The ids of the groups that a document belongs to. */
+  readonly idsOf: (document: Fields) => ReadonlyArray<Value>
+  readonly fields: ReadonlyArray<ComputedField>
+  readonly sort: Sort.Sort
+}
+
+/** @category models */
+export interface ComputedField {
+  readonly name: string
+  readonly input: Getter
+  readonly makeAccumulator: () => Accumulator
+}
+
+type Getter = (document: Fields) => Value | undefined
+
+const groupPathsMax = 4
+const fieldsMax = 32
+
+/** @category constructors */
+export const parse = ({
+  fields = {},
+  groupBy,
+  sort = []
+}: Aggregation): Grouping | QueryRefused => {
+  const idOf = parseGroupBy(groupBy)
+  if ("issue" in idOf) return idOf
+  if (Object.keys(fields).length > fieldsMax)
+    return invalidQuery("fields", `an aggregation has at most ${fieldsMax} fields`)
+  const computed: Array<ComputedField> = []
+  for (const [name, definition] of Object.entries(fields)) {
+    const field = parseField(name, definition)
+    if ("issue" in field) return field
+    computed.push(field)
+  }
+  const order = Sort.parse(sort)
+  if (order._tag !== "Sort") return order
+  const names = ["_id", ...Object.keys(fields)]
+  const unknownAt = sort.findIndex(([path]) => !names.includes(path.split(".")[0]!))
+  if (unknownAt >= 0)
+    return invalidQuery(`sort[${unknownAt}]`, `a group has only the fields ${names.join(", ")}`)
+  const idsOf = (document: Fields) => [idOf(document) ?? null]
+  return { _tag: "Grouping", idsOf, fields: computed, sort: order }
+}
+
+/** Each element of an array is a value of its own, and a missing field is none. @category constructors */
+export const parseDistinct = (text: string): Grouping | QueryRefused => {
+  const path = parsePath(text)
+  if (path._tag === "Issue") return invalidQuery("path", path.issue)
+  const idsOf = (document: Fields) => {
+    const ids: Array<Value> = []
+    for (const value of values(document, path))
+      if (Array.isArray(value)) for (const item of value) ids.push(item)
+      else if (value !== undefined) ids.push(value)
+    return ids
+  }
+  return { _tag: "Grouping", idsOf, fields: [], sort: Sort.byId }
+}
+
+const parseGroupBy = (groupBy: Aggregation["groupBy"]): Getter | QueryRefused => {
+  if (groupBy === undefined) return () => null
+  if (!Array.isArray(groupBy)) return parseGetter(groupBy, "groupBy")
+  if (groupBy.length > groupPathsMax)
+    return invalidQuery("groupBy", `documents are grouped by at most ${groupPathsMax} paths`)
+  const getters: Array<Getter> = []
+  for (const [at, text] of groupBy.entries()) {
+    const getter = parseGetter(text, `groupBy[${at}]`)
+    if ("issue" in getter) return getter
+    getters.push(getter)
+  }
+  return (document) => getters.map((get) => get(document) ?? null)
+}
+
+const parseField = (name: string, definition: Value): ComputedField | QueryRefused => {
+  if (name === "_id") return invalidQuery("fields._id", "use groupBy to choose the _id of a group")
+  if (name.includes(".") || parsePath(name)._tag === "Issue")
+    return invalidQuery("fields", `${quoteName(name)} is not a valid field name`)
+  const entries = isFields(definition) ? Object.entries(definition) : []
+  const [operator = "", operand] = entries[0] ?? []
+  const makeAccumulator = entries.length === 1 ? byOperator.get(operator) : undefined
+  const isCount = operator === "$count"
+  const hasOperand = isCount
+    ? isFields(operand) && Object.keys(operand).length === 0
+    : typeof operand === "string"
+  if (makeAccumulator === undefined || !hasOperand)
+    return invalidQuery(
+      `fields.${name}`,
+      `expected { $count: {} }, or one of $sum, $avg, $min and $max with a path, as in { $sum: "total" }`
+    )
+  const input = isCount ? () => null : parseGetter(operand, `fields.${name}.${operator}`)
+  return "issue" in input ? input : { name, input, makeAccumulator }
+}
+
+const parseGetter = (text: unknown, place: string): Getter | QueryRefused => {
+  if (typeof text !== "string" || text.startsWith("$"))
+    return invalidQuery(place, `expected a path without a leading $, such as "address.city"`)
+  const path = parsePath(text)
+  if (path._tag === "Issue") return invalidQuery(place, path.issue)
+  return (document) => resolve(document, path.segments, 0)
+}
+
+/** Resolves a path to one value. A path through an array yields the array of the values in its objects. */
+const resolve = (
+  value: Value | undefined,
+  segments: ReadonlyArray<Segment>,
+  at: number
+): Value | undefined => {
+  if (at === segments.length) return value
+  const segment = segments[at]!
+  if (segment.index >= 0 || !Array.isArray(value))
+    return resolve(step(value, segment), segments, at + 1)
+  return value
+    .filter(isFields)
+    .map((item) => resolve(item, segments, at))
+    .filter((found) => found !== undefined)
+}

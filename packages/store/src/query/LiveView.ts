@@ -1,0 +1,83 @@
+/**
+ * Keeps the result of a query up to date from the changes of its documents (incremental view maintenance).
+ *
+ * The view holds every match up to a boundary in the sort order: those of the result, and some spare ones
+ * that move up when a document leaves. It ignores documents beyond the boundary, because unknown ones may
+ * precede them. When the spare documents are used up, the view is exhausted, and the caller fills a new one.
+ */
+import * as Tree from "../tree/Tree.ts"
+import { jsonBytes } from "../value/Canonical.ts"
+import type { Fields } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import * as OrderKey from "./OrderKey.ts"
+import type { Prepared } from "./Prepared.ts"
+import type { Page } from "./Query.ts"
+
+type Found = Page["found"][number]
+
+/** @category models */
+export class LiveView {
+  /** The size of the documents that the view holds, and of their keys. */
+  bytes = 0
+
+  private readonly query: Prepared
+  private readonly capacity: number
+  private readonly edit = Tree.makeEdit()
+  private readonly byId = new Map<string, { key: OrderKey.OrderKey; bytes: number }>()
+  private sorted: Tree.Tree<OrderKey.OrderKey, Found>
+  /** Invariant: the view holds exactly the matches at or before it, or all matches if it is undefined. */
+  private boundary: OrderKey.OrderKey | undefined
+
+  constructor(query: Prepared, capacity: number) {
+    this.query = query
+    this.capacity = capacity
+    this.sorted = Tree.empty((a, b) => OrderKey.compare(query.sort, a, b))
+  }
+
+  /** How many more documents the view can hold. */
+  get room(): number {
+    return this.capacity - this.sorted.size
+  }
+
+  /** Adds a matching document, or replaces its earlier revision. */
+  put({ document, rev }: Found): Work.Work<void> {
+    const { project, sort } = this.query
+    const documentBytes = jsonBytes(document)
+    return Work.andThen(OrderKey.of(sort, document, documentBytes), (key) => {
+      this.remove(idOf(document))
+      if (this.boundary !== undefined && OrderKey.compare(sort, key, this.boundary) > 0) return
+      const bytes = documentBytes + OrderKey.size(key)
+      const found = { document: project?.(document) ?? document, rev }
+      this.sorted = Tree.set(this.sorted, key, found, this.edit)
+      this.byId.set(idOf(document), { key, bytes })
+      this.bytes += bytes
+      if (this.room >= 0) return
+      this.remove(idOf(Tree.get(this.sorted, OrderKey.last(this.sorted))!.document))
+      this.truncate()
+    })
+  }
+
+  remove(id: string): void {
+    const held = this.byId.get(id)
+    if (held === undefined) return
+    this.byId.delete(id)
+    this.sorted = Tree.remove(this.sorted, held.key, this.edit)
+    this.bytes -= held.bytes
+  }
+
+  /** Records that more matches follow the last document of the view, which must not be empty. */
+  truncate(): void {
+    this.boundary = OrderKey.last(this.sorted)
+  }
+
+  /** The first `count` matches, or all if there are fewer. Undefined if the view is exhausted. */
+  first(count: number): ReadonlyArray<Found> | undefined {
+    if (this.boundary !== undefined && this.sorted.size < count) return undefined
+    const found: Array<Found> = []
+    const scan = Tree.scan(this.sorted)
+    while (found.length < count && scan.next()) found.push(scan.value)
+    return found
+  }
+}
+
+const idOf = ({ _id }: Fields) => _id as string

@@ -1,0 +1,42 @@
+/**
+ * Encodes a document's position in a sort as strings, for use as the key of a tree. Comparing two keys never
+ * traverses a nested value, so it needs no pause.
+ */
+import * as KeyText from "../state/KeyText.ts"
+import { byText } from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
+import type { Document, Fields } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import * as Sort from "./Sort.ts"
+
+/** The `KeyText` of each sort value, then that of `_id`. @category models */
+export type OrderKey = ReadonlyArray<string>
+
+/** `bytes` is the size of `document`, whose `_id` may be any value. @category constructors */
+export const of = (sort: Sort.Sort, document: Fields, bytes: number): Work.Work<OrderKey> =>
+  Work.andThen(Sort.positionOf(sort, { bytes, document: document as Document }), ({ id, values }) =>
+    Work.map([...values, id], (value) => {
+      const text = KeyText.of(value)
+      Work.spend(Work.entryCost + text.length)
+      return text
+    })
+  )
+
+/** Negative if `a` comes first. @category comparing */
+export const compare = ({ idSign, keys }: Sort.Sort, a: OrderKey, b: OrderKey): number => {
+  for (let at = 0; at < a.length; at += 1) {
+    const order = byText(a[at]!, b[at]!)
+    if (order !== 0) return order * (keys[at]?.sign ?? idSign)
+  }
+  return 0
+}
+
+/** An upper bound on the bytes of a key's strings. @category getters */
+export const size = (key: OrderKey): number => key.reduce((sum, text) => sum + 2 * text.length, 0)
+
+/** The last key of a tree that is not empty. @category getters */
+export const last = <V>(tree: Tree.Tree<OrderKey, V>): OrderKey => {
+  const scan = Tree.scan(tree, { reverse: true })
+  scan.next()
+  return scan.key
+}

@@ -1,0 +1,176 @@
+/**
+ * Runs an aggregation (hash aggregation): one pass over the matching documents fills a table of groups,
+ * which are then sorted. Memory grows with the groups, not with the documents, and has a limit.
+ */
+import * as Limits from "../command/Limits.ts"
+import type { ReadRefused } from "../command/Refusal.ts"
+import { keyOf } from "../filter/ValueSet.ts"
+import type { State } from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
+import { jsonBytes } from "../value/Canonical.ts"
+import { rank } from "../value/Compare.ts"
+import type { Fields, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import type { Accumulator } from "./Accumulator.ts"
+import type { Grouping } from "./Aggregation.ts"
+import { checkWindow, invalidQuery } from "./invalidQuery.ts"
+import { locate, openMatches, type Search } from "./locate.ts"
+import * as OrderKey from "./OrderKey.ts"
+import { plan, type Choice } from "./plan.ts"
+import * as Sort from "./Sort.ts"
+
+/** @category models */
+export interface Grouped {
+  readonly _tag: "Grouped"
+  readonly groups: ReadonlyArray<Fields>
+}
+
+/** The groups need more memory than the caller allowed. @category models */
+export interface MemoryExceeded {
+  readonly _tag: "MemoryExceeded"
+}
+
+/** The documents to group, and the groups to return. @category models */
+export interface Selection {
+  readonly collection: string
+  readonly filter?: Fields | undefined
+  readonly skip?: number | undefined
+  readonly limit?: number | undefined
+}
+
+/** @category getters */
+export const group = Work.fn(function* (
+  state: State,
+  { collection, filter, limit, skip = 0 }: Selection,
+  grouping: Grouping,
+  memoryMaxBytes: number
+): Work.Steps<Grouped | MemoryExceeded | ReadRefused> {
+  const located =
+    checkWindow(skip, limit) ??
+    locate(state, { collection, ...(filter !== undefined && { filter }) })
+  if (located._tag !== "Located") return located
+  const { search } = located
+  const choice = plan(search.collection, search.clauses, Sort.byId)
+  const table = yield* accumulate(search, choice, grouping, memoryMaxBytes)
+  if (table === undefined) return memoryExceeded
+
+  const { sort } = grouping
+  const edit = Tree.makeEdit()
+  const wanted = skip + (limit ?? Infinity)
+  let sorted = Tree.empty<OrderKey.OrderKey, Row>((a, b) => OrderKey.compare(sort, a, b))
+  let { memoryBytes } = table
+  for (const each of table.groups) {
+    const row = yield* toRow(each, grouping)
+    if ("issue" in row) return row
+    const key = yield* Work.wait(OrderKey.of(sort, row.fields, row.bytes))
+    memoryBytes += OrderKey.size(key)
+    if (memoryBytes > memoryMaxBytes) return memoryExceeded
+    sorted = Tree.set(sorted, key, row, edit)
+    if (sorted.size > wanted) sorted = Tree.remove(sorted, OrderKey.last(sorted), edit)
+  }
+  return takeRows(sorted, skip)
+})
+
+const memoryExceeded: MemoryExceeded = { _tag: "MemoryExceeded" }
+
+/** Estimates of the heap that a group and each of its fields take, apart from strings. */
+const groupBytes = 256
+const fieldBytes = 80
+
+interface Group {
+  readonly id: Value
+  readonly accumulators: ReadonlyArray<Accumulator>
+}
+
+class GroupTable {
+  readonly groups: Array<Group> = []
+  memoryBytes = 0
+  private readonly byType: Array<Map<unknown, Group> | undefined> = []
+
+  getOrAdd(id: Value, fields: Grouping["fields"]): Group {
+    const groups = (this.byType[rank(id)] ??= new Map<unknown, Group>())
+    const key = keyOf(id)
+    const known = groups.get(key)
+    if (known !== undefined) return known
+    const added = { id, accumulators: fields.map((field) => field.makeAccumulator()) }
+    groups.set(key, added)
+    this.groups.push(added)
+    const keyBytes = typeof key === "string" ? 2 * key.length : 0
+    this.memoryBytes += groupBytes + fieldBytes * fields.length + keyBytes
+    return added
+  }
+}
+
+/** Adds each match to its groups. Returns undefined as soon as the groups exceed `memoryMaxBytes`. */
+function* accumulate(
+  search: Search,
+  { access, fallback }: Choice,
+  grouping: Grouping,
+  memoryMaxBytes: number
+): Work.Steps<GroupTable | undefined> {
+  const { fields, idsOf } = grouping
+  const table = new GroupTable()
+  const matches = openMatches(search, access, Sort.byId)
+  matches.setBudget(Infinity)
+  for (let matched = 1; ; matched += 1) {
+    while (!matches.next()) {
+      if (matches.ended) return table
+      yield
+    }
+    // A scan of an index over arrays keeps the ids that it has seen. To bound them, start again without it.
+    if (matched > Limits.sortMax && access.index?.multi === true)
+      return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
+    const { bytes, document } = matches.value
+    Work.spend(bytes)
+    for (const id of idsOf(document)) {
+      const { accumulators } = table.getOrAdd(id, fields)
+      if (table.memoryBytes > memoryMaxBytes) return undefined
+      Work.spend(Work.entryCost)
+      if (Work.isDue()) yield
+      for (let at = 0; at < fields.length; at += 1) {
+        accumulators[at]!.add(fields[at]!.input(document))
+        Work.spend(bytes)
+        if (Work.isDue()) yield
+      }
+    }
+  }
+}
+
+/** A finished group, and its size as JSON. */
+interface Row {
+  readonly fields: Fields
+  readonly bytes: number
+}
+
+function* toRow({ accumulators, id }: Group, grouping: Grouping) {
+  const fields: Record<string, Value> = { _id: id }
+  let bytes = `{"_id":},`.length + jsonBytes(id)
+  for (const [at, { name }] of grouping.fields.entries()) {
+    if (Work.isDue()) yield
+    const value = accumulators[at]!.result()
+    if (typeof value === "number" && !Number.isFinite(value))
+      return invalidQuery(`fields.${name}`, "the sum exceeds the range of a double")
+    fields[name] = value
+    bytes += jsonBytes(name) + jsonBytes(value) + ",:".length
+  }
+  return { fields, bytes }
+}
+
+const takeRows = (
+  sorted: Tree.Tree<OrderKey.OrderKey, Row>,
+  skip: number
+): Grouped | ReadRefused => {
+  const groups: Array<Fields> = []
+  const scan = Tree.scan(sorted)
+  for (let at = 0, bytes = 0; scan.next(); at += 1) {
+    if (at < skip) continue
+    bytes += scan.value.bytes
+    if (bytes > Limits.pageMaxBytes)
+      return invalidQuery(
+        "limit",
+        `only ${groups.length} of ${sorted.size - skip} results fit into a reply of ${Limits.pageMaxBytes / 1024} KiB; page with limit and skip, or narrow the query`
+      )
+    groups.push(scan.value.fields)
+  }
+  return { _tag: "Grouped", groups }
+}
