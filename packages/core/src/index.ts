@@ -37,6 +37,7 @@ export type {
   WatchSpec,
   WriteOptions
 } from "./database/Documents.ts"
+export type * from "./database/Queries.ts"
 export { Ambiguous, LogIndex, LogTime, TooLarge, Unavailable } from "./log/ReplicatedLog.ts"
 export { Halt } from "./Halt.ts"
 export { InvariantViolation } from "./invariant.ts"

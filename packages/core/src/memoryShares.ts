@@ -20,6 +20,8 @@ export const memoryShares = (heapBytes = Infinity) => {
     changes: heapDividedBy(32),
     /** Old revisions of documents that cursors still read. */
     cursors: heapDividedBy(16, 128),
+    /** The groups of an aggregation. */
+    groups: heapDividedBy(16, 128),
     /** Results of writes, kept for retries until the writer acknowledges them. */
     results: heapDividedBy(16, 64),
     /** Request bodies that one database service processes at once. Decoding can make them fifty times larger. */

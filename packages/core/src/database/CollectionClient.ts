@@ -26,6 +26,7 @@ import type {
   WriteOptions
 } from "./Documents.ts"
 import type { IncOf, OptionalPath, SetOf } from "./TypedPath.ts"
+import type { TypedQueries } from "./TypedQueries.ts"
 
 /**
  * The input of the schema's constructor: fields with a default may be omitted. If `_id` is omitted, the
@@ -196,7 +197,7 @@ export interface Operations<S extends DocumentSchema> {
  * @category models
  * @since 0.1.0
  */
-export interface CollectionClient<S extends DocumentSchema, E = never> {
+export interface CollectionClient<S extends DocumentSchema, E = never> extends TypedQueries<S, E> {
   /**
    * Creates the collection and any missing indexes. Safe to repeat, even from several nodes at once. Never
    * drops or changes anything. If the collection exists with a different `expires` or different limits,

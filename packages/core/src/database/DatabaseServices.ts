@@ -21,20 +21,27 @@ import {
   UserOperation,
   type UserOperation as Operation
 } from "@distri/store/command/Command"
-import { pageMax } from "@distri/store/command/Limits"
 import { Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
-import { DescribeError, ReadError, WriteError } from "./DatabaseError.ts"
-import { Consistency, Description } from "./Documents.ts"
+import { DescribeError, WriteError } from "./DatabaseError.ts"
+import { Description } from "./Documents.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
+import {
+  consistencyFields,
+  Found,
+  pageFields,
+  PageReply,
+  readOptions
+} from "./internal/readSchemas.ts"
 import { redirectAmbiguous, redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
+import { makeHandlers as makeQueryHandlers, QueryServices } from "./QueryServices.ts"
 import { Watch } from "./WatchService.ts"
 
 /** A command (a write, as the log stores it) has at most 900 KiB, so a larger body is not decoded. */
@@ -52,15 +59,6 @@ const writeOptions = {
   repeat: "keyed",
   bodyBytesMax
 } as const
-const readOptions = {
-  error: ReadError,
-  access: "database",
-  repeat: "read",
-  // Without a leader, most running reads only wait for one, and under a low concurrency the other reads would
-  // queue behind them. Real overload still shows as event loop delay.
-  concurrency: 1000,
-  bodyBytesMax
-} as const
 
 const { _tag: _, ...createFields } = Create.fields
 const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
@@ -69,19 +67,6 @@ const DeleteRequest = Schema.Struct({
   filter: FilterSchema,
   limit: Schema.optionalKey(Schema.Natural)
 })
-const consistencyFields = {
-  consistency: Schema.optionalKey(Consistency),
-  /** Milliseconds. */
-  maxLag: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
-}
-const PageRequest = Schema.Struct({
-  query: Query,
-  limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax }))),
-  cursor: Schema.optionalKey(Schema.String),
-  mode: Schema.optionalKey(Schema.Literals(["live", "snapshot"])),
-  ...consistencyFields
-})
-const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
 
 const Changed = Schema.Struct({ version: LogIndex })
 const ChangedOne = Schema.Struct({ _id: Schema.String, version: LogIndex })
@@ -193,15 +178,8 @@ export class ExecuteAll extends Service.make("ExecuteAll", {
  */
 export class ReadCollection extends Service.make("ReadCollection", {
   ...readOptions,
-  payload: packed(PageRequest),
-  success: packed(
-    Schema.Struct({
-      found: Schema.Array(Found),
-      next: Schema.optionalKey(Schema.String),
-      version: LogIndex,
-      log: Schema.optionalKey(Schema.String)
-    })
-  ),
+  payload: packed(Schema.Struct({ query: Query, ...pageFields })),
+  success: packed(PageReply),
   bytes: { decode: JsonApi.decodeRead, encode: JsonApi.encodePage }
 }) {}
 
@@ -304,12 +282,12 @@ export class DatabaseServices extends RpcGroup.make(
   ExplainQuery,
   DescribeCollection,
   Watch
-) {
+).merge(QueryServices) {
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
-      const { documents, executeAll, executeFromAfar, getAll, getNow, openSession, poll } =
-        hideSystemCollections(yield* Database)
+      const database = hideSystemCollections(yield* Database)
+      const { documents, executeAll, executeFromAfar, getAll, getNow, openSession, poll } = database
 
       const execute = Effect.fnUntraced(function* (operation: Operation) {
         const idempotencyKey = yield* keyAsSent
@@ -327,6 +305,7 @@ export class DatabaseServices extends RpcGroup.make(
       const executeForId = (operation: Operation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
       return DatabaseServices.of({
+        ...(yield* makeQueryHandlers(database)),
         CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
         AddDocument: (payload) => executeForId({ _tag: "AddDocument", ...payload }),

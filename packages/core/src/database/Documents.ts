@@ -15,6 +15,7 @@ import type { Explained, Query } from "@distri/store/query/Query"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type { DescribeError, ReadError, WatchError, WriteError } from "./DatabaseError.ts"
+import type { Queries } from "./Queries.ts"
 
 /**
  * How up to date a read must be.
@@ -70,6 +71,11 @@ export interface ReadOptions {
 export interface PageOptions extends ReadOptions {
   /** Default 100, at most 1,000. A page also ends at 768 KiB, so that it fits into a message. */
   readonly limit?: number | undefined
+  /**
+   * How many matches to leave out before the first page. Default 0. Has no effect with a `cursor`, which is
+   * already past them.
+   */
+  readonly skip?: number | undefined
   /** The `next` field of the previous page, for the same query. */
   readonly cursor?: string | undefined
   /**
@@ -159,7 +165,7 @@ export interface WatchSpec {
  * @category models
  * @since 0.1.0
  */
-export interface Documents<E = never> {
+export interface Documents<E = never> extends Partial<Queries<E>> {
   /** Executes a write, and succeeds once the write has taken effect. */
   readonly execute: (
     operation: UserOperation,

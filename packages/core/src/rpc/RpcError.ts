@@ -72,7 +72,10 @@ export class ServiceNotFound extends Schema.TaggedError<ServiceNotFound>()("Serv
   offered: Schema.Array(Schema.String)
 }) {
   override get message() {
-    return `no service is named "${this.service}"; offered: ${this.offered.join(", ")}`
+    const hint = this.service.startsWith("distri/")
+      ? "; if a newer release of Distri added it, upgrade the nodes"
+      : ""
+    return `no service is named "${this.service}"${hint}; offered: ${this.offered.join(", ")}`
   }
 }
 

@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { StatsService } from "../../cloud/PublicServices.ts"
+import { LiveQuery } from "../../database/QueryServices.ts"
 import { Watch } from "../../database/WatchService.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
@@ -27,6 +28,8 @@ type CallArguments = [
   params: Params,
   options?: CallOptions | undefined
 ]
+
+const uncounted: ReadonlySet<string> = new Set([Watch._tag, LiveQuery._tag, StatsService._tag])
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(
@@ -48,9 +51,9 @@ export const make = (runCall: RunCall): Calls => {
         params.length === 0 && flow === undefined
           ? plainTarget
           : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
-      // Streams, watches and stats requests do not count towards a node's load. The client does not have the
+      // Streams, long polls and stats requests do not count towards a node's load. The client does not have the
       // definitions of other services, so it assumes that they count.
-      const countsTowardLimits = !flow && service !== Watch._tag && service !== StatsService._tag
+      const countsTowardLimits = !flow && !uncounted.has(service)
       return runCall(
         context,
         { form: { target, body, codecs }, countsTowardLimits, onOpen },

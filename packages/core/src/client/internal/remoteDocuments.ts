@@ -26,6 +26,7 @@ import {
   OpenSession,
   ReadCollection
 } from "../../database/DatabaseServices.ts"
+import { Find } from "../../database/QueryServices.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
@@ -59,13 +60,17 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const documents: Omit<Documents<CallError>, "watch"> = {
     execute: yield* makeExecute(call, callDetailed, nowMs),
-    read: (query, { consistency, cursor, limit, maxLag, mode, timeout } = {}) => {
-      const payload = {
-        query,
+    read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
+      const page = {
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
         ...omitUndefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
-      } as Service.Payload<typeof ReadCollection>
-      const readAt = (options: CallOptions) => call(ReadCollection, payload, options)
+      }
+      const defined = { ...omitUndefined(query), collection: query.collection }
+      // Nodes of every release offer `ReadCollection`, so it serves what it can.
+      const readAt = (options: CallOptions) =>
+        skip === 0
+          ? call(ReadCollection, { query: defined, ...page }, options)
+          : call(Find, { ...defined, ...page, skip }, options)
       const read = readAt(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
           readAtHome(home, readAt, callOptions(timeout))
@@ -196,7 +201,7 @@ const defaultTimeout = Duration.seconds(10)
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
  */
-const withValidFilter = <A, E>(
+export const withValidFilter = <A, E>(
   filter: unknown,
   read: Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
@@ -230,12 +235,14 @@ const readAtHome = <A>(
 /** The node does not run, is stopping, has restarted, or was lost during the read. */
 const homeGoneErrors = ["CloudUnreachable", "Draining", "NotReady", "UnknownOutcome"] as const
 
-const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({ timeout })
+export const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({
+  timeout
+})
 
 type DefinedFields<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
 
 /** The fields that have a value: on the wire, absent and `undefined` differ. */
-const omitUndefined = <T extends object>(fields: T): DefinedFields<T> =>
+export const omitUndefined = <T extends object>(fields: T): DefinedFields<T> =>
   Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined)
   ) as DefinedFields<T>

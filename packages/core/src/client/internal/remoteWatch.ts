@@ -9,6 +9,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
 import type { ChangeEvent, Documents, WatchSpec } from "../../database/Documents.ts"
+import type { OpenChanges } from "../../database/internal/liveQuery.ts"
 import { fromStart } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -59,6 +60,23 @@ export const watch = (
     return from === "start"
       ? fromStart<CallError>(read, spec, (after) => follow(spec, after))
       : follow(spec, from)
+  }
+}
+
+/** The changes for a live query, with the same failover as a watch. */
+export const openChanges = (
+  call: Call,
+  table: Pick<NodeTable["Service"], "nodes">
+): OpenChanges<CallError> => {
+  const pollOnce = makePollOnce(call, table)
+  return (query, version) => {
+    let state: PollState = { after: { version }, pinnedNode: undefined, failures: 0 }
+    return Effect.fnUntraced(function* (wait) {
+      const pinnedNode = wait ? state.pinnedNode : undefined
+      const [reply, nextState] = yield* pollOnce(query, { ...state, pinnedNode }, undefined)
+      state = nextState
+      return reply
+    })
   }
 }
 

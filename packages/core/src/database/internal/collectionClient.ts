@@ -17,6 +17,7 @@ import * as DocumentCodec from "./documentCodec.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { declaredFieldsOf } from "./schemaFields.ts"
 import * as TypedOperations from "./typedOperations.ts"
+import * as TypedQueries from "./typedQueries.ts"
 
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
@@ -33,6 +34,8 @@ export const make = <S extends DocumentSchema, E>(
     operation: Effect.Effect<UserOperation, InvalidDocument>,
     options?: WriteOptions
   ) => Effect.flatMap(operation, (encoded) => documents.execute(encoded, writeOptions(options)))
+  const report = (errors: ReadonlyArray<DocumentDecodeError>, policy = defaultPolicy) =>
+    applyPolicy(policy, errors)
 
   const read = Effect.fnUntraced(function* (
     query?: Parameters<Client["read"]>[0],
@@ -47,11 +50,12 @@ export const make = <S extends DocumentSchema, E>(
       else undecodable.push(decoded.failure)
     }
     if (undecodable.length === 0) return { ...page, found }
-    yield* applyPolicy(options?.onUndecodable ?? defaultPolicy, undecodable)
+    yield* report(undecodable, options?.onUndecodable)
     return { ...page, found, undecodable }
   })
 
   return {
+    ...TypedQueries.make<S, E>(documents, collection, codec, report),
     create: create(documents, definition),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
     add: (document, options) =>

@@ -185,3 +185,20 @@ export const decodeRead = (data: Uint8Array, params: ReadonlyArray<string>) =>
 /** Encodes `{documents, next?, version}`. This reply has no revisions. */
 export const encodePage = ({ found, next, version }: Page) =>
   encodeJson({ documents: found.map(({ document }) => Json.toJson(document)), next, version })
+
+/** Decodes a request whose only parameter is the collection. The data has its other fields, or is empty. */
+export const decodeRequest = <A>(schema: Schema.Codec<A, unknown>) => {
+  const decode = Schema.decodeUnknownEffect(schema, rejectExcess)
+  return Effect.fnUntraced(function* (data: Uint8Array, params: ReadonlyArray<string>) {
+    const collection = yield* collectionParam(params)
+    const fields = data.length === 0 ? {} : yield* parseObject(data)
+    if (params.length > 1 || "collection" in fields)
+      return yield* Effect.fail(
+        "pass the collection as the only parameter, and the rest as the data"
+      )
+    return yield* Effect.mapError(decode({ ...fields, collection }), ({ message }) => message)
+  })
+}
+
+/** Encodes a reply that may contain dates and bytes. */
+export const encodeReply = (reply: Fields) => encodeJson(Json.toJson(reply))

@@ -40,6 +40,8 @@ export interface Reads
     ids: ReadonlyArray<string>,
     options?: ReadOptions
   ) => Effect.Effect<ReadonlyArray<Found | null>, ReadError>
+  /** All reads of a node share its time slices. */
+  readonly pacer: Pacer.Pacer
   /** Closes expired snapshot cursors. */
   readonly sweep: Effect.Effect<void>
 }
@@ -56,7 +58,8 @@ export const make = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
   const { cluster } = log.info
-  const runReader = makeRunReader(yield* Pacer.make)
+  const pacer = yield* Pacer.make
+  const runReader = makeRunReader(pacer)
 
   const consistency = yield* ReadConsistency.make(replica)
   const { logId, stateFor } = consistency
@@ -72,12 +75,12 @@ export const make = Effect.fnUntraced(function* (
     query: Query,
     options: PageOptions = {}
   ): Effect.fn.Return<SnapshotPage, ReadError> {
-    const { cursor: text, limit = pageDefault, mode = "live" } = options
+    const { cursor: text, limit = pageDefault, mode = "live", skip } = options
     const cursor = text === undefined ? undefined : SnapshotCursors.decode(cluster, text)
     if (text !== undefined && cursor === undefined) return yield* reject({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
-    const { page } = yield* runReader(() => Reader.open(state, query, { limit, ...resume }))
+    const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
     const { found, next } = page
     const log = mode === "snapshot" ? logId() : undefined
     const version = { version: state.index, ...(log !== undefined && { log }) }
@@ -97,6 +100,7 @@ export const make = Effect.fnUntraced(function* (
 
   return {
     ...consistency,
+    pacer,
     read,
     ...makeLookups(consistency),
     count: Effect.fnUntraced(function* (
@@ -192,4 +196,4 @@ const isReadResult = <A extends ReadResult>(step: A | ReadRefused): step is A =>
   step._tag === "Page" || step._tag === "Counted" || step._tag === "Explanation"
 
 const toRefusal = Schema.decodeSync(ReadRefusal)
-const reject = (refused: ReadRefused) => Effect.fail(toRefusal(refused))
+export const reject = (refused: ReadRefused) => Effect.fail(toRefusal(refused))

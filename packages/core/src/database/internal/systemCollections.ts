@@ -25,6 +25,9 @@ export const hideSystemCollections = (database: Database["Service"]): Database["
         failIfSystem(name) ?? documents.count(name, filter, options),
       describe: (name, options) =>
         failIfSystem(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
+      aggregate: (query, options) =>
+        failIfSystem(query.collection) ?? documents.aggregate(query, options),
+      distinct: (name, ...rest) => failIfSystem(name) ?? documents.distinct(name, ...rest),
       explain: (query, options) =>
         failIfSystem(query.collection) ?? documents.explain(query, options)
     },

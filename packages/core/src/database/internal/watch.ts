@@ -230,7 +230,8 @@ const chunkMax = 100
 /** Time reserved for sending the reply before the caller's deadline. */
 const marginMs = 500
 
-const capWaitMs = (waitMs: number) =>
+/** Limits the wait of a long poll, so that the reply arrives before the deadline. */
+export const capWaitMs = (waitMs: number) =>
   Effect.map(timeLeft, (left) =>
     Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(left) - marginMs))
   )

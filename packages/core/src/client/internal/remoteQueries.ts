@@ -1,0 +1,31 @@
+/** `Queries` for clients. A node computes aggregations; the client maintains its own live queries. */
+import * as Effect from "effect/Effect"
+import type { Documents } from "../../database/Documents.ts"
+import * as LiveQuery from "../../database/internal/liveQuery.ts"
+import * as Pacer from "../../database/internal/pacer.ts"
+import type { Queries } from "../../database/Queries.ts"
+import { Aggregate, Distinct } from "../../database/QueryServices.ts"
+import type { CallError } from "../CallError.ts"
+import { encodeConsistency } from "./readBatcher.ts"
+import { type Call, callOptions, omitUndefined, withValidFilter } from "./remoteDocuments.ts"
+
+export const make = (
+  call: Call,
+  read: Documents<CallError>["read"],
+  openChanges: LiveQuery.OpenChanges<CallError>
+): Effect.Effect<Queries<CallError>> =>
+  Effect.map(Pacer.make, (pacer) => ({
+    aggregate: ({ collection, ...rest }, options = {}) => {
+      const payload = { collection, ...omitUndefined(rest), ...encodeConsistency(options) }
+      return withValidFilter(payload.filter, call(Aggregate, payload, callOptions(options.timeout)))
+    },
+    distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
+      const optional = omitUndefined({ filter, limit, skip })
+      const payload = { collection, path, ...optional, ...encodeConsistency(options) }
+      return withValidFilter(
+        payload.filter,
+        call(Distinct, payload, callOptions(options.timeout))
+      ).pipe(Effect.map(({ values }) => values))
+    },
+    live: LiveQuery.make({ read, openChanges, pacer })
+  }))

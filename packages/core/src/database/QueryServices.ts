@@ -1,0 +1,122 @@
+/**
+ * Defines the RPC services for queries, and their handlers. They are part of `DatabaseServices`.
+ *
+ * Called by name, each takes the collection as its only parameter, and a JSON object with the other fields of
+ * its payload as the data: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`.
+ *
+ * A node of an earlier release does not offer these services, so a client routes around that node.
+ */
+import * as Effect from "effect/Effect"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import { FieldsSchema } from "@distri/store/command/Command"
+import { Aggregation } from "@distri/store/query/Aggregation"
+import { Query } from "@distri/store/query/Query"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import * as Service from "../rpc/Service.ts"
+import type { Database } from "./Database.ts"
+import { ReadError, WatchError } from "./DatabaseError.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
+import { livePoll } from "./internal/livePoll.ts"
+import { localChanges } from "./internal/liveQuery.ts"
+import * as Pacer from "./internal/pacer.ts"
+import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
+import { serveRead } from "./internal/redirect.ts"
+import { packed } from "./Packed.ts"
+
+const { collection, filter, limit, skip } = Aggregation.fields
+
+const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
+
+/** Reads one page of a query. By name, the reply is that of `ReadCollection`. @category protocols */
+export class Find extends Service.make("distri/Find", {
+  ...readOptions,
+  payload: packed(FindRequest),
+  success: packed(PageReply),
+  bytes: { decode: JsonApi.decodeRequest(FindRequest), encode: JsonApi.encodePage }
+}) {}
+
+const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
+
+/** See `Queries.aggregate`. @category protocols */
+export class Aggregate extends Service.make("distri/Aggregate", {
+  ...readOptions,
+  payload: packed(AggregateRequest),
+  success: packed(Schema.Struct({ groups: Schema.Array(FieldsSchema), version: LogIndex })),
+  bytes: { decode: JsonApi.decodeRequest(AggregateRequest), encode: JsonApi.encodeReply }
+}) {}
+
+const DistinctRequest = Schema.Struct({
+  collection,
+  path: Schema.String,
+  filter,
+  skip,
+  limit,
+  ...consistencyFields
+})
+
+/** See `Queries.distinct`. @category protocols */
+export class Distinct extends Service.make("distri/Distinct", {
+  ...readOptions,
+  payload: packed(DistinctRequest),
+  success: packed(Schema.Struct({ values: Schema.Array(Schema.Any) })),
+  bytes: { decode: JsonApi.decodeRequest(DistinctRequest), encode: JsonApi.encodeReply }
+}) {}
+
+const LiveRequest = Schema.Struct({
+  ...Query.fields,
+  skip,
+  limit: pageFields.limit,
+  etag: Schema.optionalKey(Schema.String),
+  waitMs: Schema.optionalKey(Schema.Natural),
+  ...consistencyFields
+})
+
+/**
+ * A live query for callers by name. Replies with one page and its `etag`. Given that `etag`, replies when the
+ * documents of the page have changed, or after `waitMs` (default and at most 20 s). `more` tells whether
+ * further documents match.
+ *
+ * @category protocols
+ */
+export class LiveQuery extends Service.make("distri/LiveQuery", {
+  ...readOptions,
+  payload: packed(LiveRequest),
+  success: packed(
+    Schema.Struct({
+      documents: Schema.Array(FieldsSchema),
+      more: Schema.Boolean,
+      version: LogIndex,
+      etag: Schema.String
+    })
+  ),
+  error: Schema.Union([ReadError, WatchError]),
+  concurrency: 10_000,
+  waits: true,
+  bodyBytesMax: 64 * 1024,
+  bytes: { decode: JsonApi.decodeRequest(LiveRequest), encode: JsonApi.encodeReply }
+}) {}
+
+/** @category protocols */
+export class QueryServices extends RpcGroup.make(Find, Aggregate, Distinct, LiveQuery) {}
+
+/** A request has the fields of both the query and its options, so the handlers pass it as either. */
+export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
+  Effect.map(Pacer.make, (pacer) => {
+    const source = { read: documents.read, openChanges: localChanges(poll), pacer }
+    return QueryServices.of({
+      "distri/Find": (request) =>
+        serveRead((wait) => documents.read(request, { ...request, ...wait })),
+      "distri/Aggregate": (request) =>
+        serveRead((wait) => documents.aggregate(request, { ...request, ...wait })),
+      "distri/Distinct": ({ collection, filter, path, ...options }) =>
+        Effect.map(
+          serveRead((wait) =>
+            documents.distinct(collection, path, filter, { ...options, ...wait })
+          ),
+          (values) => ({ values })
+        ),
+      "distri/LiveQuery": (request) =>
+        serveRead((wait) => livePoll(source, request, { ...request, ...wait }))
+    })
+  })

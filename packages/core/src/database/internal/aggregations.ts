@@ -1,0 +1,52 @@
+/** Serves aggregations and distinct values from this node's copy of the database, within a memory limit. */
+import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
+import { InvalidQuery } from "@distri/store/command/Refusal"
+import * as Aggregation from "@distri/store/query/Aggregation"
+import { group, type Selection } from "@distri/store/query/group"
+import type { QueryRefused } from "@distri/store/query/invalidQuery"
+import type { ReadOptions } from "../Documents.ts"
+import type { Queries } from "../Queries.ts"
+import { reject, type Reads } from "./reads.ts"
+
+/** Aggregations whose groups fit into this run concurrently. The others start again, one at a time. */
+const smallMaxBytes = 128 * 1024
+
+export const make = (
+  { pacer, stateFor }: Reads,
+  memoryMaxBytes: number
+): Pick<Queries, "aggregate" | "distinct"> => {
+  const large = Semaphore.makeUnsafe(1)
+
+  const run = Effect.fnUntraced(function* (
+    selection: Selection,
+    grouping: Aggregation.Grouping | QueryRefused,
+    options: ReadOptions = {}
+  ) {
+    if (grouping._tag !== "Grouping") return yield* reject(grouping)
+    const attempt = Effect.fnUntraced(function* (freshness: ReadOptions, maxBytes: number) {
+      const state = yield* stateFor(freshness)
+      const result = yield* pacer.run(() => group(state, selection, grouping, maxBytes))
+      if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
+      return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
+    })
+    return (
+      (yield* attempt(options, smallMaxBytes)) ??
+      // The first attempt has waited for a state that is recent enough.
+      (yield* large.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
+      (yield* new InvalidQuery({
+        path: "",
+        issue: `the groups or distinct values need more than ${Math.floor(memoryMaxBytes / 2 ** 20)} MiB of memory; narrow the filter, for example to one range of the grouped field at a time`
+      }))
+    )
+  })
+
+  return {
+    aggregate: (aggregation, options) => run(aggregation, Aggregation.parse(aggregation), options),
+    distinct: (collection, path, filter, { limit, skip, ...options } = {}) =>
+      Effect.map(
+        run({ collection, filter, limit, skip }, Aggregation.parseDistinct(path), options),
+        ({ groups }) => groups.map(({ _id }) => _id!)
+      )
+  }
+}

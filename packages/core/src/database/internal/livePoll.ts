@@ -1,0 +1,86 @@
+/**
+ * Serves a live query to callers by name, as a long poll: replies with a page as soon as it differs from the
+ * one that the caller has. The node keeps no state between polls, so any node can serve the next one.
+ */
+import * as Effect from "effect/Effect"
+import * as OrderKey from "@distri/store/query/OrderKey"
+import { prepare } from "@distri/store/query/Prepared"
+import type { Query } from "@distri/store/query/Query"
+import type { Sort } from "@distri/store/query/Sort"
+import { jsonBytes, measure } from "@distri/store/value/Canonical"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
+import type { Fields } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
+import type { Page, PageOptions } from "../Documents.ts"
+import type { WatchedChange } from "../WatchPoll.ts"
+import type { Source } from "./liveQuery.ts"
+import { reject } from "./reads.ts"
+import { capWaitMs } from "./watch.ts"
+
+export interface Options extends PageOptions {
+  /** The `etag` of the previous reply. */
+  readonly etag?: string
+  readonly waitMs?: number
+}
+
+export const livePoll = Effect.fnUntraced(function* (
+  { openChanges, pacer, read }: Source<never>,
+  query: Query,
+  { etag: knownEtag, waitMs = Infinity, ...options }: Options
+) {
+  const prepared = prepare(query)
+  if (prepared._tag !== "Prepared") return yield* reject(prepared)
+  const { project = (document) => document, sort } = prepared
+  const { projection: _, ...unprojected } = query
+
+  /** Reads the page. `boundary` is its last document, if more matches follow. */
+  const readPage = Effect.fnUntraced(function* (freshness: PageOptions) {
+    const { found, next, version } = yield* read(unprojected, { ...options, ...freshness })
+    const more = next !== undefined
+    return yield* pacer.run(() => {
+      const documents = found.map(({ document }) => project(document))
+      const reply = { documents, more, version, etag: etagOf(documents) }
+      return { reply, boundary: more ? found.at(-1)!.document : undefined }
+    })
+  })
+
+  const awaitChange = (version: Page["version"], boundary: Fields | undefined) =>
+    openChanges(
+      query,
+      version
+    )(true).pipe(
+      Effect.repeat({
+        until: ({ events }) => pacer.run(() => touchesPage(sort, boundary, events))
+      }),
+      Effect.catchTag("ResumeExpired", () => Effect.void)
+    )
+
+  let page = yield* readPage({})
+  const awaitNewPage = Effect.gen(function* () {
+    while (page.reply.etag === knownEtag) {
+      yield* awaitChange(page.reply.version, page.boundary)
+      page = yield* readPage({ consistency: "local" })
+    }
+  })
+  yield* Effect.timeoutOption(awaitNewPage, yield* capWaitMs(waitMs))
+  return page.reply
+})
+
+const etagOf = (documents: ReadonlyArray<Fields>) =>
+  Fingerprint.of(JSON.stringify(documents.map(measure))).toString(36)
+
+/** Whether a change concerns a match at or before `boundary`, or any match if there is no boundary. */
+const touchesPage = Work.fn(function* (
+  sort: Sort,
+  boundary: Fields | undefined,
+  events: ReadonlyArray<WatchedChange>
+): Work.Steps<boolean> {
+  if (boundary === undefined) return events.length > 0
+  const keyOf = (document: Fields) => Work.wait(OrderKey.of(sort, document, jsonBytes(document)))
+  const last = yield* keyOf(boundary)
+  for (const { after, before } of events)
+    for (const document of [before, after])
+      if (document !== undefined && OrderKey.compare(sort, yield* keyOf(document), last) <= 0)
+        return true
+  return false
+})

@@ -1,0 +1,176 @@
+/**
+ * Implements live queries for nodes and clients: reads the first matches into a `LiveView`, then applies the
+ * changes that a watch delivers. The serving node keeps no state, so any node can take over.
+ *
+ * The pages of the read may have different versions. Every document that changed between them has an event
+ * after the first page. So the view is exact once the events have reached the version of the last page.
+ */
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import { InvalidQuery } from "@distri/store/command/Refusal"
+import { checkWindow } from "@distri/store/query/invalidQuery"
+import { LiveView } from "@distri/store/query/LiveView"
+import { prepare, type Prepared } from "@distri/store/query/Prepared"
+import type { Query } from "@distri/store/query/Query"
+import { equals } from "@distri/store/value/Compare"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import * as Token from "@distri/store/watch/Token"
+import * as Work from "@distri/store/Work"
+import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import type { WatchError } from "../DatabaseError.ts"
+import type { Documents, Found, ReadOptions } from "../Documents.ts"
+import type { LiveError, LiveResult, Queries } from "../Queries.ts"
+import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
+import type { Pacer } from "./pacer.ts"
+import { reject } from "./reads.ts"
+import type { Watches } from "./watch.ts"
+
+/**
+ * Opens the changes of a query's matches after `version`. Each call of the returned function continues after
+ * the previous one. With `wait`, the call waits for a change, but may still return none.
+ */
+export type OpenChanges<E> = (
+  query: Pick<Query, "collection" | "filter">,
+  version: LogIndex
+) => (wait: boolean) => Effect.Effect<Pick<WatchReply, "events" | "token">, WatchError | E>
+
+export interface Source<E> {
+  readonly read: Documents<E>["read"]
+  readonly openChanges: OpenChanges<E>
+  readonly pacer: Pacer
+}
+
+/** The changes of this node's own copy of the database. */
+export const localChanges =
+  (poll: Watches["poll"]): OpenChanges<never> =>
+  ({ collection, filter }, version) => {
+    const watched = { collection, ...(filter !== undefined && { filter }) }
+    let after: NonNullable<WatchPoll["after"]> = { version }
+    return (wait) =>
+      Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 })).pipe(
+        Effect.tap(({ token }) => Effect.sync(() => (after = token))),
+        // Near the deadline of a request a poll does not wait, so its caller would spin.
+        Effect.updateService(CurrentRequest, (request) => ({ ...request, deadlineMs: Infinity }))
+      )
+  }
+
+const documentsMax = 10_000
+const viewMaxBytes = 64 * 1024 * 1024
+/** How many documents may leave a full result before the query is read again. */
+const spareDocuments = 50
+/** Keeps a live query from polling a lagging node, or from reading again, in a tight loop. */
+const backOff = Effect.sleep("20 millis")
+
+export const make =
+  <E>(source: Source<E>): Queries<E>["live"] =>
+  (query, { limit, skip = 0, ...options } = {}) =>
+    Stream.suspend(() => {
+      const prepared = checkWindow(skip, limit) ?? prepare(query)
+      if (prepared._tag !== "Prepared") return Stream.fromEffect(reject(prepared))
+      if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLarge())
+      // One more than the maximum reveals a result that is too large.
+      const count = limit === undefined ? documentsMax + 1 : skip + limit
+      const follow = (freshness: ReadOptions) =>
+        Stream.unwrap(followView(source, query, prepared, count, freshness))
+      return follow(options).pipe(
+        // A `session` read never goes back behind a result that was emitted.
+        Stream.concat(Stream.forever(follow({ ...options, consistency: "session" }))),
+        Stream.map(({ found, version }) => ({ found: found.slice(skip), version })),
+        Stream.changesWith(isSameResult)
+      )
+    })
+
+/** Fills a view, and emits its first `count` matches. Ends if it is exhausted, or if changes were missed. */
+const followView = Effect.fnUntraced(function* <E>(
+  source: Source<E>,
+  query: Query,
+  prepared: Prepared,
+  count: number,
+  options: ReadOptions
+) {
+  const view = new LiveView(prepared, count + spareDocuments)
+  const [firstVersion, lastVersion] = yield* fill(source, view, query, options)
+  const poll = source.openChanges(query, firstVersion)
+  let version = firstVersion
+  let isExact = firstVersion === lastVersion
+
+  const current = () => (isExact ? [{ found: view.first(count), version }] : [])
+  const advance = Effect.fnUntraced(function* (wait: boolean) {
+    const { events, token } = yield* poll(wait)
+    yield* update(source, view, events, (event) => applyChange(view, event))
+    // The token points at the next change, which may be in the middle of a log entry.
+    const { index } = Token.decode(token)!.place
+    const lastChange = events.at(-1)?.version
+    version = LogIndex.make(Math.max(index - 1, version, lastChange ?? 0))
+    isExact = lastVersion <= version && version < index
+    if (!isExact && events.length === 0) yield* backOff
+    return current()
+  })
+
+  const initial = current()
+  // Poll before the consumer can pause the stream: a token identifies the log, and a version does not.
+  const next = yield* Effect.exit(advance(false))
+  return Stream.fromArray(initial).pipe(
+    Stream.concat(Stream.fromIterableEffect(next)),
+    Stream.concat(Stream.fromIterableEffectRepeat(Effect.suspend(() => advance(isExact)))),
+    Stream.takeWhile((result): result is LiveResult => result.found !== undefined),
+    Stream.tap(({ found }) =>
+      found.length > documentsMax ? Effect.fail(tooLarge()) : Effect.void
+    ),
+    Stream.catch((error) =>
+      isGap(error) ? Stream.fromEffectDrain(backOff) : Stream.fail(error as LiveError | E)
+    )
+  )
+})
+
+/** Reads pages until the view is full. Returns the versions of the first page and of the last. */
+const fill = Effect.fnUntraced(function* <E>(
+  source: Source<E>,
+  view: LiveView,
+  projected: Query,
+  options: ReadOptions
+) {
+  // The view needs the sort values, so it applies the projection itself.
+  const { projection: _, ...query } = projected
+  let page = yield* source.read(query, { ...options, limit: view.room })
+  const firstVersion = page.version
+  for (;;) {
+    yield* update(source, view, page.found, (found) => view.put(found))
+    if (page.next === undefined || view.room === 0) break
+    const rest = { consistency: "session", cursor: page.next, limit: view.room } as const
+    page = yield* source.read(query, { ...options, ...rest })
+  }
+  if (page.next !== undefined) view.truncate()
+  return [firstVersion, page.version] as const
+})
+
+/** Applies `items` to the view in time slices, and enforces the limit on its size. */
+const update = <A>(
+  { pacer }: Source<unknown>,
+  view: LiveView,
+  items: ReadonlyArray<A>,
+  apply: (item: A) => Work.Work<void>
+) =>
+  Effect.filterOrFail(
+    pacer.run(() => Work.reduce<A, void>(items, undefined, (_, item) => apply(item))),
+    () => view.bytes <= viewMaxBytes,
+    tooLarge
+  )
+
+const applyChange = (view: LiveView, { after, id, kind, version }: WatchedChange) =>
+  kind === "left" ? view.remove(id) : view.put({ document: after!, rev: version })
+
+const isGap = (error: unknown) =>
+  ["ResumeExpired", "ResumeInvalid", "SlowConsumer"].some((tag) => Predicate.isTagged(error, tag))
+
+const isSameResult = (a: LiveResult, b: LiveResult) =>
+  a.found.length === b.found.length && a.found.every((each, at) => isSame(each, b.found[at]!))
+
+const isSame = (a: Found, b: Found) => a.rev === b.rev && equals(a.document, b.document)
+
+const tooLarge = () =>
+  new InvalidQuery({
+    path: "limit",
+    issue: `a live query holds at most ${documentsMax} documents and ${viewMaxBytes / 2 ** 20} MiB, including the skipped documents; set a lower limit, narrow the filter, or use watch`
+  })

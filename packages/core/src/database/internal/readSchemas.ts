@@ -1,0 +1,39 @@
+/** The options and schemas that the read services share. Earlier releases reject a changed schema. */
+import * as Schema from "effect/Schema"
+import { FieldsSchema } from "@distri/store/command/Command"
+import { pageMax } from "@distri/store/command/Limits"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import { ReadError } from "../DatabaseError.ts"
+import { Consistency } from "../Documents.ts"
+
+export const readOptions = {
+  error: ReadError,
+  access: "database",
+  repeat: "read",
+  // Without a leader, most running reads only wait for one, and under a low concurrency the other reads would
+  // queue behind them. Real overload still shows as event loop delay.
+  concurrency: 1000,
+  bodyBytesMax: 1024 * 1024
+} as const
+
+export const consistencyFields = {
+  consistency: Schema.optionalKey(Consistency),
+  /** Milliseconds. */
+  maxLag: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
+}
+
+export const pageFields = {
+  limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax }))),
+  cursor: Schema.optionalKey(Schema.String),
+  mode: Schema.optionalKey(Schema.Literals(["live", "snapshot"])),
+  ...consistencyFields
+}
+
+export const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
+
+export const PageReply = Schema.Struct({
+  found: Schema.Array(Found),
+  next: Schema.optionalKey(Schema.String),
+  version: LogIndex,
+  log: Schema.optionalKey(Schema.String)
+})

@@ -1,0 +1,68 @@
+/** Implements `TypedQueries` on untyped `Documents`. */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Stream from "effect/Stream"
+import { InvalidQuery } from "@distri/store/command/Refusal"
+import type { Fields } from "@distri/store/value/Value"
+import type { DocumentSchema } from "../Collection.ts"
+import type { OnUndecodable } from "../CollectionClient.ts"
+import type { DocumentDecodeError } from "../CollectionError.ts"
+import type { Documents, Found } from "../Documents.ts"
+import type { LiveResult } from "../Queries.ts"
+import type { TypedQueries } from "../TypedQueries.ts"
+import type { DocumentCodec } from "./documentCodec.ts"
+
+type Report = (
+  errors: ReadonlyArray<DocumentDecodeError>,
+  policy: OnUndecodable | undefined
+) => Effect.Effect<void, DocumentDecodeError>
+
+// TypeScript cannot compare the path types of a generic schema, so the casts go through `object`.
+export const make = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  collection: string,
+  codec: DocumentCodec<S["Type"]>,
+  report: Report
+): TypedQueries<S, E> => ({
+  aggregate: (aggregation: object, options) =>
+    (documents.aggregate?.({ ...aggregation, collection }, options) ??
+      unsupported("aggregate")) as Effect.Effect<never>,
+  distinct: (path, filter: object | undefined, options) =>
+    (documents.distinct?.(collection, path, filter as Fields, options) ??
+      unsupported("distinct")) as Effect.Effect<never>,
+  live: (query: object = {}, { onUndecodable, ...options } = {}) =>
+    documents
+      .live?.({ ...query, collection }, options)
+      .pipe(Stream.mapEffect(makeDecodeResult(codec, report, onUndecodable))) ??
+    Stream.fromEffect(unsupported("live"))
+})
+
+/** A document that stays in the result is decoded and reported only once, and keeps its identity. */
+const makeDecodeResult = <D>(codec: DocumentCodec<D>, report: Report, policy?: OnUndecodable) => {
+  const cache = new WeakMap<Found, Result.Result<Found<D>, DocumentDecodeError>>()
+  return Effect.fnUntraced(function* (result: LiveResult) {
+    const found: Array<Found<D>> = []
+    const undecodable: Array<DocumentDecodeError> = []
+    const unreported: Array<DocumentDecodeError> = []
+    for (const stored of result.found) {
+      let decoded = cache.get(stored)
+      if (decoded === undefined) {
+        decoded = yield* Effect.result(codec.decode(stored))
+        cache.set(stored, decoded)
+        if (Result.isFailure(decoded)) unreported.push(decoded.failure)
+      }
+      if (Result.isSuccess(decoded)) found.push(decoded.success)
+      else undecodable.push(decoded.failure)
+    }
+    if (unreported.length > 0) yield* report(unreported, policy)
+    return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }
+  })
+}
+
+const unsupported = (method: string) =>
+  Effect.fail(
+    new InvalidQuery({
+      path: "",
+      issue: `the Documents given to Collection.over do not implement ${method}; pass Client.documents or Database.documents`
+    })
+  )

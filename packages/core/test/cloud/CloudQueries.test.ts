@@ -1,0 +1,94 @@
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Stream from "effect/Stream"
+import type { Fields } from "@distri/store/value/Value"
+import type { Client } from "../../src/client/Client.ts"
+import { simulated } from "../simulated.ts"
+import { Base, startClient, startNode } from "./cloud.ts"
+import { makeNetwork } from "./network.ts"
+
+const collection = "scores"
+const sort = [["n", -1]] as const
+const put = (id: string, set: Fields) =>
+  ({ _tag: "UpdateDocument", collection, id, set, upsert: true }) as const
+
+simulated("[QA6] a client's live query goes on when the node that serves it is killed", () =>
+  Effect.gen(function* () {
+    const ports = [7401, 7402, 7403]
+    const nodes = yield* (yield* makeNetwork).startAll(ports, {
+      drainTimeout: 0,
+      leaveOnStop: false
+    })
+    const { documents } = yield* fill(yield* startClient(ports))
+    const pull = yield* Stream.toPull(documents.live({ collection, sort }, { limit: 2 }))
+    const next = Effect.map(pull, ([{ found }]) => found.map(({ document }) => document["_id"]))
+    assert.deepStrictEqual(yield* next, ["c", "b"])
+    const waiting = yield* Effect.forkChild(next)
+    yield* Effect.sleep("100 millis")
+    const serving = yield* Effect.filter(nodes, ({ node }) =>
+      Effect.map(node.stats, ({ running }) => running > 0)
+    )
+    assert.lengthOf(serving, 1)
+    yield* serving[0]!.crash
+    yield* documents.execute(put("c", { n: 0 }))
+    assert.deepStrictEqual(yield* Fiber.join(waiting), ["b", "a"])
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+simulated("[QA1] [QA3] a client aggregates and skips, by type and by name", () =>
+  Effect.gen(function* () {
+    const { documents, send } = yield* oneNode
+    const sum = { fields: { n: { $sum: "n" } } }
+    const aggregated = yield* documents.aggregate({ collection, ...sum })
+    assert.deepStrictEqual(aggregated.groups, [{ _id: null, n: 6 }])
+    assert.deepStrictEqual(yield* send("Aggregate", sum), aggregated)
+    assert.deepStrictEqual(yield* documents.distinct(collection, "n", {}, { skip: 1 }), [2, 3])
+    assert.deepStrictEqual(yield* send("Distinct", { path: "key" }), {
+      values: [{ $bytes: "AQ==" }]
+    })
+    const { found } = yield* documents.read({ collection, sort }, { skip: 1, limit: 1 })
+    assert.deepStrictEqual(found[0]?.document, { _id: "b", n: 2 })
+    const page = yield* send("Find", { sort, skip: 1, projection: { include: [] } })
+    assert.deepStrictEqual(page.documents, [{ _id: "b" }, { _id: "a" }])
+    assert.include((yield* Effect.flip(send("Aggregate", { groupby: "n" }))).message, "groupby")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+simulated("[QA5] a live query by name replies when its page has changed, or its wait is over", () =>
+  Effect.gen(function* () {
+    const { documents, send } = yield* oneNode
+    const query = { sort, limit: 1 }
+    const { etag, ...first } = yield* send("LiveQuery", query)
+    assert.deepInclude(first, { documents: [{ _id: "c", n: 3 }], more: true })
+    const poll = (waitMs: number) => Effect.forkChild(send("LiveQuery", { ...query, etag, waitMs }))
+    const [short, long] = [yield* poll(500), yield* poll(5000)]
+    yield* Effect.delay(documents.execute(put("a", { n: 0 })), "100 millis")
+    // The unchanged version shows that the change beyond the page caused no read.
+    assert.deepStrictEqual(yield* Fiber.join(short), { ...first, etag })
+    yield* documents.execute(put("c", { n: 1 }))
+    assert.deepStrictEqual((yield* Fiber.join(long)).documents, [{ _id: "b", n: 2 }])
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+const fill = (client: Client["Service"]) => {
+  const operations = [
+    { _tag: "CreateCollection", collection } as const,
+    put("a", { n: 1, key: Uint8Array.of(1) }),
+    put("b", { n: 2 }),
+    put("c", { n: 3 })
+  ]
+  return Effect.as(client.documents.execute({ _tag: "Batch", operations }), client)
+}
+
+const oneNode = Effect.gen(function* () {
+  yield* startNode(7401)
+  const { documents, sendDataWithParams } = yield* fill(yield* startClient([7401]))
+  const send = (service: string, request: object) => {
+    const data = new TextEncoder().encode(JSON.stringify(request))
+    return Effect.map(sendDataWithParams(data, `distri/${service}`, [collection]), (reply) =>
+      JSON.parse(new TextDecoder().decode(reply))
+    )
+  }
+  return { documents, send }
+})
