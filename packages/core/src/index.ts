@@ -3,7 +3,7 @@ export * from "./client/CallError.ts"
 export { type CallOptions, Client } from "./client/Client.ts"
 export { CloudNode, type CloudNodeOptions } from "./cloud/CloudNode.ts"
 export { Load } from "./rpc/Load.ts"
-export { NamesNotKnown, NameTaken } from "./nodes/Names.ts"
+export { NamesNotKnown, NameTaken } from "./nodes/NameRegistry.ts"
 export { NodeTable, type NodeView } from "./nodes/NodeTable.ts"
 export {
   type LoadReport,

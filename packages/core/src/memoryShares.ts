@@ -5,7 +5,7 @@
 const mebibyte = 1024 * 1024
 
 /** The heap usage of a node without data. */
-const programBytes = 32 * mebibyte
+const baselineHeapBytes = 32 * mebibyte
 
 export const memoryShares = (heapBytes = Infinity) => {
   const heapDividedBy = (divisor: number, mebibytesMax = Infinity) =>
@@ -15,7 +15,7 @@ export const memoryShares = (heapBytes = Infinity) => {
      * The database's state. Less than half of the heap, because a node that installs a snapshot from the
      * leader keeps its old state until the new one is complete.
      */
-    database: Math.max(0.4 * (heapBytes - programBytes), heapDividedBy(16)),
+    database: Math.max(0.4 * (heapBytes - baselineHeapBytes), heapDividedBy(16)),
     /** Recent changes to documents, from which a watch (a change stream) can resume. */
     changes: heapDividedBy(32),
     /** Old revisions of documents that cursors still read. */

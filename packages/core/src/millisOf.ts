@@ -6,9 +6,9 @@ import * as Option from "effect/Option"
 export const millisOf = (duration: Duration.Input): number => {
   const parsed = Duration.fromInput(duration)
   if (Option.isNone(parsed) || Number.isNaN(duration)) {
-    const given = typeof duration === "string" ? `"${duration}"` : String(duration)
+    const text = typeof duration === "string" ? `"${duration}"` : String(duration)
     throw new TypeError(
-      `${given} is not a duration; write it like "3 seconds" or "500 millis", or as a number of milliseconds`
+      `${text} is not a duration; write it like "3 seconds" or "500 millis", or as a number of milliseconds`
     )
   }
   return Duration.toMillis(parsed.value)

@@ -18,7 +18,7 @@ interface Waiter {
   slot: Set<Waiter>
 }
 
-class Timer {
+class TimerWheel {
   size = 0
   /** A ring with one slot per tick. The slot at `#currentSlot` has just been processed, and is empty. */
   readonly #slots = Array.from({ length: recheckTicksMax + 1 }, () => new Set<Waiter>())
@@ -48,21 +48,21 @@ class Timer {
 const noSlot = new Set<Waiter>()
 
 /** One timer per clock, because each simulated process has its own clock. */
-const timers = new WeakMap<Clock.Clock, Timer>()
+const timers = new WeakMap<Clock.Clock, TimerWheel>()
 
 /**
  * Completes up to 500 ms after the monotonic time `dueAtMs()`. The due time may move later at any time. It
  * may move earlier only if at least 2.5 s remain, because the timer may not call `dueAtMs` again for that long.
  */
-export const until = (dueAtMs: () => number): Effect.Effect<void> =>
+export const coarseSleepUntil = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>
     Effect.callback((resume) => {
       const clock = Context.get(context, Clock.Clock)
-      const known = timers.get(clock)
-      const timer = known ?? new Timer()
+      const existing = timers.get(clock)
+      const timer = existing ?? new TimerWheel()
       const waiter = { dueAtMs, wake: () => resume(Effect.void), slot: noSlot }
       timer.add(waiter, 1)
-      if (known === undefined) {
+      if (existing === undefined) {
         timers.set(clock, timer)
         const end = Effect.sync(() => timers.delete(clock))
         Effect.runForkWith(context)(Effect.ensuring(run(timer, clock), end))
@@ -72,13 +72,13 @@ export const until = (dueAtMs: () => number): Effect.Effect<void> =>
   )
 
 /** Sleeps for `ms`, or up to 500 ms longer. For periodic work that needs no precision. */
-export const pause = (ms: number): Effect.Effect<void> =>
+export const coarseSleep = (ms: number): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
     const dueAtMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + ms
-    return until(() => dueAtMs)
+    return coarseSleepUntil(() => dueAtMs)
   })
 
-const run = Effect.fnUntraced(function* (timer: Timer, clock: Clock.Clock) {
+const run = Effect.fnUntraced(function* (timer: TimerWheel, clock: Clock.Clock) {
   while (timer.size > 0) {
     yield* Effect.sleep(tickMs)
     timer.tick(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)

@@ -2,12 +2,12 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
-import { pause, until } from "../src/sharedTimer.ts"
+import { coarseSleep, coarseSleepUntil } from "../src/sharedTimer.ts"
 
 /** Waits until `due.ms` is reached, and counts how often that was asked. */
 const wait = (due: { ms: number; asked: number }) =>
   Effect.forkChild(
-    until(() => {
+    coarseSleepUntil(() => {
       due.asked++
       return due.ms
     }),
@@ -56,7 +56,7 @@ it.effect("a pause lasts as long as it should, or half a second more", () =>
   Effect.gen(function* () {
     const other = yield* wait({ ms: Infinity, asked: 0 })
     yield* TestClock.adjust("400 millis")
-    const pausing = yield* Effect.forkChild(pause(700), { startImmediately: true })
+    const pausing = yield* Effect.forkChild(coarseSleep(700), { startImmediately: true })
     yield* TestClock.adjust("1 second")
     assert.isUndefined(pausing.pollUnsafe())
     yield* TestClock.adjust("100 millis")

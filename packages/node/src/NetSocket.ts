@@ -52,7 +52,7 @@ export class ReadBuffer {
   private dedicatedBuffer: Buffer | undefined
   private filledBytes = 0
   private isBulk = false
-  onBytes: Events["onBytes"] = () => {}
+  onBytes: Events["onData"] = () => {}
 
   /** To be passed to `net.connect`. */
   readonly onread: net.OnReadOpts = {
@@ -98,7 +98,7 @@ const makeReader = (socket: net.Socket) => {
     if (!isPaused) socket.resume()
   }
   return {
-    start: (onBytes: Events["onBytes"]) =>
+    start: (onBytes: Events["onData"]) =>
       socket.on("data", (chunk: Buffer) => {
         const queuedBytesBefore = socket.writableLength
         const { length } = chunk
@@ -138,18 +138,18 @@ export const fromNet = (
   return Effect.acquireRelease(
     Effect.succeed<ByteSocket>({
       proof,
-      start: ({ onBroken, onBytes, onDrain, onEnd }) => {
+      start: ({ onError, onData, onDrain, onEnd }) => {
         // On Node.js 22.19, `tls.connect` ignores the option `noDelay`.
         socket.setNoDelay(true)
         socket.pause()
-        if (readBuffer === undefined) reader.start(onBytes)
-        else readBuffer.onBytes = onBytes
+        if (readBuffer === undefined) reader.start(onData)
+        else readBuffer.onBytes = onData
         socket.on("drain", onDrain)
         socket.on("end", onEnd)
-        socket.on("error", ({ message }) => onBroken(message))
-        socket.on("close", () => onBroken("it was cut"))
+        socket.on("error", ({ message }) => onError(message))
+        socket.on("close", () => onError("it was cut"))
         // The socket may have closed before the listeners were attached.
-        if (socket.destroyed) onBroken("it was cut")
+        if (socket.destroyed) onError("it was cut")
       },
       resume: reader.resume,
       pause: reader.pause,
@@ -162,9 +162,9 @@ export const fromNet = (
         return canWriteMore
       },
       end: () => void socket.end(),
-      cut: () => void socket.destroy(),
+      destroy: () => void socket.destroy(),
       // `setImmediate` runs after pending reads, so all replies to one read are flushed together.
-      later: (flush) => void setImmediate(flush)
+      defer: (flush) => void setImmediate(flush)
     }),
     () => Effect.sync(() => socket.destroySoon())
   )

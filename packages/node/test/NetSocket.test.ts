@@ -11,7 +11,7 @@ it.effect("turns Nagle's algorithm off, also for a socket that was opened with i
     const socket = new net.Socket()
     const setNoDelay = vi.spyOn(socket, "setNoDelay")
     const { start } = yield* NetSocket.fromNet(socket)
-    start({ onBroken: vi.fn(), onBytes: vi.fn(), onDrain: vi.fn(), onEnd: vi.fn() })
+    start({ onError: vi.fn(), onData: vi.fn(), onDrain: vi.fn(), onEnd: vi.fn() })
     assert.deepStrictEqual(setNoDelay.mock.calls, [[true]])
   })
 )
@@ -26,7 +26,7 @@ const twoRecords = Effect.gen(function* () {
     unsent.push(stream.writableLength)
     socket.write([record])
   }
-  socket.start({ onBroken: vi.fn(), onBytes, onDrain: vi.fn(), onEnd: vi.fn() })
+  socket.start({ onError: vi.fn(), onData: onBytes, onDrain: vi.fn(), onEnd: vi.fn() })
   socket.resume()
   for (const byte of [1, 2]) stream.push(Buffer.alloc(16_384, byte))
   yield* Effect.promise(() => once(stream, "data"))

@@ -59,10 +59,10 @@ export const readFirstPage = (state: State.State, filter: object): number => {
 }
 
 const SingleNodeTransport = Layer.succeed(RaftTransport, {
-  known: Effect.succeed([]),
+  addresses: Effect.succeed([]),
   call: () => () => Effect.die("this node has no peers"),
-  post: () => Effect.void,
-  heard: () => {}
+  send: () => Effect.void,
+  resetBackoff: () => {}
 })
 
 const NodeDatabase = Database.layer().pipe(

@@ -16,7 +16,7 @@ import { systemPrefix } from "../database/internal/systemCollections.ts"
 import { LogMember } from "../log/LogMember.ts"
 import { RaftTransport } from "../log/RaftTransport.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
-import { nodeName } from "../rpc/RefusedNames.ts"
+import { nodeName } from "../rpc/DenyList.ts"
 import { isClientName } from "../transport/Proof.ts"
 import type { Identity } from "../rpc/Access.ts"
 import { redirectUnavailable, serveRead } from "../database/internal/redirect.ts"
@@ -25,10 +25,10 @@ import { redirect, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 
 /** The name of the collection. Each refused name is a document id. */
-export const refusedNames = `${systemPrefix}refused`
+export const denyListCollection = `${systemPrefix}refused`
 
 /** Created at startup, because clients may later exhaust the limit on collections. */
-export class Refusals extends Collection.make(refusedNames, {
+export class DenyListEntries extends Collection.make(denyListCollection, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
@@ -116,7 +116,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
         const { documents } = yield* Database
         const removeMember = yield* makeRemoveMember
 
-        const collection = refusedNames
+        const collection = denyListCollection
         return AccessServices.of({
           "distri/Refuse": Effect.fnUntraced(
             function* ({ name }) {
@@ -186,7 +186,7 @@ const makeRemoveMember = Effect.gen(function* () {
     yield* transport
       .call(leader)(LeaveLog, { cluster, log, node })
       .pipe(
-        Effect.catchTag("LinkFailed", () => new Unavailable({ reason: "NoLeader" })),
+        Effect.catchTag("CallFailed", () => new Unavailable({ reason: "NoLeader" })),
         Effect.catchTag(
           ["LogRegressed", "WrongCluster"],
           ({ _tag }) => new Unavailable({ reason: _tag })

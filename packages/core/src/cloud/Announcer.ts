@@ -22,11 +22,11 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { meshMax } from "../log/membership/pure/PollTargets.ts"
+import { fullMeshMax } from "../log/membership/pure/PollTargets.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
 import type { Principal } from "../rpc/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
-import { pause } from "../sharedTimer.ts"
+import { coarseSleep } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
@@ -35,9 +35,9 @@ const bucketCount = 20
 /** With 20 buckets, each subscriber is refreshed every 2 seconds. */
 const bucketMs = 100
 /** A bucket is filled to this size before another is used, because each bucket in use wakes the process. */
-const bucketMin = 50
+const bucketSizeMin = 50
 /** This node's report is resent after this long even if unchanged, to carry slow drifts in load and memory. */
-const repeatAfterMs = 30_000
+const resendAfterMs = 30_000
 /** A subscriber that does not read for this long is disconnected. */
 const sendTimeout = "30 seconds"
 
@@ -48,9 +48,9 @@ interface Subscriber {
   readonly isNode: boolean
   readonly isUnauthenticated: boolean
   /** Whether the subscriber may see the list of collections. */
-  readonly knowsCollections: boolean
+  readonly maySeeCollections: boolean
   /** False for protocol version 1, which has no `Alive` frame. */
-  readonly supportsAlive: boolean
+  readonly supportsHeartbeat: boolean
   /** The last report sent to this subscriber about each node. */
   readonly sent: Map<NodeId, UpdateInfo>
   /** A send is waiting for the subscriber to read. */
@@ -79,7 +79,7 @@ export const make = Effect.fnUntraced(function* (
   yield* SubscriptionRef.changes(nodes).pipe(
     Stream.runForEach((views) =>
       Effect.sync(() => {
-        const hasChanged = placementDiffers(before, views)
+        const hasChanged = hasRoutingChanged(before, views)
         before = views
         if (!hasChanged) return
         updateOwnReport()
@@ -96,7 +96,7 @@ export const make = Effect.fnUntraced(function* (
     )
       bucketsAhead++
     // If no other bucket is in use, the wait need not be precise, so it uses the coarse timer of `pause`.
-    const wait = bucketsAhead === bucketCount ? pause : Effect.sleep
+    const wait = bucketsAhead === bucketCount ? coarseSleep : Effect.sleep
     return Effect.map(wait(bucketsAhead * bucketMs), () => {
       current = (current + bucketsAhead) % bucketCount
       const bucket = buckets[current]!
@@ -115,14 +115,15 @@ export const make = Effect.fnUntraced(function* (
         connection,
         isNode: caller.identity._tag === "Node",
         isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
-        knowsCollections: knowsCollections(mayCall, caller),
-        supportsAlive: protocol > 1,
+        maySeeCollections: knowsCollections(mayCall, caller),
+        supportsHeartbeat: protocol > 1,
         sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
         hasSkippedReport: false
       }
       // The current bucket is next due in about one full round.
-      const bucket = buckets.find(({ size }) => size > 0 && size < bucketMin) ?? buckets[current]!
+      const bucket =
+        buckets.find(({ size }) => size > 0 && size < bucketSizeMin) ?? buckets[current]!
       bucket.add(subscriber)
       updateOwnReport()
       sendReports(subscriber)
@@ -147,8 +148,8 @@ const makeSender = Effect.fnUntraced(function* (
     if (info === undefined) return
     const hasChanged =
       ownReport === undefined ||
-      nowMs() - ownReport.sinceMs >= repeatAfterMs ||
-      UpdateInfo.substance(ownReport.info) !== UpdateInfo.substance(info)
+      nowMs() - ownReport.sinceMs >= resendAfterMs ||
+      UpdateInfo.contentKey(ownReport.info) !== UpdateInfo.contentKey(info)
     if (hasChanged) ownReport = { info, sinceMs: nowMs() }
   }
 
@@ -175,17 +176,20 @@ const makeSender = Effect.fnUntraced(function* (
     )
   }
 
-  const sendReport = (to: Subscriber, { heardAtMs, info, status }: NodeView) => {
+  const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === ownNode
-    if (to.isUnauthenticated && !isOwn) return false
-    const unredacted = to.supportsAlive && isOwn && ownReport !== undefined ? ownReport.info : info
-    const report = redact(unredacted, to)
-    const sent = to.sent.get(report.node)
+    if (subscriber.isUnauthenticated && !isOwn) return false
+    const unredacted =
+      subscriber.supportsHeartbeat && isOwn && ownReport !== undefined ? ownReport.info : info
+    const report = redact(unredacted, subscriber)
+    const sent = subscriber.sent.get(report.node)
     if (status === "down" || sent === report) return false
-    if (to.isNode && !isOwn && sent !== undefined && samePlacement(sent, report)) return false
-    if (to.isBusy) return (to.hasSkippedReport = true)
-    to.sent.set(report.node, report)
-    send(to, encodeNode(report, Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))))
+    if (subscriber.isNode && !isOwn && sent !== undefined && hasSameRouting(sent, report))
+      return false
+    if (subscriber.isBusy) return (subscriber.hasSkippedReport = true)
+    subscriber.sent.set(report.node, report)
+    const ageMs = Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))
+    send(subscriber, encodeNode(report, ageMs))
     return true
   }
   const sendReports = (subscriber: Subscriber) => {
@@ -198,7 +202,7 @@ const makeSender = Effect.fnUntraced(function* (
   const refresh = (subscriber: Subscriber) => {
     const view = SubscriptionRef.getUnsafe(nodes).get(ownNode)
     if (view === undefined || sendReport(subscriber, view)) return
-    if (subscriber.supportsAlive && !subscriber.isBusy) send(subscriber, alive)
+    if (subscriber.supportsHeartbeat && !subscriber.isBusy) send(subscriber, heartbeatFrame)
   }
 
   return { updateOwnReport, refresh, sendReports }
@@ -210,42 +214,42 @@ const makeSender = Effect.fnUntraced(function* (
  */
 const makeRedact = (mayCall: (service: string, caller: Principal) => boolean) => {
   const publicPart = memoize((info: UpdateInfo) =>
-    UpdateInfo.forStrangers(
+    UpdateInfo.redacted(
       info,
       info.services.filter(({ name }) => mayCall(name, unauthenticated))
     )
   )
   const withoutCollections = memoize(UpdateInfo.withoutCollections)
-  return (info: UpdateInfo, { isUnauthenticated, knowsCollections }: Subscriber) =>
-    isUnauthenticated ? publicPart(info) : knowsCollections ? info : withoutCollections(info)
+  return (info: UpdateInfo, { isUnauthenticated, maySeeCollections }: Subscriber) =>
+    isUnauthenticated ? publicPart(info) : maySeeCollections ? info : withoutCollections(info)
 }
 
 /**
- * Selects the reports to forward to other nodes. In a cloud of more than `meshMax` nodes, a non-leader
+ * Selects the reports to forward to other nodes. In a cloud of more than `fullMeshMax` nodes, a non-leader
  * forwards only a few: its own, then those of voters and learners, then others in name order.
  */
 const viewsForNodes = (ownNode: NodeId, views: Views): ReadonlyArray<NodeView> => {
   const all = Array.from(views.values()).filter(({ status }) => status !== "down")
-  if (all.length <= meshMax || views.get(ownNode)?.info.role === "leader") return all
+  if (all.length <= fullMeshMax || views.get(ownNode)?.info.role === "leader") return all
   const rank = ({ info }: NodeView) => (info.node === ownNode ? 0 : info.role === "replica" ? 2 : 1)
   return all
     .toSorted((a, b) => rank(a) - rank(b) || (a.info.node < b.info.node ? -1 : 1))
-    .slice(0, meshMax + 1)
+    .slice(0, fullMeshMax + 1)
 }
 
 const unauthenticated: Principal = { identity: { _tag: "Anonymous" } }
 const localCaller: Principal = { ...unauthenticated, isLocal: true }
 
-const alive = { head: encodeAlive(), body: new Uint8Array() }
+const heartbeatFrame = { head: encodeAlive(), body: new Uint8Array() }
 
-const samePlacement = (one: UpdateInfo, other: UpdateInfo) =>
-  one === other || UpdateInfo.standing(one) === UpdateInfo.standing(other)
+const hasSameRouting = (one: UpdateInfo, other: UpdateInfo) =>
+  one === other || UpdateInfo.routingKey(one) === UpdateInfo.routingKey(other)
 
 /** Whether anything has changed that decides where requests may go. */
-const placementDiffers = (before: Views, now: Views): boolean => {
+const hasRoutingChanged = (before: Views, now: Views): boolean => {
   for (const { info, status } of now.values()) {
     const old = before.get(info.node)
-    if (old?.status !== status || !samePlacement(old.info, info)) return true
+    if (old?.status !== status || !hasSameRouting(old.info, info)) return true
   }
   return before.size !== now.size
 }

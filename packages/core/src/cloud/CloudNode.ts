@@ -46,12 +46,12 @@ import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
 import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
 import { memoryShares } from "../memoryShares.ts"
 import { ConnectionPool } from "../nodes/ConnectionPool.ts"
-import { Names, type NamesNotKnown, type NameTaken } from "../nodes/Names.ts"
+import { NameRegistry, type NamesNotKnown, type NameTaken } from "../nodes/NameRegistry.ts"
 import { NodeTable } from "../nodes/NodeTable.ts"
 import type { Callers } from "../rpc/Access.ts"
 import { Load } from "../rpc/Load.ts"
 import * as Admission from "../rpc/pure/Admission.ts"
-import { CurrentRefusedNames, RefusedNames } from "../rpc/RefusedNames.ts"
+import { CurrentDenyList, DenyList } from "../rpc/DenyList.ts"
 import { DatabaseVersion, ServiceLimits, Server } from "../rpc/Server.ts"
 import { NodeId, type NodeState } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
@@ -60,7 +60,7 @@ import { AccessServices } from "./AccessServices.ts"
 import { Extension } from "./Extension.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import { startNode } from "./internal/lifecycle.ts"
-import * as Roster from "./internal/roster.ts"
+import * as NodeList from "./internal/nodeList.ts"
 import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validation.ts"
 import { layerRaftTransport } from "./NodeCall.ts"
 import * as NodeReport from "./NodeReport.ts"
@@ -195,7 +195,7 @@ const assemble = Effect.fnUntraced(function* (
   options: CloudNodeOptions
 ) {
   const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
-    Roster.ReadRoster
+    NodeList.ListNodes
   )
   const issue = servicesIssue(group?.requests, builtIn.requests) ?? optionsIssue(options)
   if (issue !== undefined) return yield* Effect.die(new Error(issue))
@@ -210,8 +210,8 @@ const assemble = Effect.fnUntraced(function* (
   const cluster = options.cluster ?? "distri"
   const clusterId = ClusterId.make(cluster)
 
-  const self = NodeReport.first(node, address, yield* Clock.currentTimeMillis)
-  const Table = Names.layer({ cluster, self }).pipe(
+  const self = NodeReport.initial(node, address, yield* Clock.currentTimeMillis)
+  const Table = NameRegistry.layer({ cluster, self }).pipe(
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )
@@ -229,7 +229,7 @@ const assemble = Effect.fnUntraced(function* (
     LogServices.layer,
     Layer.provide(AccessServices.layer(node), layerRaftTransport),
     NodeReport.layerStats,
-    Roster.layer,
+    NodeList.layer,
     yield* Extension
   )
   const { database } = options
@@ -238,14 +238,14 @@ const assemble = Effect.fnUntraced(function* (
       ? []
       : Array.from(DatabaseServices.requests.keys(), (name) => [name, database])
   )
-  const Router = Server.layer(group.merge(builtIn), node, callers).pipe(
+  const RpcServer = Server.layer(group.merge(builtIn), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
   // Scales with `retainedMaxBytes`, so that the log is compacted before it is full. Otherwise a leader with a
   // full log could wait forever for a snapshot.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
-    Layer.provide(Router),
+    Layer.provide(RpcServer),
     Layer.provide(Handlers),
     Layer.provideMerge(
       Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory })
@@ -254,7 +254,7 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provide(Log),
     Layer.provide(Connections),
     Layer.provide(Table),
-    Layer.provide(Layer.succeed(CurrentRefusedNames, new RefusedNames())),
+    Layer.provide(Layer.succeed(CurrentDenyList, new DenyList())),
     Layer.provide(
       Layer.succeed(ServiceLimits, Admission.limitsFor(memoryBudgets.bodies, options.limits))
     )

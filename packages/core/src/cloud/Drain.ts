@@ -45,14 +45,14 @@ const leaveLogTimeout = Duration.seconds(8)
 const disconnectTimeout = "2 seconds"
 
 /**
- * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clients` counts open client
+ * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clientCount` counts open client
  * connections. Handlers get `drainTimeout` less 5 s to finish, and one more second to react to interruption.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const drain = Effect.fnUntraced(function* (options: Options) {
-  const { announce, clients, server } = options
+  const { announce, clientCount, server } = options
   yield* announce
   yield* server.drain
   // Leaves the log in parallel with the handlers, in case the process is killed before they finish.
@@ -64,7 +64,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   )
   // Callers of interrupted handlers wait for the connection to close, so do not wait for them.
   if (!isDone) return
-  yield* Effect.sync(clients).pipe(
+  yield* Effect.sync(clientCount).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),
     Effect.timeoutOption(disconnectTimeout)
   )
@@ -73,37 +73,44 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
 interface Options {
   readonly server: Server["Service"]
   readonly announce: Effect.Effect<void>
-  readonly clients: () => number
+  readonly clientCount: () => number
   /** Transfers leadership, if this node is the leader. */
-  readonly handOver: Effect.Effect<void>
+  readonly transferLeadership: Effect.Effect<void>
   /** Removes this node from the voters, if it is configured to leave when it stops. */
   readonly leave: Effect.Effect<void>
   readonly drainTimeout: Duration.Duration
 }
 
-const leaveLog = Effect.fnUntraced(function* ({ drainTimeout, handOver, leave }: Options) {
-  const max = Duration.min(drainTimeout, leaveLogTimeout)
-  const left = yield* Effect.andThen(Effect.timeoutOption(handOver, transferTimeout), leave).pipe(
+const leaveLog = Effect.fnUntraced(function* ({
+  drainTimeout,
+  transferLeadership,
+  leave
+}: Options) {
+  const timeout = Duration.min(drainTimeout, leaveLogTimeout)
+  const result = yield* Effect.andThen(
+    Effect.timeoutOption(transferLeadership, transferTimeout),
+    leave
+  ).pipe(
     logIfSlow(
       () =>
-        `this node waits up to ${Duration.format(max)} to leave the log; killing a node without a disk before then may lose the database`,
+        `this node waits up to ${Duration.format(timeout)} to leave the log; killing a node without a disk before then may lose the database`,
       slowLeaveAfter
     ),
-    Effect.timeoutOption(max)
+    Effect.timeoutOption(timeout)
   )
-  if (left._tag === "None")
+  if (result._tag === "None")
     yield* Effect.logWarning(
-      `this node could not leave the log within ${Duration.format(max)}; unless it has a disk, entries that only this node holds are lost`
+      `this node could not leave the log within ${Duration.format(timeout)}; unless it has a disk, entries that only this node holds are lost`
     )
 })
 
 /** Logs `why()` if the wrapped effect takes longer than `after`. */
 const logIfSlow =
-  (why: () => string, after: Duration.Input = slowHandlersAfter) =>
-  <A, E>(waiting: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  (message: () => string, after: Duration.Input = slowHandlersAfter) =>
+  <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     Effect.raceFirst(
-      waiting,
-      Effect.suspend(() => Effect.logInfo(why())).pipe(
+      effect,
+      Effect.suspend(() => Effect.logInfo(message())).pipe(
         Effect.delay(after),
         Effect.andThen(Effect.never)
       )
@@ -114,13 +121,13 @@ const awaitHandlers = Effect.fnUntraced(function* (
   server: Server["Service"],
   drainTimeout: Duration.Duration
 ) {
-  const max = Duration.max(Duration.subtract(drainTimeout, closingTime), Duration.zero)
-  const idle = yield* server.idle.pipe(
+  const timeout = Duration.max(Duration.subtract(drainTimeout, closingTime), Duration.zero)
+  const idle = yield* server.awaitIdle.pipe(
     logIfSlow(
       () =>
-        `this node waits up to ${Duration.format(max)} for ${server.requestStats().running} running requests (drainTimeout); give it that time before you kill it, as docker stop --time does`
+        `this node waits up to ${Duration.format(timeout)} for ${server.requestStats().running} running requests (drainTimeout); give it that time before you kill it, as docker stop --time does`
     ),
-    Effect.timeoutOption(max)
+    Effect.timeoutOption(timeout)
   )
   if (idle._tag === "Some") return true
   const { running } = server.requestStats()
@@ -128,6 +135,6 @@ const awaitHandlers = Effect.fnUntraced(function* (
     `${running} requests were still running at the drain timeout and were interrupted`
   )
   yield* server.stop
-  yield* Effect.timeoutOption(server.idle, interruptTimeout)
+  yield* Effect.timeoutOption(server.awaitIdle, interruptTimeout)
   return false
 })

@@ -2,7 +2,7 @@
  * Lets service handlers be built inside a node, with its database and its log.
  *
  * A layer provided to `CloudNode.layer` is built before the node, when the database and the log do not exist
- * yet. `insideNode` passes the unbuilt layer to the node, which builds it later.
+ * yet. `buildInNode` passes the unbuilt layer to the node, which builds it later.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -29,12 +29,12 @@ export const Extension = Context.Reference<Layer.Layer<never, never, NodeDepende
  *
  * @category layers
  */
-export const insideNode = <A, R>(
+export const buildInNode = <A, R>(
   layer: Layer.Layer<A, never, R>
 ): Layer.Layer<A, never, Exclude<R, NodeDependencies>> =>
   Layer.effect(
     Extension,
-    Effect.map(Effect.context<R>(), (outside) =>
-      Layer.provide(layer, Layer.succeedContext(outside))
+    Effect.map(Effect.context<R>(), (outerContext) =>
+      Layer.provide(layer, Layer.succeedContext(outerContext))
     )
   ) as never

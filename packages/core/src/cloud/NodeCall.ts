@@ -4,9 +4,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { type Caller, LinkFailed, RaftTransport } from "../log/RaftTransport.ts"
+import { type Caller, CallFailed, RaftTransport } from "../log/RaftTransport.ts"
 import { type Unreachable, ConnectionPool } from "../nodes/ConnectionPool.ts"
-import { ask, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
+import { sendRequest, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
 import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
@@ -18,33 +18,33 @@ import type { Address } from "../transport/Address.ts"
 const remainingMs = 30_000
 
 /**
- * Calls services over the connection that `to` opens. A lost connection or a rejected request fails with
- * `LinkFailed`, whose `started` says whether the handler may have run.
+ * Calls services over the connection that `connect` opens. A lost connection or a rejected request fails with
+ * `CallFailed`, whose `started` says whether the handler may have run.
  */
 export const callNode =
-  (to: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
+  (connect: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
-      const node = yield* Effect.mapError(to, toConnectFailure)
+      const node = yield* Effect.mapError(connect, toConnectFailure)
       const { body, codecs, target } = yield* Effect.orDie(
         ServiceCodec.of(service).encode(payload, node)
       )
-      const reply = yield* ask(node, { target, body, remainingMs }).pipe(
-        Effect.mapError(({ started }) => new LinkFailed({ started }))
+      const reply = yield* sendRequest(node, { target, body, remainingMs }).pipe(
+        Effect.mapError(({ started }) => new CallFailed({ started }))
       )
       const { refusal } = reply.head
-      if (refusal !== undefined) return yield* new LinkFailed({ started: mayHaveStarted(refusal) })
+      if (refusal !== undefined) return yield* new CallFailed({ started: mayHaveStarted(refusal) })
       return yield* Effect.catchIf(
         codecs.decode(reply),
         (error) => error instanceof VersionMismatch,
-        () => Effect.fail(new LinkFailed({ started: true }))
+        () => Effect.fail(new CallFailed({ started: true }))
       )
     }) as never
 
-const toConnectFailure = (why: OpenError | ReadonlyArray<Unreachable>) =>
-  new LinkFailed({
+const toConnectFailure = (error: OpenError | ReadonlyArray<Unreachable>) =>
+  new CallFailed({
     started: false,
-    refused: "_tag" in why && why._tag === "DialFailed" && why.isRefused === true
+    refused: "_tag" in error && error._tag === "DialFailed" && error.isRefused === true
   })
 
 const mayHaveStarted = (refusal: RpcError): boolean =>
@@ -55,24 +55,27 @@ export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPoo
   RaftTransport,
   Effect.map(ConnectionPool, (pool) =>
     RaftTransport.of({
-      known: Effect.map(pool.addresses, (addresses) => Array.from(addresses)),
-      at: (address) => callNode(pool.to(address as Address)),
+      addresses: Effect.map(pool.addresses, (addresses) => Array.from(addresses)),
+      callAddress: (address) => callNode(pool.connect(address as Address)),
       nodeAt: pool.nodeAt,
-      call: (node) => callNode(pool.node(node)),
-      post: (node, frame) =>
-        pool.node(node).pipe(
-          Effect.mapError(() => new LinkFailed({ started: false })),
+      call: (node) => callNode(pool.connectToNode(node)),
+      send: (node, frame) =>
+        pool.connectToNode(node).pipe(
+          Effect.mapError(() => new CallFailed({ started: false })),
           Effect.flatMap((connection) =>
-            Effect.mapError(connection.post(frame), ({ started }) => new LinkFailed({ started }))
+            Effect.mapError(
+              connection.sendRaft(frame),
+              ({ started }) => new CallFailed({ started })
+            )
           )
         ),
-      offer: (node, frame) =>
+      trySend: (node, frame) =>
         pool
           .connected()
           .get(node as NodeId)
-          ?.offer(frame) === true,
+          ?.trySendRaft(frame) === true,
       isConnected: (node) => pool.connected().has(node as NodeId),
-      heard: (node) => pool.heard(node)
+      resetBackoff: (node) => pool.resetBackoff(node)
     })
   )
 )

@@ -77,7 +77,7 @@ export const statsForCaller = (
  * @category combinators
  * @since 0.1.0
  */
-export const take =
+export const accept =
   ({ report }: NodeTable["Service"]) =>
   (from: NodeId, info: UpdateInfo): Effect.Effect<void> =>
     from === info.node
@@ -94,13 +94,13 @@ export interface NodeReport {
   /** The report as of now. Each run assigns the next sequence number. */
   readonly current: Effect.Effect<UpdateInfo>
   /** Whether the earlier report `info` is still accurate in the fields that other nodes act on. */
-  readonly holds: (info: UpdateInfo) => Effect.Effect<boolean>
+  readonly isCurrent: (info: UpdateInfo) => Effect.Effect<boolean>
   readonly load: Effect.Effect<LoadInfo>
   readonly stats: Effect.Effect<Stats>
   /** The number of open client connections. */
-  readonly clients: () => number
+  readonly clientCount: () => number
   /** Counts a client's connection while `serveConnection` runs. */
-  readonly counted: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+  readonly trackClient: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
 /**
@@ -109,7 +109,7 @@ export interface NodeReport {
  * @category constructors
  * @since 0.1.0
  */
-export const first = (node: NodeId, address: Address, startedAtMs: number): UpdateInfo =>
+export const initial = (node: NodeId, address: Address, startedAtMs: number): UpdateInfo =>
   new UpdateInfo({
     node,
     address,
@@ -130,7 +130,7 @@ export const first = (node: NodeId, address: Address, startedAtMs: number): Upda
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: {
-  /** The initial report, from `first`. */
+  /** The initial report, from `initial`. */
   readonly self: UpdateInfo
   /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity: number | undefined
@@ -138,7 +138,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const database = yield* Database
   const log = yield* ReplicatedLog
   const member = yield* LogMember
-  const loadOfNode = yield* Load
+  const processLoad = yield* Load
   const server = yield* Server
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const tracker = yield* makeStateTracker
@@ -147,13 +147,13 @@ export const make = Effect.fnUntraced(function* (options: {
     node,
     address,
     incarnation,
-    capacity: options.capacity ?? loadOfNode.cores
+    capacity: options.capacity ?? processLoad.cores
   }
   let seq = options.self.seq + 1
 
-  const load = Effect.map(loadOfNode.sample, (sample): LoadInfo => {
-    const { queued, running, waiting } = server.requestStats()
-    return { ...sample, inFlight: running - waiting, queued }
+  const load = Effect.map(processLoad.sample, (sample): LoadInfo => {
+    const { queued, running, longLived } = server.requestStats()
+    return { ...sample, inFlight: running - longLived, queued }
   })
   const placementInputs = { state: tracker.state, load, log: member.status }
   const { collections, digest, version } = database
@@ -161,7 +161,7 @@ export const make = Effect.fnUntraced(function* (options: {
 
   const current = Effect.gen(function* () {
     const { digest, log, ...rest } = yield* readStatus
-    return UpdateInfo.fitting({
+    return UpdateInfo.truncated({
       ...identity,
       ...rest,
       seq: seq++,
@@ -174,13 +174,13 @@ export const make = Effect.fnUntraced(function* (options: {
     })
   })
 
-  const holds = (info: UpdateInfo) =>
+  const isCurrent = (info: UpdateInfo) =>
     Effect.map(Effect.all({ ...placementInputs, version }), ({ log: { role }, ...now }) =>
       isUnchanged(info, { ...now, role, services: info.services })
     )
 
   const stats = Effect.gen(function* () {
-    const { counters, waiting: _, ...requestStats } = server.requestStats()
+    const { counters, longLived: _, ...requestStats } = server.requestStats()
     const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     return new Stats({
       ...identity,
@@ -200,16 +200,17 @@ export const make = Effect.fnUntraced(function* (options: {
   })
 
   const { counts: _, ...rest } = tracker
-  const report: NodeReport = { ...rest, current, holds, load, stats }
+  const report: NodeReport = { ...rest, current, isCurrent, load, stats }
   return report
 })
 
-const isUnchanged = (before: UpdateInfo, now: Parameters<typeof UpdateInfo.substance>[0]) =>
-  UpdateInfo.substance(before) === UpdateInfo.substance(now) && !loadChanged(before.load, now.load)
+const isUnchanged = (before: UpdateInfo, now: Parameters<typeof UpdateInfo.contentKey>[0]) =>
+  UpdateInfo.contentKey(before) === UpdateInfo.contentKey(now) &&
+  !loadChanged(before.load, now.load)
 
-const logStatsOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
+const logStatsOf = ({ leader, role, faultTolerance, term, voters }: LogStatus) => ({
   role,
-  survives,
+  survives: faultTolerance,
   term,
   voters,
   ...(leader !== undefined && { leader })
@@ -221,7 +222,7 @@ const logStatsOf = ({ leader, role, survives, term, voters }: LogStatus) => ({
  */
 const makeStateTracker = Effect.gen(function* () {
   const ref = yield* Ref.make<NodeState>("starting")
-  let clients = 0
+  let clientCount = 0
   let outages = 0
   return {
     state: Ref.get(ref),
@@ -230,13 +231,13 @@ const makeStateTracker = Effect.gen(function* () {
         if (before === "ready" && next !== "draining") outages++
         return [undefined, next]
       }),
-    counted: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) =>
+    trackClient: <A, E, R>(serveConnection: Effect.Effect<A, E, R>) =>
       Effect.acquireUseRelease(
-        Effect.sync(() => clients++),
+        Effect.sync(() => clientCount++),
         () => serveConnection,
-        () => Effect.sync(() => clients--)
+        () => Effect.sync(() => clientCount--)
       ),
-    clients: () => clients,
-    counts: () => ({ connections: clients, outages })
+    clientCount: () => clientCount,
+    counts: () => ({ connections: clientCount, outages })
   }
 })

@@ -81,7 +81,7 @@ export class Stats extends Schema.Class<Stats>("Stats")({
 export const render = (stats: Stats): string => {
   const average = stats.completed === 0 ? 0 : stats.taskTimeMs / stats.completed
   const refusals = Object.entries(stats.refused)
-    .map(([why, count]) => `${count} ${why}`)
+    .map(([reason, count]) => `${count} ${reason}`)
     .join(", ")
   const lines: ReadonlyArray<readonly [string, string]> = [
     ["Requests Received", String(stats.received)],
@@ -120,9 +120,9 @@ export const render = (stats: Stats): string => {
   ].join("\n")
 }
 
-const describeFaultTolerance = (losses: number): string =>
-  losses < 0
+const describeFaultTolerance = (faultTolerance: number): string =>
+  faultTolerance < 0
     ? "too few of them answer: writes wait"
-    : losses === 0
+    : faultTolerance === 0
       ? "none of them may be lost"
-      : `${losses} of them may be lost`
+      : `${faultTolerance} of them may be lost`

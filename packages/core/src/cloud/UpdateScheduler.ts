@@ -44,13 +44,13 @@ export class UpdateScheduler extends Context.Service<
   /**
    * - `current`: the report as of now, with a new sequence number (`seq`) and with all collections.
    * - `broadcast`: sends a report to all its recipients.
-   * - `confirm`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new report is
-   *   needed. Without `confirm`, a new report is always sent.
+   * - `tryHeartbeat`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new report is
+   *   needed. Without `tryHeartbeat`, a new report is always sent.
    */
   static readonly layer = (options: {
     readonly current: Effect.Effect<UpdateInfo>
     readonly broadcast: (info: UpdateInfo) => Effect.Effect<void>
-    readonly confirm?: Effect.Effect<boolean>
+    readonly tryHeartbeat?: Effect.Effect<boolean>
   }) =>
     Layer.effect(
       UpdateScheduler,
@@ -65,10 +65,11 @@ export class UpdateScheduler extends Context.Service<
         const sendReport = Effect.gen(function* () {
           const needsReport = Schedule.needsReport(state)
           state = Schedule.recordReportStart(state, yield* now)
-          if (!needsReport && options.confirm !== undefined && (yield* options.confirm)) return
+          if (!needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat))
+            return
           const info = yield* options.current
           const withCollections = Schedule.needsCollections(state, info)
-          const done = yield* options
+          const isSent = yield* options
             .broadcast(withCollections ? info : UpdateInfo.withoutCollections(info))
             .pipe(
               Effect.as(true),
@@ -78,7 +79,7 @@ export class UpdateScheduler extends Context.Service<
                 orElse: () => Effect.succeed(false)
               })
             )
-          state = done ? Schedule.recordSent(state, info) : Schedule.recordLost(state)
+          state = isSent ? Schedule.recordSent(state, info) : Schedule.recordInterrupted(state)
         })
 
         yield* Effect.gen(function* () {

@@ -7,9 +7,9 @@
  */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import type { Received } from "../rpc/ServerConnection.ts"
+import type { RaftFrameResult } from "../rpc/ServerConnection.ts"
 import type { LogRole } from "../rpc/UpdateInfo.ts"
-import type { JoinAnswer, JoinQuestion } from "./LogServices.ts"
+import type { JoinResponse, JoinRequest } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 
 /**
@@ -34,7 +34,7 @@ export interface LogStatus {
    * How many more voters can fail before writes stop. Negative if writes have already stopped. The leader
    * counts only responsive voters; other nodes assume that all voters are up.
    */
-  readonly survives: number
+  readonly faultTolerance: number
 }
 
 /**
@@ -46,7 +46,7 @@ export class LogMember extends Context.Service<
   {
     readonly status: Effect.Effect<LogStatus>
     /** The known addresses that do not respond. Empty once this node has joined or founded a cloud. */
-    readonly missing: () => ReadonlyArray<string>
+    readonly unreachableSeeds: () => ReadonlyArray<string>
 
     /** This node's own log. It never forwards a request, and rejects what it cannot serve locally. */
     readonly local: ReplicatedLog["Service"]
@@ -55,25 +55,25 @@ export class LogMember extends Context.Service<
      * Accepts a frame of Raft messages from the node `from`. Never blocks. Returns an `issue` if the frame
      * is malformed.
      */
-    readonly receive: (from: string, frame: Uint8Array) => Received
+    readonly receive: (from: string, frame: Uint8Array) => RaftFrameResult
 
     /** Handles a `JoinLog` request (`LogServices.ts`), with which another node announces itself. */
-    readonly join: (question: JoinQuestion) => Effect.Effect<JoinAnswer>
+    readonly join: (request: JoinRequest) => Effect.Effect<JoinResponse>
 
     /**
      * Records that the member `id` has fetched a snapshot chunk from this node, so that the transfer does
      * not time out.
      */
-    readonly fetched: (id: string) => void
+    readonly recordSnapshotProgress: (id: string) => void
 
     /** Completes when every known address has refused connections for 2 s. */
-    readonly alone: Effect.Effect<void>
+    readonly awaitIsolated: Effect.Effect<void>
 
     /** Completes when this node is a voter, or the leader has replied that it is not needed as a member. */
-    readonly settled: Effect.Effect<void>
+    readonly awaitRole: Effect.Effect<void>
 
     /** If this node is the leader, transfers leadership. Fails if no other voter takes over. */
-    readonly handOver: Effect.Effect<void, Unavailable>
+    readonly transferLeadership: Effect.Effect<void, Unavailable>
 
     /**
      * Removes this node from the members, so that the quorum no longer depends on it. Data that only this
@@ -83,13 +83,13 @@ export class LogMember extends Context.Service<
     readonly leave: Effect.Effect<void, Unavailable>
 
     /** Like `leave`, for a node that stops regardless: after a failure, the leader may still remove it. */
-    readonly end: Effect.Effect<void, Unavailable>
+    readonly leaveForShutdown: Effect.Effect<void, Unavailable>
 
     /** On the leader, removes `node` from the members as if it had left. */
     readonly remove: (node: string) => Effect.Effect<void, Unavailable>
   }
 >()("@distri/core/log/LogMember") {}
 
-/** The error text for a node that has no database yet because the addresses `missing` do not respond. */
-export const noCloud = (missing: ReadonlyArray<string>): string =>
-  `it has found no cloud yet, since ${missing.join(", ")} did not answer: start the missing nodes, or correct their addresses (seeds)`
+/** The error text for a node that has no database yet because the addresses `unreachableSeeds` do not respond. */
+export const noCloudMessage = (unreachableSeeds: ReadonlyArray<string>): string =>
+  `it has found no cloud yet, since ${unreachableSeeds.join(", ")} did not answer: start the missing nodes, or correct their addresses (seeds)`

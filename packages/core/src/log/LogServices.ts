@@ -42,7 +42,7 @@ const MemberId = Schema.String.check(Schema.isBetweenLength(3, 256))
  *
  * @category models
  */
-export const JoinQuestion = Schema.Struct({
+export const JoinRequest = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
@@ -52,7 +52,7 @@ export const JoinQuestion = Schema.Struct({
   log: Schema.optionalKey(LogId)
 })
 /** @category models */
-export type JoinQuestion = typeof JoinQuestion.Type
+export type JoinRequest = typeof JoinRequest.Type
 
 /**
  * The reply of `JoinLog`: what the responding node knows about the log.
@@ -64,7 +64,7 @@ export type JoinQuestion = typeof JoinQuestion.Type
  *
  * @category models
  */
-export const JoinAnswer = Schema.Struct({
+export const JoinResponse = Schema.Struct({
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
   log: Schema.optionalKey(LogId),
@@ -74,7 +74,7 @@ export const JoinAnswer = Schema.Struct({
   wanted: Schema.optionalKey(Schema.Boolean)
 })
 /** @category models */
-export type JoinAnswer = typeof JoinAnswer.Type
+export type JoinResponse = typeof JoinResponse.Type
 
 /**
  * Announces the caller and asks for the state of the log. Non-members call it periodically, which is how
@@ -84,8 +84,8 @@ export type JoinAnswer = typeof JoinAnswer.Type
  * @since 0.1.0
  */
 export class JoinLog extends Service.make("JoinLog", {
-  payload: JoinQuestion,
-  success: JoinAnswer,
+  payload: JoinRequest,
+  success: JoinResponse,
   error: WrongCluster,
   access: "internal",
   repeat: "read"
@@ -208,33 +208,33 @@ export class LogServices extends RpcGroup.make(
             Effect.fail(new WrongCluster({ ours: cluster, theirs: ours }))
 
       /** Checks that the request is for this cloud and this log, and returns the log id. */
-      const check = Effect.fnUntraced(function* (request: {
+      const checkLog = Effect.fnUntraced(function* (request: {
         readonly cluster: ClusterId
         readonly log?: LogId
       }) {
         yield* checkCluster(request)
-        const found = yield* local.identity
-        if (request.log === undefined || request.log === found) return found
-        return yield* new LogRegressed({ index: start, expected: request.log, found })
+        const logId = yield* local.identity
+        if (request.log === undefined || request.log === logId) return logId
+        return yield* new LogRegressed({ index: start, expected: request.log, found: logId })
       })
 
       return LogServices.of({
         AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs, id, ...request }) {
-          const found = yield* check(request)
-          return { log: found, index: yield* local.append(data, { id, deadline: deadlineMs }) }
+          const logId = yield* checkLog(request)
+          return { log: logId, index: yield* local.append(data, { id, deadline: deadlineMs }) }
         }),
         LogBarrier: Effect.fnUntraced(function* (request) {
-          return { log: yield* check(request), index: yield* local.barrier }
+          return { log: yield* checkLog(request), index: yield* local.barrier }
         }),
         ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
-          const found = yield* check(request)
+          const logId = yield* checkLog(request)
           const head = yield* Stream.runHead(
             Stream.chunks(local.entries(from > start ? from : next(start)))
           ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))
           const entries = Option.getOrElse(Option.flatten(head), () => [])
           // During the wait, this node may have abandoned the log and joined another.
-          yield* check({ ...request, log: found })
-          return { log: found, entries: takeUpToBytes(entries, batchMaxBytes) }
+          yield* checkLog({ ...request, log: logId })
+          return { log: logId, entries: takeUpToBytes(entries, batchMaxBytes) }
         }),
         ReadSnapshot: Effect.fnUntraced(function* ({
           member: memberId,
@@ -242,19 +242,19 @@ export class LogServices extends RpcGroup.make(
           snapshot,
           ...request
         }) {
-          const found = yield* check(request)
-          if (memberId !== undefined) member.fetched(memberId)
+          const logId = yield* checkLog(request)
+          if (memberId !== undefined) member.recordSnapshotProgress(memberId)
           if (snapshot !== undefined)
-            return { log: found, data: yield* firstChunk(local.snapshots.read(snapshot, offset)) }
-          const none = { log: found, data: new Uint8Array() }
+            return { log: logId, data: yield* firstChunk(local.snapshots.read(snapshot, offset)) }
+          const emptyReply = { log: logId, data: new Uint8Array() }
           return Option.match(yield* local.snapshots.latest, {
-            onNone: () => none,
-            onSome: (latest) => ({ ...none, latest })
+            onNone: () => emptyReply,
+            onSome: (latest) => ({ ...emptyReply, latest })
           })
         }),
         JoinLog: (request) => Effect.andThen(checkCluster(request), member.join(request)),
         LeaveLog: Effect.fnUntraced(function* ({ node, ...request }) {
-          yield* check(request)
+          yield* checkLog(request)
           yield* member.remove(node)
         })
       })
@@ -269,11 +269,11 @@ const chunkMaxBytes = 256 * 1024
 /** The longest prefix of `entries` that fits into `maxBytes`, but at least one entry. */
 const takeUpToBytes = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   let bytes = 0
-  const over = entries.findIndex((entry, at) => {
+  const firstExcess = entries.findIndex((entry, at) => {
     bytes += entryBytes(entry.data)
     return at > 0 && bytes > maxBytes
   })
-  return over === -1 ? entries : entries.slice(0, over)
+  return firstExcess === -1 ? entries : entries.slice(0, firstExcess)
 }
 
 /** The first non-empty chunk of `data`, truncated to `chunkMaxBytes`. */

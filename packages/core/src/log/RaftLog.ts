@@ -49,7 +49,7 @@ import * as LogClient from "./raft/internal/logClient.ts"
 import { PeerSenders } from "./raft/internal/peerSenders.ts"
 import * as Log from "./raft/internal/replicatedLog.ts"
 import * as SnapshotTransfer from "./raft/internal/snapshotTransfer.ts"
-import { CurrentMutations } from "./raft/Mutations.ts"
+import { CurrentInjectedBugs } from "./raft/InjectedBugs.ts"
 import { LogClock } from "./raft/pure/LogClock.ts"
 import { staleFolderError } from "./raft/pure/staleFolder.ts"
 import { RaftNode } from "./raft/RaftNode.ts"
@@ -119,7 +119,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     raftNode: undefined,
     isClosed: false,
     isLeaving: false,
-    begun: yield* Deferred.make<void>()
+    started: yield* Deferred.make<void>()
   }
   const remote = LogClient.make(transport, cluster)
   const { durability } = storage
@@ -128,13 +128,13 @@ const make = Effect.fnUntraced(function* (options: Options) {
     durability,
     raftNode: () => state.raftNode,
     id,
-    begun: Effect.suspend(() => Deferred.await(state.begun)),
+    started: Effect.suspend(() => Deferred.await(state.started)),
     isClosed: () => state.isClosed,
     nowMs,
     transport
   }
 
-  const [needsSnapshot, needsRoom] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const [snapshotNeeded, compactionNeeded] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
   const { abandon, start } = yield* makeLifecycle({
     id,
     state,
@@ -143,14 +143,14 @@ const make = Effect.fnUntraced(function* (options: Options) {
     retainedMaxBytes: options.retainedMaxBytes ?? 64 * mebibyte,
     tickMs: Duration.toMillis(options.tick ?? "100 millis"),
     raft: { heartbeatTicks, ...options.raft },
-    onSnapshotNeeded: () => signal(needsSnapshot),
-    onFull: () => signal(needsRoom)
+    onSnapshotNeeded: () => signal(snapshotNeeded),
+    onFull: () => signal(compactionNeeded)
   })
-  const { peerView, isAlone, run } = yield* Bootstrap.make({
+  const { discovery, isIsolated, run } = yield* Bootstrap.make({
     ...shared,
     votersMax: limits.votersMax,
     isLeaving: () => state.isLeaving,
-    begin: (log, restored) =>
+    initialize: (log, restored) =>
       Effect.andThen(Effect.orDie(storage.begin(log, restored)), start(log, restored)),
     abandon
   })
@@ -159,16 +159,16 @@ const make = Effect.fnUntraced(function* (options: Options) {
     Effect.suspend(() => {
       state.isClosed = true
       state.raftNode?.close("Stopping")
-      return Deferred.succeed(state.begun, undefined)
+      return Deferred.succeed(state.started, undefined)
     })
   )
 
   const info = { engine: "RaftLog", cluster, durability: storage.durability }
-  const signals = { wanted: needsSnapshot, full: needsRoom }
+  const signals = { snapshotNeeded, compactionNeeded }
   const local = Log.makeLocal({ ...shared, info, storage, guard, ...signals })
-  const log = Log.make({ ...shared, peerView, local, remote, random })
+  const log = Log.make({ ...shared, discovery, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
-  const member = Member.make({ ...shared, peerView, local, autopilot, isAlone, setLeaving })
+  const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
 
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
   yield* Effect.forkScoped(guard(run))
@@ -182,7 +182,7 @@ export interface MemberState {
   isClosed: boolean
   isLeaving: boolean
   /** Completes when `raftNode` is set or the log is closed. `abandon` replaces it. */
-  begun: Deferred.Deferred<void>
+  started: Deferred.Deferred<void>
 }
 
 interface LifecycleOptions {
@@ -206,7 +206,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
   const { id, state, remote, ...config } = options
   const storage = yield* LogStorage
   const halt = yield* Halt
-  const mutations = yield* CurrentMutations
+  const injectedBugs = yield* CurrentInjectedBugs
   const scope = yield* Effect.scope
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const platform = yield* makePlatform(config.nowMs)
@@ -220,7 +220,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       transport,
       log,
       nowMs: config.nowMs,
-      onUnreachable: (peer) => raftNode.unreachable(peer),
+      onUnreachable: (peer) => raftNode.reportUnreachable(peer),
       fork: (effect) => void fork(Effect.forkIn(effect, nodeScope))
     })
     const receiver = SnapshotTransfer.makeReceiver({
@@ -228,13 +228,13 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       restored: restored.snapshot,
       halt,
       fetch: ({ from, snapshot: { bytes, index, reference } }) =>
-        remote.snapshot(
+        remote.readSnapshot(
           { node: nodeOf(from), log },
           { id: reference, index: LogIndex.make(index), bytes },
           0,
           id
         ),
-      onComplete: (message) => raftNode.input({ _tag: "Received", message })
+      onComplete: (message) => raftNode.enqueue({ _tag: "Received", message })
     })
     const checkOrFetchSnapshot = yield* Scope.provide(receiver, nodeScope)
     const raftNode = new RaftNode({
@@ -244,9 +244,9 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       restored,
       storage,
       senders,
-      mutations,
+      injectedBugs,
       checkOrFetchSnapshot,
-      soon: platform.soon,
+      defer: platform.defer,
       random: platform.random,
       clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastLogTime(restored) })
     })
@@ -257,7 +257,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       halt.guard(campaignAtStart(raftNode, restored, transport, remote)),
       nodeScope
     )
-    yield* Deferred.succeed(state.begun, undefined)
+    yield* Deferred.succeed(state.started, undefined)
   })
 
   /** Returns this node to its state before it joined. If it holds log data, does nothing and returns false. */
@@ -265,7 +265,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     const { raftNode } = state
     if (raftNode === undefined || !raftNode.isEmpty) return Effect.succeed(false)
     state.raftNode = undefined
-    state.begun = Deferred.makeUnsafe()
+    state.started = Deferred.makeUnsafe()
     raftNode.close("NoLeader")
     return Effect.as(Scope.close(nodeScope, Exit.void), true)
   })
@@ -281,10 +281,10 @@ const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const uptimeMs = yield* Uptime
   return {
-    soon: (task: () => void) => dispatcher.scheduleTask(task, 0),
+    defer: (task: () => void) => dispatcher.scheduleTask(task, 0),
     random: () => random.nextDoubleUnsafe(),
     wallMs: () => clock.currentTimeMillisUnsafe(),
-    asleepMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
+    suspendedMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
     onJump: (aheadMs: number) => void fork(warnOfClockJump(aheadMs))
   }
 })
@@ -318,7 +318,7 @@ const campaignAtStart = Effect.fnUntraced(function* (
   if (!isFounder) yield* checkFolderAgainstPeers(raftNode, transport, remote)
   if (!isFounder && !isOnlyVoter(configuration, raftNode.id)) return
   yield* Effect.suspend(() => {
-    if (!raftNode.hasLeader) raftNode.input({ _tag: "CampaignRequested" })
+    if (!raftNode.hasLeader) raftNode.enqueue({ _tag: "CampaignRequested" })
     return Effect.sleep("200 millis")
   }).pipe(Effect.repeat({ times: 5 }))
 })
@@ -332,7 +332,7 @@ const folderCheckTimeout = "500 millis"
  */
 const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   raftNode: RaftNode,
-  { known }: RaftTransport["Service"],
+  { addresses }: RaftTransport["Service"],
   { barrierAt }: LogClient.LogClient
 ) {
   if (raftNode.isEmpty) return
@@ -343,11 +343,11 @@ const checkFolderAgainstPeers = Effect.fnUntraced(function* (
       Effect.map(Option.getOrElse(() => 0)),
       Effect.orElseSucceed(() => 0)
     )
-  const commitIndexes = yield* Effect.forEach(yield* known, commitIndexAt, {
+  const commitIndexes = yield* Effect.forEach(yield* addresses, commitIndexAt, {
     concurrency: "unbounded"
   })
   const missing = Math.max(0, ...commitIndexes) - raftNode.view.log.lastIndex
-  if (missing > 0 && !raftNode.leads && isOnlyVoter(raftNode.view.configuration, raftNode.id))
+  if (missing > 0 && !raftNode.isLeader && isOnlyVoter(raftNode.view.configuration, raftNode.id))
     yield* Effect.die(staleFolderError(missing))
 })
 

@@ -16,7 +16,7 @@ import type * as Service from "../rpc/Service.ts"
  * @category errors
  * @since 0.1.0
  */
-export class LinkFailed extends Schema.TaggedError<LinkFailed>()("LinkFailed", {
+export class CallFailed extends Schema.TaggedError<CallFailed>()("CallFailed", {
   started: Schema.Boolean,
   refused: Schema.optionalKey(Schema.Boolean)
 }) {
@@ -34,10 +34,10 @@ export class LinkFailed extends Schema.TaggedError<LinkFailed>()("LinkFailed", {
 export type Caller = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>
-) => Effect.Effect<Service.Success<S>, Service.Error<S> | LinkFailed>
+) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallFailed>
 
 /**
- * Identifies nodes by name. `known` and `at` use network addresses instead, because a node's name is unknown
+ * Identifies nodes by name. `addresses` and `callAddress` use network addresses instead, because a node's name is unknown
  * until it has replied.
  *
  * @category services
@@ -47,9 +47,9 @@ export class RaftTransport extends Context.Service<
   RaftTransport,
   {
     /** The addresses of all other nodes, configured or discovered. */
-    readonly known: Effect.Effect<ReadonlyArray<string>>
+    readonly addresses: Effect.Effect<ReadonlyArray<string>>
     /** Calls the node at an address. A transport whose addresses are node names omits this and `nodeAt`. */
-    readonly at?: (address: string) => Caller
+    readonly callAddress?: (address: string) => Caller
     /** The name of the node last seen or reported at an address. */
     readonly nodeAt?: (address: string) => string | undefined
     readonly call: (node: string) => Caller
@@ -57,25 +57,25 @@ export class RaftTransport extends Context.Service<
      * Sends `frame` (encoded Raft messages), connecting first if necessary. Waits while the send buffer is
      * full.
      */
-    readonly post: (node: string, frame: Uint8Array) => Effect.Effect<void, LinkFailed>
+    readonly send: (node: string, frame: Uint8Array) => Effect.Effect<void, CallFailed>
     /**
      * Sends `frame` synchronously if an open connection has room. If this method is absent or returns false,
-     * use `post`.
+     * use `send`.
      */
-    readonly offer?: (node: string, frame: Uint8Array) => boolean
+    readonly trySend?: (node: string, frame: Uint8Array) => boolean
     /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
     /**
      * Reports that a request from the node has just arrived, so the transport may redial the node without
      * backoff.
      */
-    readonly heard: (node: string) => void
+    readonly resetBackoff: (node: string) => void
   }
 >()("@distri/core/log/RaftTransport") {}
 
 /** Calls whichever node is at `address`. */
-export const callAt = ({ at, call }: RaftTransport["Service"], address: string): Caller =>
-  (at ?? call)(address)
+export const callAt = ({ callAddress, call }: RaftTransport["Service"], address: string): Caller =>
+  (callAddress ?? call)(address)
 
 /** The name of the node at `address`, as far as any node has reported it. */
 export const nodeAt = ({ nodeAt }: RaftTransport["Service"], address: string): string | undefined =>

@@ -22,12 +22,12 @@ import {
   type OpenError
 } from "../rpc/ClientConnection.ts"
 import type { Hello } from "../rpc/Handshake.ts"
-import { CurrentRefusedNames, nodeName } from "../rpc/RefusedNames.ts"
+import { CurrentDenyList, nodeName } from "../rpc/DenyList.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import { Transport, DialFailed } from "../transport/Transport.ts"
 import { AddressBook, type Entry, backoffError } from "./internal/addressBook.ts"
-import { Names } from "./Names.ts"
+import { NameRegistry } from "./NameRegistry.ts"
 import { NodeTable } from "./NodeTable.ts"
 
 /** The identity of this process, and the first addresses to dial. @category models */
@@ -41,7 +41,7 @@ export interface ConnectionPoolOptions {
 /** An address and why it cannot be reached now. @category models */
 export interface Unreachable {
   readonly address: Address.Address
-  readonly why: OpenError
+  readonly error: OpenError
 }
 
 /**
@@ -60,21 +60,23 @@ export class ConnectionPool extends Context.Service<
     /** The node that answered at `address`, or that advertises it. */
     readonly nodeAt: (address: string) => NodeId | undefined
     /** Resets the dial backoff of a node from which a message has arrived. */
-    readonly heard: (node: string) => void
+    readonly resetBackoff: (node: string) => void
     /** Closes the connections to nodes that are not needed, once their pending requests have completed. */
     readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
-    readonly to: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
+    readonly connect: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
     /**
      * The connection to the node with this name, dialled if there is none. Fails with the dial error of each
      * of the node's addresses.
      */
-    readonly node: (name: string) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
+    readonly connectToNode: (
+      name: string
+    ) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
     /**
      * Connects to one more node that is not in `exclude`. If none can be reached, fails with the dial error
      * of each address.
      */
-    readonly another: (
+    readonly connectToAnother: (
       exclude: ReadonlySet<NodeId>
     ) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
   }
@@ -119,8 +121,8 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     const pending: Array<Entry> = []
     const tryDial = (entry: Entry) =>
       dial(entry).pipe(
-        Effect.tapError((why) =>
-          Effect.sync(() => unreachable.push({ address: entry.address, why }))
+        Effect.tapError((error) =>
+          Effect.sync(() => unreachable.push({ address: entry.address, error }))
         ),
         Effect.filterOrFail(({ node }) => isWanted(node))
       )
@@ -133,7 +135,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     return yield* Effect.mapError(Effect.raceAll(pending.map(tryDial)), () => unreachable)
   })
 
-  const another = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
+  const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
     const isKnown = (node: NodeId) => exclude.has(node) || book.connections.has(node)
     const idle = book.entries.filter(
@@ -144,7 +146,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     return yield* dialFirst(candidates, () => true)
   })
 
-  const node = Effect.fnUntraced(function* (name: string) {
+  const connectToNode = Effect.fnUntraced(function* (name: string) {
     const open = book.connections.get(name as NodeId)
     if (open !== undefined) return open
     yield* syncAddresses
@@ -153,11 +155,11 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
 
   return ConnectionPool.of({
     connected: () => book.connections,
-    node,
+    connectToNode,
     nodeAt: (address) => book.nodeAt(address),
     addresses: Effect.map(syncAddresses, () => new Set(book.entries.map(({ address }) => address))),
     register: (address) => Effect.sync(() => book.addPermanent(address)),
-    heard: (node) => {
+    resetBackoff: (node) => {
       const [advertised] = book.entriesOf(node, nowMs())
       if (advertised !== undefined) book.resetBackoff(advertised, nowMs())
     },
@@ -166,8 +168,8 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
         if (connection !== undefined && release !== undefined && !isNeeded(connection.node))
           yield* release
     }),
-    to: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
-    another
+    connect: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
+    connectToAnother
   })
 })
 
@@ -185,8 +187,8 @@ const mismatchTags: ReadonlySet<string> = new Set([
 ])
 
 /** Whether the server belongs to another cloud, has another key or release, or is not a Distri node. */
-const isMismatch = (why: OpenError): boolean =>
-  why._tag === "DialFailed" ? why.isMismatch === true : mismatchTags.has(why._tag)
+const isMismatch = (error: OpenError): boolean =>
+  error._tag === "DialFailed" ? error.isMismatch === true : mismatchTags.has(error._tag)
 
 /** Returns the function that connects to an address. Concurrent callers share one dial. */
 const makeDial = Effect.fnUntraced(function* (
@@ -195,21 +197,21 @@ const makeDial = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
-  const { selfRefused } = yield* CurrentRefusedNames
-  const refusesOwnName = (why: OpenError) =>
-    why._tag === "HelloRefused" && hello.node !== undefined && why.name === nodeName(hello.node)
+  const { selfDenied } = yield* CurrentDenyList
+  const refusesOwnName = (error: OpenError) =>
+    error._tag === "HelloRefused" && hello.node !== undefined && error.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
   const start = (entry: Entry, dialing: Deferred.Deferred<ClientConnection, OpenError>) =>
     open(entry).pipe(
-      Effect.tapError((why) =>
+      Effect.tapError((error) =>
         Effect.suspend(() => {
           const isFirstMismatch = entry.lastError === undefined || !isMismatch(entry.lastError)
-          book.recordFailure(entry, why, nowMs())
-          if (refusesOwnName(why)) selfRefused.openUnsafe()
+          book.recordFailure(entry, error, nowMs())
+          if (refusesOwnName(error)) selfDenied.openUnsafe()
           // Only nodes log the mismatch. A client gets it as the error of its calls.
-          return isFirstMismatch && hello.node !== undefined && isMismatch(why)
-            ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${why.message}`)
+          return isFirstMismatch && hello.node !== undefined && isMismatch(error)
+            ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${error.message}`)
             : Effect.void
         })
       ),
@@ -225,8 +227,8 @@ const makeDial = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       if (entry.connection !== undefined) return Effect.succeed(entry.connection)
       if (entry.dialing !== undefined) return Deferred.await(entry.dialing)
-      const why = backoffError(entry, nowMs())
-      if (why !== undefined) return Effect.fail(why)
+      const error = backoffError(entry, nowMs())
+      if (error !== undefined) return Effect.fail(error)
       const dialing = Deferred.makeUnsafe<ClientConnection, OpenError>()
       entry.dialing = dialing
       // Forked, so that interrupting one caller does not cancel the dial for the others.
@@ -244,8 +246,8 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
       const wasOpen = entry.connection === connection
       book.recordDisconnect(entry, connection, nowMs())
       const { address } = entry
-      const why = new DialFailed({ address, reason: "the connection broke a moment ago" })
-      if (wasOpen) book.recordFailure(entry, why, nowMs())
+      const error = new DialFailed({ address, reason: "the connection broke a moment ago" })
+      if (wasOpen) book.recordFailure(entry, error, nowMs())
       return Effect.andThen(table.broke(connection.node), Scope.close(connectionScope, Exit.void))
     })
 
@@ -272,7 +274,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
   const release = (entry: Entry, connection: ClientConnection, connectionScope: Scope.Closeable) =>
     Effect.suspend(() => {
       book.recordDisconnect(entry, connection, nowMs())
-      const close = Effect.andThen(connection.settled, Scope.close(connectionScope, Exit.void))
+      const close = Effect.andThen(connection.awaitIdle, Scope.close(connectionScope, Exit.void))
       return Effect.asVoid(Effect.forkIn(close, scope))
     })
 
@@ -286,9 +288,9 @@ const makeOpen = Effect.fnUntraced(function* (
 ) {
   const table = yield* NodeTable
   /** Detects two processes with the same node name. Undefined in a client. */
-  const names = Option.getOrUndefined(yield* Effect.serviceOption(Names))
+  const names = Option.getOrUndefined(yield* Effect.serviceOption(NameRegistry))
   const transport = yield* Transport
-  const refusedNames = yield* CurrentRefusedNames
+  const denyList = yield* CurrentDenyList
   const scope = yield* Effect.scope
   const { onNodeLeaving, onLost, release } = yield* makeDisconnect(book, nowMs)
 
@@ -296,22 +298,22 @@ const makeOpen = Effect.fnUntraced(function* (
     const connectionScope = yield* Scope.fork(scope)
     const firstReport = yield* Deferred.make<void>()
     let connection: ClientConnection | undefined
-    let leaving = false
-    let refused: DialFailed | undefined
+    let isLeaving = false
+    let nameError: DialFailed | undefined
     const drop = Effect.suspend(() => {
-      leaving = true
+      isLeaving = true
       return connection === undefined
         ? Effect.void
         : onNodeLeaving(entry, connection, connectionScope)
     })
     const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
-      const why = names?.refuses(info)
-      if (why !== undefined && info.node === from) {
-        refused = new DialFailed({ address: entry.address, reason: why })
+      const reason = names?.rejectionReason(info)
+      if (reason !== undefined && info.node === from) {
+        nameError = new DialFailed({ address: entry.address, reason })
         yield* drop
       }
       yield* Deferred.succeed(firstReport, undefined)
-      if (why !== undefined) return
+      if (reason !== undefined) return
       // A report under this node's own name stays out of the table, but may reveal a name conflict.
       if (info.node === hello.node) return yield* names?.checkOwnName(info, from) ?? Effect.void
       yield* table.report(info, ageMs)
@@ -326,27 +328,27 @@ const makeOpen = Effect.fnUntraced(function* (
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),
       Effect.provideService(Transport, transport),
-      Effect.provideService(CurrentRefusedNames, refusedNames),
+      Effect.provideService(CurrentDenyList, denyList),
       Effect.onError(() => Scope.close(connectionScope, Exit.void))
     )
-    if (refused !== undefined)
-      return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), refused)
+    if (nameError !== undefined)
+      return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), nameError)
     // A node sends its own report first, so that the other node can detect a name conflict.
-    if (names !== undefined) yield* Effect.ignore(connection.tell(names.self))
+    if (names !== undefined) yield* Effect.ignore(connection.sendReport(names.self))
     book.recordConnect(entry, connection)
     yield* Effect.forkIn(
       Effect.delay(resetFailuresIfConnected(entry, connection), stableAfter),
       scope
     )
     const lossWatcher = yield* Effect.forkIn(
-      Effect.andThen(connection.lost, onLost(entry, connection, connectionScope)),
+      Effect.andThen(connection.closed, onLost(entry, connection, connectionScope)),
       scope
     )
     entry.release = Effect.andThen(
       Fiber.interrupt(lossWatcher),
       release(entry, connection, connectionScope)
     )
-    if (leaving) yield* onNodeLeaving(entry, connection, connectionScope)
+    if (isLeaving) yield* onNodeLeaving(entry, connection, connectionScope)
     return connection
   })
 })

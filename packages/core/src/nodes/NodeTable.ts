@@ -11,7 +11,7 @@ import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as SynchronizedRef from "effect/SynchronizedRef"
 import { Halt } from "../Halt.ts"
-import { until } from "../sharedTimer.ts"
+import { coarseSleepUntil } from "../sharedTimer.ts"
 import * as Table from "./pure/NodeTable.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
@@ -73,31 +73,29 @@ export class NodeTable extends Context.Service<
       const clock = yield* Clock.Clock
       const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
       /** Heartbeat times since the last tick. They are buffered because most change no status. */
-      const heard = new Map<NodeId, number>()
+      const heartbeats = new Map<NodeId, number>()
       const tick = dispatch((nowMs) => {
-        const event = { _tag: "Ticked", heard: new Map(heard), nowMs } as const
-        heard.clear()
+        const event = { _tag: "Ticked", heartbeats: new Map(heartbeats), nowMs } as const
+        heartbeats.clear()
         return event
       })
-      yield* until(() => Table.dueAtMs(SynchronizedRef.getUnsafe(state), heard)).pipe(
-        Effect.andThen(tick),
-        Effect.forever({ disableYield: true }),
-        Effect.forkScoped
-      )
+      yield* coarseSleepUntil(() =>
+        Table.dueAtMs(SynchronizedRef.getUnsafe(state), heartbeats)
+      ).pipe(Effect.andThen(tick), Effect.forever({ disableYield: true }), Effect.forkScoped)
 
       return NodeTable.of({
         nodes,
         report: (info, ageMs = 0) =>
           dispatch((nowMs) => ({ _tag: "Reported", info, ageMs, nowMs })),
         heard: (node) => {
-          const known = SubscriptionRef.getUnsafe(nodes).get(node)
-          if (known === undefined) return undefined
-          heard.set(node, monotonicMs())
-          return known.status === "up" ? undefined : tick
+          const view = SubscriptionRef.getUnsafe(nodes).get(node)
+          if (view === undefined) return undefined
+          heartbeats.set(node, monotonicMs())
+          return view.status === "up" ? undefined : tick
         },
         heardAtMs: (node) =>
           Math.max(
-            heard.get(node) ?? -Infinity,
+            heartbeats.get(node) ?? -Infinity,
             SynchronizedRef.getUnsafe(state).nodes.get(node)?.heardAtMs ?? -Infinity
           ),
         broke: (node) => dispatch((nowMs) => ({ _tag: "ConnectionBroke", node, nowMs }))

@@ -120,8 +120,8 @@ export class Placement extends Context.Service<
     Effect.gen(function* () {
       const table = yield* NodeTable
       const clock = yield* Clock.Clock
-      const generator = yield* Random.Random
-      const random = () => generator.nextDoubleUnsafe()
+      const prng = yield* Random.Random
+      const random = () => prng.nextDoubleUnsafe()
       const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
       const state = Algorithm.make()
 
@@ -201,7 +201,7 @@ class DefaultTicket implements Ticket {
     this.#now = now
     this.#service = service
     this.#startedAtMs = startedAtMs
-    this.#records = Algorithm.begin(state, node, service, startedAtMs)
+    this.#records = Algorithm.startRequest(state, node, service, startedAtMs)
   }
 
   done(outcome: Algorithm.Outcome, report?: LoadReport): void {
@@ -210,11 +210,11 @@ class DefaultTicket implements Ticket {
     this.#records = undefined
     const { node } = this
     const nowMs = this.#now()
-    const tookMs = nowMs - this.#startedAtMs
+    const elapsedMs = nowMs - this.#startedAtMs
     if (outcome._tag === "Answered" && report !== undefined)
-      return Algorithm.recordReply(records, node, report, nowMs, tookMs)
+      return Algorithm.recordReply(records, node, report, nowMs, elapsedMs)
     const service = this.#service
-    Algorithm.recordEnd(this.#state, { node, service, outcome, nowMs, tookMs })
+    Algorithm.recordEnd(this.#state, { node, service, outcome, nowMs, elapsedMs })
     if (report !== undefined) Algorithm.recordLoad(this.#state, { ...report, node, service, nowMs })
   }
 }

@@ -162,7 +162,7 @@ export class Peer extends Context.Service<
       options?: Pick<CallOptions, "timeout">
     ) => Effect.Effect<Service.Success<S>, Service.Error<S> | Operations.ConnectError>
     /** Like `Client.stream`, for a service that the other peer offers. */
-    readonly stream: <S extends Service.AnyStreaming, P extends Service.Sent<S>>(
+    readonly stream: <S extends Service.AnyStreaming, P extends Service.CallerPayload<S>>(
       peer: PeerId,
       service: S,
       payload: P,
@@ -173,7 +173,7 @@ export class Peer extends Context.Service<
       Service.StreamServices<P>
     >
     /** Like `Client.upload`, for a service that the other peer offers. */
-    readonly upload: <S extends Service.Any, P extends Service.Sent<S>>(
+    readonly upload: <S extends Service.Any, P extends Service.CallerPayload<S>>(
       peer: PeerId,
       service: S,
       payload: P,

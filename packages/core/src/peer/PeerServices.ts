@@ -16,7 +16,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { insideNode } from "../cloud/Extension.ts"
+import { buildInNode } from "../cloud/Extension.ts"
 import { Overloaded } from "../rpc/RpcError.ts"
 import { answerPeer, connectPeer } from "./cloud/calls.ts"
 import { publish } from "./cloud/catalog.ts"
@@ -94,7 +94,7 @@ export class PeerServices extends Services {
     Rpc.ToHandler<RpcGroup.Rpcs<typeof Services>>,
     never,
     Cryptography
-  > = insideNode(
+  > = buildInNode(
     Layer.merge(Handlers, Relay.layer).pipe(
       Layer.provide(Vault.layer),
       Layer.provide(Directory.layer)

@@ -149,8 +149,8 @@ export const denialReason = (
     return identity._tag === "Anonymous"
       ? "this service is for clients with a key of this cloud, and this client has none"
       : undefined
-  const why: unknown = callers(identity)
-  if (why === undefined || typeof why === "string") return why
+  const reason: unknown = callers(identity)
+  if (reason === undefined || typeof reason === "string") return reason
   // A JavaScript rule may return a promise or a boolean. Neither must grant access by accident.
   throw new TypeError(
     "a `callers` function must return a string (the reason to reject) or undefined"

@@ -21,14 +21,14 @@ import {
   consume,
   type DialFailed,
   type FrameTooLarge,
-  type Take,
+  type FrameHandler,
   Transport
 } from "../transport/Transport.ts"
 import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
-import { CurrentRefusedNames, nodeName, refusalOfName } from "./RefusedNames.ts"
+import { CurrentDenyList, nodeName, denialMessage } from "./DenyList.ts"
 import * as Wire from "./Wire.ts"
 
 /**
@@ -54,8 +54,8 @@ export interface Reply {
 }
 
 /**
- * A request with its callbacks. Unless the request is cancelled first, the connection calls either `answered`
- * or `failed`, once.
+ * A request with its callbacks. Unless the request is cancelled first, the connection calls either `onReply`
+ * or `onLost`, once.
  *
  * @category models
  */
@@ -70,10 +70,10 @@ export interface Request {
   readonly canRetryElsewhere: (() => boolean) | undefined
   /** Builds the head (the request's metadata) at the moment the request is sent. */
   readonly head: () => Wire.RequestHead
-  readonly answered: (reply: Reply) => void
-  readonly failed: (lost: RequestLost) => void
+  readonly onReply: (reply: Reply) => void
+  readonly onLost: (lost: RequestLost) => void
   /**
-   * Streaming calls only: called when the node opens the stream. `answered` is then called twice, for the
+   * Streaming calls only: called when the node opens the stream. `onReply` is then called twice, for the
    * opening reply and for the final reply.
    */
   readonly onOpen?: ((stream: OpenStream) => void) | undefined
@@ -84,7 +84,7 @@ export interface OpenStream {
   readonly node: NodeId
   readonly duplex: Duplex<unknown>
   /** The final reply, or `undefined` if the connection closed first. */
-  readonly last: Deferred.Deferred<Reply | undefined>
+  readonly finalReply: Deferred.Deferred<Reply | undefined>
   readonly cancel: () => void
 }
 
@@ -98,7 +98,7 @@ export interface ClientConnection {
   /** The negotiated protocol version. */
   readonly protocol: number
   /** True if the node's reports (UpdateInfo) list only the services that this process may call. */
-  readonly tellsPart: boolean
+  readonly filtersServices: boolean
   /**
    * Sends a request and returns its id. If the connection is closed, returns `undefined` and calls no
    * callback.
@@ -107,19 +107,19 @@ export interface ClientConnection {
   /** Abandons a request, and notifies the node if the request was already sent. */
   readonly cancel: (id: number) => void
   /** Sends Raft messages to the node. Delivery is not acknowledged. */
-  readonly post: (messages: Uint8Array) => Effect.Effect<void, RequestLost>
-  /** Synchronous `post`. Returns false if the send buffer is full or the connection is closed. */
-  readonly offer: (messages: Uint8Array) => boolean
+  readonly sendRaft: (messages: Uint8Array) => Effect.Effect<void, RequestLost>
+  /** Synchronous `sendRaft`. Returns false if the send buffer is full or the connection is closed. */
+  readonly trySendRaft: (messages: Uint8Array) => boolean
   /** Sends the local node's status report. Delivery is not acknowledged. */
-  readonly tell: (report: UpdateInfo) => Effect.Effect<void, RequestLost>
+  readonly sendReport: (report: UpdateInfo) => Effect.Effect<void, RequestLost>
   /** Sends a heartbeat, which means that the last report is still current. */
-  readonly alive: Effect.Effect<void, RequestLost>
+  readonly sendHeartbeat: Effect.Effect<void, RequestLost>
   /** Requests the node's load. The node replies without running a handler. */
   readonly probe: (service: string) => Effect.Effect<Wire.LoadHead, RequestLost>
   /** Completes when no request is pending. */
-  readonly settled: Effect.Effect<void>
+  readonly awaitIdle: Effect.Effect<void>
   /** Completes when the connection closes, for any reason. */
-  readonly lost: Effect.Effect<void>
+  readonly closed: Effect.Effect<void>
 }
 
 /** Why a node could not be reached. @category errors */
@@ -134,41 +134,41 @@ export type OpenError =
 /**
  * Dials `address`, performs the handshake, and reads frames until the scope or the connection closes.
  *
- * Only nodes set `ours.node`. `onNode` receives the reports that the remote node sends about itself and other
- * nodes. `onAlive` receives the remote node's heartbeats.
+ * Only nodes set `ours.node`. `onReport` receives the reports that the remote node sends about itself and other
+ * nodes. `onHeartbeat` receives the remote node's heartbeats.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const open = Effect.fnUntraced(function* (
   address: Address,
-  ours: Pick<Handshake.Hello, "cluster" | "node">,
-  onNode: OnNode,
-  onAlive: OnAlive = () => undefined
+  hello: Pick<Handshake.Hello, "cluster" | "node">,
+  onReport: OnReport,
+  onHeartbeat: OnHeartbeat = () => undefined
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
-  const denyList = yield* CurrentRefusedNames
-  const ownSeen = ours.node === undefined ? undefined : denyList.seenBy(ours.node)
+  const denyList = yield* CurrentDenyList
+  const localVersion = hello.node === undefined ? undefined : denyList.versionForHello(hello.node)
   const negotiated = yield* Handshake.exchange(connection, {
-    ...ours,
-    ...(ownSeen !== undefined && { seen: ownSeen })
+    ...hello,
+    ...(localVersion !== undefined && { seen: localVersion })
   })
   const { remote } = connection
-  const { node, seen } = negotiated.theirs
+  const { node, seen } = negotiated.remoteHello
   if (node === undefined) {
     const issue = "expected a node, but reached a client"
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeName(node)
   if (denyList.has(name, seen))
-    return yield* new Handshake.HelloRefused({ remote, reason: refusalOfName(name) })
-  // Only nodes have a deny list (`RefusedNames.ts`). Disconnect if the remote node is added to it.
-  if (ours.node !== undefined)
+    return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
+  // Only nodes have a deny list (`DenyList.ts`). Disconnect if the remote node is added to it.
+  if (hello.node !== undefined)
     yield* Effect.forkScoped(
-      Effect.andThen(denyList.until(name, seen), connection.cut ?? connection.close)
+      Effect.andThen(denyList.awaitDenied(name, seen), connection.cut ?? connection.close)
     )
-  return yield* startConnection(connection, node, negotiated, { onNode, onAlive })
+  return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat })
 })
 
 /**
@@ -177,22 +177,22 @@ export const open = Effect.fnUntraced(function* (
  *
  * @category constructors
  */
-export const toPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
+export const openToPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
   Effect.flatMap(Handshake.exchange(connection, {}), (negotiated) =>
     startConnection(connection, name as NodeId, negotiated, {
-      onNode: () => connection.close,
-      onAlive: () => undefined,
+      onReport: () => connection.close,
+      onHeartbeat: () => undefined,
       replyMaxBytes
     })
   )
 
 interface Options {
-  readonly onNode: OnNode
-  readonly onAlive: OnAlive
+  readonly onReport: OnReport
+  readonly onHeartbeat: OnHeartbeat
   readonly replyMaxBytes?: number
 }
-type OnNode = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
-type OnAlive = (node: NodeId) => Effect.Effect<void> | undefined
+type OnReport = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
+type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
 /** Sends a frame without blocking. If the send buffer is full, a forked fiber sends the frame later. */
 type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
 
@@ -200,34 +200,34 @@ type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
 const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
-  { limits, protocol, rest, theirs }: Handshake.Negotiated,
-  { onAlive, onNode, replyMaxBytes = Infinity }: Options
+  { limits, protocol, earlyFrames, remoteHello }: Handshake.Negotiated,
+  { onHeartbeat, onReport, replyMaxBytes = Infinity }: Options
 ) {
   const clock = yield* Clock.Clock
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const heads = Wire.headsOf(protocol)
+  const headCodec = Wire.headCodecOf(protocol)
   const push: Push = (frame, body = noBytes, length = frame.length) => {
     if (connection.offer?.(frame, length, body) === true) return
     fork(Effect.ignore(connection.send(frame.slice(0, length), body)))
   }
   const pending: PendingRequests = new PendingRequests({
-    heads,
+    headCodec,
     limits,
     replyMaxBytes,
-    onNode: (info, ageMs) => onNode(info, ageMs, node),
-    onAlive: () => onAlive(node),
-    lost: (started) => new RequestLost({ node, started }),
-    later: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
+    onReport: (info, ageMs) => onReport(info, ageMs, node),
+    onHeartbeat: () => onHeartbeat(node),
+    lostError: (started) => new RequestLost({ node, started }),
+    defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
       const { body } = request
-      const length = Wire.writeRequest(heads, id, request.head())
+      const length = Wire.writeRequest(headCodec, id, request.head())
       push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, length)
     },
     open: (id) => ({
       node,
       duplex: new Duplex(connection, id),
-      last: Deferred.makeUnsafe(),
+      finalReply: Deferred.makeUnsafe(),
       cancel: () => client.cancel(id)
     }),
     upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
@@ -236,19 +236,19 @@ const startConnection = Effect.fnUntraced(function* (
     pending.bufferForChunk(Wire.chunkRequestId(first), bytes)
   )
 
-  const lost = yield* Deferred.make<void>()
+  const closed = yield* Deferred.make<void>()
   let lastReceivedMs = nowMs()
-  const handleFrames = Wire.handleInOrder((frame) => pending.take(frame))
-  const take: Take<Wire.MalformedFrame> = (frames) => {
+  const handleFrames = Wire.handleInOrder((frame) => pending.handleFrame(frame))
+  const onFrames: FrameHandler<Wire.MalformedFrame> = (frames) => {
     lastReceivedMs = nowMs()
     return handleFrames(frames)
   }
-  yield* Effect.suspend(() => handleFrames(rest) ?? Effect.void).pipe(
-    Effect.andThen(consume(connection, take)),
+  yield* Effect.suspend(() => handleFrames(earlyFrames) ?? Effect.void).pipe(
+    Effect.andThen(consume(connection, onFrames)),
     Effect.ignore,
     Effect.ensuring(
       Effect.suspend(() => {
-        Deferred.doneUnsafe(lost, Exit.void)
+        Deferred.doneUnsafe(closed, Exit.void)
         pending.failAll()
         return connection.close
       })
@@ -256,71 +256,71 @@ const startConnection = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
 
-  const tellsPart = theirs.tellsPart === true
-  const client = make({ connection, lost, node, pending, protocol, push, tellsPart })
+  const filtersServices = remoteHello.tellsPart === true
+  const client = make({ connection, closed, node, pending, protocol, push, filtersServices })
   // No request has id 0, so this frame only resets the node's idle timeout.
   const sendKeepalive = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
     Keepalive.closeWhenSilent(client, sendKeepalive, () => lastReceivedMs, nowMs, connection.close),
     Keepalive.failOverWhenSilent(client, pending, () => nowMs() - lastReceivedMs),
-    client.lost
+    client.closed
   ]).pipe(Effect.forkScoped)
   return client
 })
 
 const make = ({
   connection,
-  lost,
+  closed,
   node,
   pending,
   protocol,
   push,
-  tellsPart
+  filtersServices
 }: {
   readonly connection: Connection
-  readonly lost: Deferred.Deferred<void>
+  readonly closed: Deferred.Deferred<void>
   readonly node: NodeId
   readonly pending: PendingRequests
   readonly protocol: number
   readonly push: Push
-  readonly tellsPart: boolean
+  readonly filtersServices: boolean
 }): ClientConnection => {
   const sendIfOpen = <A, E>(send: () => Effect.Effect<A, E>) =>
     Effect.suspend(() =>
-      Deferred.isDoneUnsafe(lost)
+      Deferred.isDoneUnsafe(closed)
         ? Effect.fail(new RequestLost({ node, started: false }))
         : Effect.mapError(send(), () => new RequestLost({ node, started: true }))
     )
   return {
     node,
     protocol,
-    tellsPart,
-    settled: Effect.sync(() => pending.size === 0).pipe(
-      Effect.repeat({ until: (none) => none, schedule: Schedule.spaced("10 millis") }),
+    filtersServices,
+    awaitIdle: Effect.sync(() => pending.size === 0).pipe(
+      Effect.repeat({ until: (isIdle) => isIdle, schedule: Schedule.spaced("10 millis") }),
       Effect.asVoid
     ),
-    lost: Deferred.await(lost),
-    send: (request) => (Deferred.isDoneUnsafe(lost) ? undefined : pending.add(request)),
+    closed: Deferred.await(closed),
+    send: (request) => (Deferred.isDoneUnsafe(closed) ? undefined : pending.add(request)),
     cancel: (id) => {
-      if (pending.forget(id)) push(Wire.encodeInterrupt(id))
+      if (pending.cancel(id)) push(Wire.encodeInterrupt(id))
     },
-    post: (messages) => sendIfOpen(() => connection.send(Wire.encodeLog(), messages)),
-    offer: (messages) => {
+    sendRaft: (messages) => sendIfOpen(() => connection.send(Wire.encodeLog(), messages)),
+    trySendRaft: (messages) => {
       const head = Wire.encodeLog()
       return connection.offer?.(head, head.length, messages, "now") === true
     },
-    tell: (report) =>
+    sendReport: (report) =>
       sendIfOpen(() => {
         const { body, head } = Wire.encodeNode(report, 0)
         return connection.send(head, body)
       }),
-    alive: sendIfOpen(() => connection.send(Wire.encodeAlive())),
+    sendHeartbeat: sendIfOpen(() => connection.send(Wire.encodeAlive())),
     probe: (service) =>
       sendIfOpen(() => {
         const [id, probe] = pending.probe()
         return Effect.ignore(connection.send(Wire.encodeProbe(id, service))).pipe(
           Effect.andThen(Deferred.await(probe)),
-          Effect.ensuring(Effect.sync(() => pending.forgetProbe(id)))
+          Effect.ensuring(Effect.sync(() => pending.cancelProbe(id)))
         )
       })
   }
@@ -333,8 +333,8 @@ const noBytes = new Uint8Array()
  *
  * @category combinators
  */
-export const ask = (
-  to: ClientConnection,
+export const sendRequest = (
+  connection: ClientConnection,
   request: {
     readonly target: Wire.Target
     readonly body: Uint8Array
@@ -353,7 +353,7 @@ export const ask = (
       remainingMs,
       target
     } = request
-    const id = to.send({
+    const id = connection.send({
       body,
       countsTowardLimits,
       canRetryElsewhere,
@@ -366,14 +366,14 @@ export const ask = (
         seen: 0,
         idempotencyKey: undefined
       }),
-      answered: (reply) => resume(Effect.succeed(reply)),
-      failed: (lost) => {
-        to.cancel(id!)
+      onReply: (reply) => resume(Effect.succeed(reply)),
+      onLost: (lost) => {
+        connection.cancel(id!)
         resume(Effect.fail(lost))
       }
     })
-    if (id !== undefined) return Effect.sync(() => to.cancel(id))
-    return void resume(Effect.fail(new RequestLost({ node: to.node, started: false })))
+    if (id !== undefined) return Effect.sync(() => connection.cancel(id))
+    return void resume(Effect.fail(new RequestLost({ node: connection.node, started: false })))
   })
 
 const upload = (

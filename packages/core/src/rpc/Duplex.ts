@@ -34,7 +34,7 @@ export interface Decoder<E> {
 }
 
 /** Adapts an item codec so that each batch holds one item. @category constructors */
-export const singly = <E, E2>(codec: {
+export const unbatched = <E, E2>(codec: {
   readonly encode: (item: unknown) => Effect.Effect<Uint8Array, E>
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
 }): Encoder<E> & Decoder<E2> => ({
@@ -53,12 +53,12 @@ export class Duplex<E = never> {
   readonly #connection: Connection
   readonly #id: number
 
-  #unacknowledgedSent = Window.none
+  #unacknowledgedSent = Window.zero
   readonly #writable = Latch.makeUnsafe(true)
   /** The number of sent items that the other end has acknowledged. */
   acknowledged = 0
 
-  #unacknowledgedReceived = Window.none
+  #unacknowledgedReceived = Window.zero
   #batches: Array<Batch> = []
   /** Decoded items that the reader has not pulled. Their bytes are acknowledged with the last item. */
   #decoded: Array<unknown> = []

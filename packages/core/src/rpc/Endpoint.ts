@@ -1,7 +1,7 @@
 /**
  * Wraps the handler of a service in its codecs: request bytes in, reply bytes out.
  *
- * Unless the handler is interrupted, every outcome becomes an `Answer`: a result, the service's typed error,
+ * Unless the handler is interrupted, every outcome becomes an `Response`: a result, the service's typed error,
  * or an `RpcError`.
  */
 import * as Cause from "effect/Cause"
@@ -18,21 +18,26 @@ import { RequestId } from "effect/rpc/RpcMessage"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type { Encoder } from "./Duplex.ts"
 import { isSuccessExit } from "./codec/bodies.ts"
-import { type Check, checkOf, nothingLost } from "./codec/jsonLoss.ts"
+import { type LossCheck, lossCheckOf, noLossCheck } from "./codec/jsonLoss.ts"
 import type { Target } from "./Wire.ts"
 import { type Identity, PeerIdentity } from "./Access.ts"
 import * as Fingerprint from "./codec/Fingerprint.ts"
-import { type BodyCodec, bodyCodecsOf, reasonMaxLength, Refused } from "./internal/serverCodecs.ts"
+import {
+  type BodyCodec,
+  bodyCodecsOf,
+  reasonMaxLength,
+  RpcFailure
+} from "./internal/serverCodecs.ts"
 import * as StreamHandler from "./internal/streamHandler.ts"
 import * as Parts from "./codec/Parts.ts"
 import { NotReady, type RpcError, ServiceFailed } from "./RpcError.ts"
-import { CurrentRequest, Redirect, HandlerOwner, type Request } from "./RequestContext.ts"
+import { CurrentRequest, Redirect, UncaughtErrorHook, type Request } from "./RequestContext.ts"
 import type * as Service from "./Service.ts"
 import { optionsOf, type ServiceOptions } from "./Service.ts"
 import * as Shape from "./codec/Shape.ts"
 
 /** How a request ended. @category models */
-export type Answer =
+export type Response =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array }
   | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
 
@@ -46,7 +51,7 @@ export interface Endpoint {
   /** A hash of the service's schemas. */
   readonly fingerprint: string
   /** The directions in which the service streams, if any. */
-  readonly flow: Parts.Flow | undefined
+  readonly streamKind: Parts.StreamKind | undefined
   /** An encoded description of the service's schemas, which is sent to a caller whose fingerprint differs. */
   readonly shape: () => Uint8Array
   /**
@@ -58,8 +63,8 @@ export interface Endpoint {
     body: Uint8Array,
     request: Request,
     identity: Identity,
-    onEnd: (answer: Answer | undefined) => void,
-    streams?: StreamHandler.Streams
+    onEnd: (response: Response | undefined) => void,
+    stream?: StreamHandler.ServerStream
   ) => Fiber.Fiber<unknown, unknown> | undefined
 }
 
@@ -83,28 +88,30 @@ export const make = (
   const baseContext = Context.merge(context, registration.context)
   const codecFor = bodyCodecsOf(service)
   const handle = makeInvoke(service, registration)
-  const { toAnswer, withItemChecks } = makeEncoders(service, node, random)
+  const { toResponse, withItemChecks } = makeEncoders(service, node, random)
   const runHandler = (
     codec: BodyCodec,
     payload: unknown,
     request: Request,
-    streams?: StreamHandler.Streams
+    stream?: StreamHandler.ServerStream
   ) => {
-    if (streams === undefined) return handle(payload, request)
+    if (stream === undefined) return handle(payload, request)
     const items = { input: codec.input, output: codec.output && withItemChecks(codec.output) }
-    return StreamHandler.run(service, streams, items, payload, (whole) => handle(whole, request))
+    return StreamHandler.run(service, stream, items, payload, (fullPayload) =>
+      handle(fullPayload, request)
+    )
   }
 
-  const start: Endpoint["start"] = ({ mode, params }, body, request, identity, onEnd, streams) => {
+  const start: Endpoint["start"] = ({ mode, params }, body, request, identity, onEnd, stream) => {
     const codec = codecFor(mode)
-    const payload = codec.decode(body, params ?? none)
+    const payload = codec.decode(body, params ?? noParams)
     const result = isSuccessExit(payload)
-      ? runHandler(codec, payload.value, request, streams)
-      : Effect.flatMap(payload, (payload) => runHandler(codec, payload, request, streams))
+      ? runHandler(codec, payload.value, request, stream)
+      : Effect.flatMap(payload, (payload) => runHandler(codec, payload, request, stream))
     // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber.
     if (Exit.isExit(result)) {
-      const answer = toAnswer(codec, result)
-      if (isSuccessExit(answer)) return void onEnd(answer.value)
+      const response = toResponse(codec, result)
+      if (isSuccessExit(response)) return void onEnd(response.value)
     }
     // Each request gets its own scope. The layer's scope would hold resources until the node stops.
     const scope = Scope.makeUnsafe()
@@ -113,19 +120,19 @@ export const make = (
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
     )
-    const answer = result.pipe(
+    const response = result.pipe(
       Effect.onExit((exit) => Scope.closeUnsafe(scope, exit) ?? Effect.void),
       Effect.exit,
-      Effect.flatMap((exit) => toAnswer(codec, exit))
+      Effect.flatMap((exit) => toResponse(codec, exit))
     )
-    return forkHandler(requestContext, answer, (uncaught) => toAnswer(codec, uncaught), onEnd)
+    return forkHandler(requestContext, response, (uncaught) => toResponse(codec, uncaught), onEnd)
   }
 
   return {
     name: service._tag,
     options: optionsOf(service),
     fingerprint: Fingerprint.of(service),
-    flow: Parts.of(service).flow,
+    streamKind: Parts.of(service).streamKind,
     shape: () => Shape.encode(Shape.of(service)),
     start
   }
@@ -173,28 +180,28 @@ const notAnEffectMessage = ({ _tag }: Service.Any, result: unknown): string => {
 
 /**
  * Runs a handler in a new fiber. If the handler causes an uncaught error, such as an unhandled promise
- * rejection, the fiber is interrupted and `answerDefect` turns that error into the answer.
+ * rejection, the fiber is interrupted and `defectResponse` turns that error into the answer.
  */
 const forkHandler = (
   context: Context.Context<never>,
-  answer: Effect.Effect<Answer>,
-  answerDefect: (uncaught: Exit.Exit<never>) => Effect.Effect<Answer>,
-  onEnd: (answer: Answer | undefined) => void
-): Fiber.Fiber<Answer> => {
+  response: Effect.Effect<Response>,
+  defectResponse: (uncaught: Exit.Exit<never>) => Effect.Effect<Response>,
+  onEnd: (response: Response | undefined) => void
+): Fiber.Fiber<Response> => {
   const fork = Effect.runForkWith(context)
-  const runOwned = Context.get(context, HandlerOwner)
+  const runWithErrorHook = Context.get(context, UncaughtErrorHook)
   let uncaught: Exit.Exit<never> | undefined
-  const fiber = runOwned(
-    () => fork(answer),
+  const fiber = runWithErrorHook(
+    () => fork(response),
     (error) => {
       uncaught ??= Exit.die(error)
       fiber.interruptUnsafe()
     }
   )
-  const end = (exit: Exit.Exit<Answer>) => onEnd(Exit.isSuccess(exit) ? exit.value : undefined)
+  const end = (exit: Exit.Exit<Response>) => onEnd(Exit.isSuccess(exit) ? exit.value : undefined)
   fiber.addObserver((exit) => {
     if (uncaught === undefined || Exit.isSuccess(exit)) end(exit)
-    else fork(answerDefect(uncaught)).addObserver(end)
+    else fork(defectResponse(uncaught)).addObserver(end)
   })
   return fiber
 }
@@ -206,27 +213,25 @@ const makeEncoders = (
   random: SecureRandom.SecureRandom["Service"]
 ) => {
   const service = definition._tag
-  const answerDefect = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
+  const defectResponse = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
     yield* Effect.logError(`${service} failed (${reference})`, cause)
-    return refusalAnswer(new ServiceFailed({ service: service, node, reference }))
+    return errorResponse(new ServiceFailed({ service: service, node, reference }))
   })
-  const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Answer> => {
+  const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
-    const redirected = redirectOf(cause, node)
-    return redirected === undefined
-      ? answerDefect(cause)
-      : Effect.succeed(refusalAnswer(redirected))
+    const error = redirectOf(cause, node)
+    return error === undefined ? defectResponse(cause) : Effect.succeed(errorResponse(error))
   }
 
-  const schemaViolation = (schema: "success" | "error", value: unknown) => (why: unknown) => {
-    const what =
+  const schemaViolation = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
+    const detail =
       schema === "error"
         ? // The caller never receives this error, so include it in the log.
           `has to catch or declare "${String(value)}", which`
         : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
     return new Error(
-      `the handler of ${service} ${what} its \`${schema}\` schema does not allow: ${why instanceof Error ? why.message : String(why)}`
+      `the handler of ${service} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
     )
   }
 
@@ -239,36 +244,40 @@ const makeEncoders = (
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
-        Effect.catchEager((why) => Effect.die(schemaViolation("success", items[0])(why)))
+        Effect.catchEager((cause) => Effect.die(schemaViolation("success", items[0])(cause)))
       )
   })
 
-  const toAnswer = (codec: BodyCodec, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Answer> => {
+  const toResponse = (
+    codec: BodyCodec,
+    exit: Exit.Exit<unknown, unknown>
+  ): Effect.Effect<Response> => {
     if (Exit.isSuccess(exit)) {
       const { value } = exit
       const body = codec.success(value)
       const warning = warnOfLoss(value)
       if (isSuccessExit(body) && isSuccessExit(warning))
         return Exit.succeed({ outcome: "success", body: body.value })
-      const sent = Effect.mapError(Effect.andThen(warning, body), schemaViolation("success", value))
-      return Effect.matchCauseEffect(sent, {
-        onSuccess: (body) => Effect.succeed<Answer>({ outcome: "success", body }),
+      const violation = schemaViolation("success", value)
+      const bytes = Effect.mapError(Effect.andThen(warning, body), violation)
+      return Effect.matchCauseEffect(bytes, {
+        onSuccess: (body) => Effect.succeed<Response>({ outcome: "success", body }),
         onFailure: onDefect
       })
     }
     const typedFailure = exit.cause.reasons.find(Cause.isFailReason)
     if (typedFailure === undefined) return onDefect(exit.cause)
     const { error } = typedFailure
-    if (error instanceof Refused) return Exit.succeed(refusalAnswer(error.refusal))
+    if (error instanceof RpcFailure) return Exit.succeed(errorResponse(error.error))
     return Effect.matchCauseEffect(
       Effect.mapError(codec.failure(error), schemaViolation("error", error)),
       {
-        onSuccess: (body) => Effect.succeed<Answer>({ outcome: "failure", body }),
+        onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body }),
         onFailure: onDefect
       }
     )
   }
-  return { toAnswer, withItemChecks }
+  return { toResponse, withItemChecks }
 }
 
 /**
@@ -276,14 +285,14 @@ const makeEncoders = (
  * handlers keep working.
  */
 const makeLossWarning = (service: string, schema: Schema.Top) => {
-  let check: Check | undefined
+  let check: LossCheck | undefined
   return (value: unknown): Effect.Effect<unknown> => {
-    check ??= checkOf(schema)
+    check ??= lossCheckOf(schema)
     const checked = check(value)
     if (isSuccessExit(checked)) return checked
     return checked.pipe(
       Effect.catch(({ message }) => {
-        check = nothingLost
+        check = noLossCheck
         return Effect.logWarning(`part of the result of ${service} is lost in encoding: ${message}`)
       })
     )
@@ -293,10 +302,14 @@ const makeLossWarning = (service: string, schema: Schema.Top) => {
 const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undefined => {
   const defect = Cause.squash(cause)
   if (!(defect instanceof Redirect)) return undefined
-  const { started, why } = defect
-  return new NotReady({ node, state: why.slice(0, reasonMaxLength), ...(started && { started }) })
+  const { started, reason } = defect
+  return new NotReady({
+    node,
+    state: reason.slice(0, reasonMaxLength),
+    ...(started && { started })
+  })
 }
 
-const none: ReadonlyArray<string> = []
+const noParams: ReadonlyArray<string> = []
 
-const refusalAnswer = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
+const errorResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })

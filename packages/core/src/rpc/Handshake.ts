@@ -40,7 +40,7 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  * - `node`: the sender's id, if the sender is a node.
  * - `limits`: the node's per-connection limits. The client queues requests beyond them.
  * - `tellsPart`: if true, the node's UpdateInfo reports will list only the services that this caller may call.
- * - `seen`: the database version at which the sending node was not on the deny list. See `RefusedNames`.
+ * - `seen`: the database version at which the sending node was not on the deny list. See `DenyList`.
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
  *
@@ -121,7 +121,7 @@ const send = (connection: Connection, value: typeof FirstFrame.Type) =>
  *
  * @category combinators
  */
-export const refuse = (connection: Connection, why: Rejection): Effect.Effect<void> => {
+export const reject = (connection: Connection, why: Rejection): Effect.Effect<void> => {
   const refused = new VersionMismatch({
     what: "access",
     ours: `refused it: ${why.reason}`,
@@ -130,12 +130,12 @@ export const refuse = (connection: Connection, why: Rejection): Effect.Effect<vo
   return Effect.ignore(send(connection, { refused, why }))
 }
 
-/** The result of a handshake. `rest` holds the frames that arrived together with the hello. @category models */
+/** The result of a handshake. `earlyFrames` holds the frames that arrived together with the hello. @category models */
 export interface Negotiated {
-  readonly theirs: Hello
+  readonly remoteHello: Hello
   readonly limits: ConnectionLimits
   readonly protocol: number
-  readonly rest: ReadonlyArray<Uint8Array>
+  readonly earlyFrames: ReadonlyArray<Uint8Array>
 }
 
 type OwnHelloFields = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
@@ -169,9 +169,9 @@ export const accept = Effect.fnUntraced(
   ) {
     const hello = helloOf(ours)
     const negotiated = yield* receive(connection, hello)
-    const why = rejectionFor(negotiated.theirs)
+    const why = rejectionFor(negotiated.remoteHello)
     if (why !== undefined) {
-      yield* refuse(connection, why)
+      yield* reject(connection, why)
       return yield* new HelloRefused({ remote: connection.remote, ...why })
     }
     yield* send(connection, hello)
@@ -179,14 +179,14 @@ export const accept = Effect.fnUntraced(
   },
   (effect, connection) =>
     Effect.tapErrorTag(withTimeout(effect, connection), "HandshakeFailed", ({ issue }) =>
-      refuse(connection, { reason: issue })
+      reject(connection, { reason: issue })
     )
 )
 
 /** Reads the other side's hello. If the two sides are incompatible, sends the reason and fails. */
 const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
   connection.limitNext?.(helloMaxBytes)
-  const [first, ...rest] = yield* connection.receive
+  const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)
   const mismatch = findMismatch(ours, theirs)
@@ -196,10 +196,10 @@ const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello
   }
   const { limits = defaultLimits } = theirs
   const negotiated: Negotiated = {
-    theirs,
+    remoteHello: theirs,
     limits,
     protocol: Math.min(protocol.max, theirs.protocol.max),
-    rest
+    earlyFrames
   }
   return negotiated
 })

@@ -34,7 +34,7 @@ const Count = Schema.Number.check(
 
 /**
  * The part of the head that all requests to a service share. Reuse one object per service, because it caches
- * its encoding in `written`.
+ * its encoding in `encoded`.
  *
  * `mode` is the encoding of both the request body and the reply body:
  * - `bytes`: the caller's raw bytes.
@@ -55,7 +55,7 @@ export const Target = Schema.Struct({
   fingerprint: Schema.optionalKey(Name)
 })
 /** @category models */
-export type Target = typeof Target.Type & { written?: Uint8Array }
+export type Target = typeof Target.Type & { encoded?: Uint8Array }
 
 /**
  * - `size`: the length of the body.
@@ -113,14 +113,14 @@ export const ReplyHead = Schema.Struct({
 export type ReplyHead = typeof ReplyHead.Type
 
 /**
- * The head codec of one protocol version. `put` functions write to `Bytes.buffer` at `at` and return the end
+ * The head codec of one protocol version. `put` functions write to `Bytes.buffer` at `position` and return the end
  * offset. `take` functions read the range passed to `Bytes.open`, and throw if the head is malformed.
  */
-export interface Heads {
-  readonly putRequest: (at: number, head: RequestHead) => number
-  readonly takeRequest: () => RequestHead
-  readonly putReply: (at: number, head: ReplyHead) => number
-  readonly takeReply: () => ReplyHead
+export interface HeadCodec {
+  readonly writeRequest: (position: number, head: RequestHead) => number
+  readonly readRequest: () => RequestHead
+  readonly writeReply: (position: number, head: ReplyHead) => number
+  readonly readReply: () => ReplyHead
   /**
    * Whether the Reply frame (`Wire.ts`) carries the first chunk of a large body. False since protocol 2,
    * because the transport can read separate Chunk frames directly into the body's buffer.
@@ -150,12 +150,12 @@ const requestV1 = binaryCodec(
 )
 const replyV1 = binaryCodec(ReplyHead)
 
-const protocol1: Heads = {
-  putRequest: (at, { idempotencyKey, target, ...rest }) => {
+const protocol1: HeadCodec = {
+  writeRequest: (position, { idempotencyKey, target, ...rest }) => {
     const { fingerprint, mode, params, service } = target
     invariant(mode === "typed" || mode === "bytes", "WI5: protocol 1 has two forms of bodies")
-    return Bytes.put(
-      at,
+    return Bytes.writeBytes(
+      position,
       requestV1.encode({
         service,
         mode,
@@ -166,13 +166,13 @@ const protocol1: Heads = {
       })
     )
   },
-  takeRequest: () => {
-    const head = getOrThrowMalformed(requestV1.decode(Bytes.rest()))
+  readRequest: () => {
+    const head = getOrThrowMalformed(requestV1.decode(Bytes.remaining()))
     const { idempotencyKey, log, remainingMs, seen, size, ...target } = head
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
-  putReply: (at, head) => Bytes.put(at, replyV1.encode(head)),
-  takeReply: () => getOrThrowMalformed(replyV1.decode(Bytes.rest())),
+  writeReply: (position, head) => Bytes.writeBytes(position, replyV1.encode(head)),
+  readReply: () => getOrThrowMalformed(replyV1.decode(Bytes.remaining())),
   hasFirstChunkInReply: true
 }
 
@@ -186,25 +186,25 @@ const encodeTarget = ({ fingerprint, mode, params, service }: Target): Uint8Arra
     modes.indexOf(mode) |
     (fingerprint === undefined ? 0 : fingerprintFlag) |
     (params === undefined ? 0 : paramsFlag)
-  let at = Bytes.putText(1, service)
-  if (fingerprint !== undefined) at = Bytes.putText(at, fingerprint)
+  let position = Bytes.writeText(1, service)
+  if (fingerprint !== undefined) position = Bytes.writeText(position, fingerprint)
   if (params !== undefined) {
-    at = Bytes.putLength(at, params.length)
-    for (const param of params) at = Bytes.putText(at, param)
+    position = Bytes.writeLength(position, params.length)
+    for (const param of params) position = Bytes.writeText(position, param)
   }
-  return buffer.slice(0, at)
+  return buffer.slice(0, position)
 }
 
 /** Cached, because the same few targets recur. */
 const targetCache = new Bytes.DecodeCache((): Target => {
-  const flags = Bytes.takeByte()
+  const flags = Bytes.readByte()
   const mode = modes[flags & 3]!
-  const service = Bytes.takeText(nameMaxLength)
-  const fingerprint = (flags & fingerprintFlag) === 0 ? undefined : Bytes.takeText(nameMaxLength)
+  const service = Bytes.readText(nameMaxLength)
+  const fingerprint = (flags & fingerprintFlag) === 0 ? undefined : Bytes.readText(nameMaxLength)
   const params =
     (flags & paramsFlag) === 0
       ? undefined
-      : Array.from({ length: Bytes.takeLength() }, () => Bytes.takeText(Infinity))
+      : Array.from({ length: Bytes.readLength() }, () => Bytes.readText(Infinity))
   return {
     service,
     mode,
@@ -213,53 +213,56 @@ const targetCache = new Bytes.DecodeCache((): Target => {
   }
 })
 
-const logIdCache = new Bytes.DecodeCache(() => Bytes.takeText(nameMaxLength))
+const logIdCache = new Bytes.DecodeCache(() => Bytes.readText(nameMaxLength))
 /** Cached, because the log id rarely changes. */
-const takeLogId = () => logIdCache.take(Bytes.peekLength() + 2)
+const readLogId = () => logIdCache.read(Bytes.peekLength() + 2)
 
 const refusalCodec = binaryCodec(RpcError)
 const noBytes = new Uint8Array()
 const outcomes = ["success", "failure", "refused", "open"] as const
 
-const protocol2: Heads = {
-  putRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {
-    target.written ??= encodeTarget(target)
-    let at = Bytes.putPrefixed(start, target.written)
-    at = Bytes.putNumber(at, size)
-    at = Bytes.putNumber(at, remainingMs)
-    at = Bytes.putNumber(at, seen)
-    at = Bytes.putText(at, log)
-    Bytes.buffer[at++] = idempotencyKey === undefined ? 0 : 1
-    return idempotencyKey === undefined ? at : Bytes.putText(at, idempotencyKey)
+const protocol2: HeadCodec = {
+  writeRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {
+    target.encoded ??= encodeTarget(target)
+    let position = Bytes.writePrefixed(start, target.encoded)
+    position = Bytes.writeNumber(position, size)
+    position = Bytes.writeNumber(position, remainingMs)
+    position = Bytes.writeNumber(position, seen)
+    position = Bytes.writeText(position, log)
+    Bytes.buffer[position++] = idempotencyKey === undefined ? 0 : 1
+    return idempotencyKey === undefined ? position : Bytes.writeText(position, idempotencyKey)
   },
-  takeRequest: () => {
-    const target = targetCache.take(Bytes.takeLength())
-    const size = Bytes.takeNumber()
-    const remainingMs = Bytes.takeNumber()
-    const seen = Bytes.takeNumber()
-    const log = takeLogId()
-    const idempotencyKey = Bytes.takeByte() === 0 ? undefined : Bytes.takeText(nameMaxLength)
+  readRequest: () => {
+    const target = targetCache.read(Bytes.readLength())
+    const size = Bytes.readNumber()
+    const remainingMs = Bytes.readNumber()
+    const seen = Bytes.readNumber()
+    const log = readLogId()
+    const idempotencyKey = Bytes.readByte() === 0 ? undefined : Bytes.readText(nameMaxLength)
     return { target, size, remainingMs, log, seen, idempotencyKey }
   },
-  putReply: (start, { load, outcome, refusal, size }) => {
+  writeReply: (start, { load, outcome, refusal, size }) => {
     Bytes.buffer[start] = outcomes.indexOf(outcome)
-    let at = Bytes.putNumber(start + 1, size)
-    at = Bytes.putNumber(at, load.inFlight)
-    at = Bytes.putNumber(at, load.queued)
-    at = Bytes.putNumber(at, load.meanMs)
-    at = Bytes.putNumber(at, load.version)
-    at = Bytes.putText(at, load.log)
-    return Bytes.putPrefixed(at, refusal === undefined ? noBytes : refusalCodec.encode(refusal))
+    let position = Bytes.writeNumber(start + 1, size)
+    position = Bytes.writeNumber(position, load.inFlight)
+    position = Bytes.writeNumber(position, load.queued)
+    position = Bytes.writeNumber(position, load.meanMs)
+    position = Bytes.writeNumber(position, load.version)
+    position = Bytes.writeText(position, load.log)
+    return Bytes.writePrefixed(
+      position,
+      refusal === undefined ? noBytes : refusalCodec.encode(refusal)
+    )
   },
-  takeReply: () => {
-    const outcome = outcomes[Bytes.takeByte()] ?? Bytes.throwMalformed("unknown outcome")
-    const size = Bytes.takeNumber()
-    const inFlight = Bytes.takeNumber()
-    const queued = Bytes.takeNumber()
-    const meanMs = Bytes.takeNumber()
-    const version = Bytes.takeNumber()
-    const load = { inFlight, queued, meanMs, log: takeLogId(), version }
-    const refusal = Bytes.takePrefixed()
+  readReply: () => {
+    const outcome = outcomes[Bytes.readByte()] ?? Bytes.throwMalformed("unknown outcome")
+    const size = Bytes.readNumber()
+    const inFlight = Bytes.readNumber()
+    const queued = Bytes.readNumber()
+    const meanMs = Bytes.readNumber()
+    const version = Bytes.readNumber()
+    const load = { inFlight, queued, meanMs, log: readLogId(), version }
+    const refusal = Bytes.readPrefixed()
     return refusal.length === 0
       ? { outcome, size, load }
       : { outcome, size, load, refusal: getOrThrowMalformed(refusalCodec.decode(refusal)) }
@@ -268,4 +271,4 @@ const protocol2: Heads = {
 }
 
 /** The head codec for a connection's negotiated protocol version. */
-export const headsOf = (protocol: number): Heads => (protocol === 1 ? protocol1 : protocol2)
+export const headCodecOf = (protocol: number): HeadCodec => (protocol === 1 ? protocol1 : protocol2)

@@ -66,17 +66,17 @@ export const timeLeft: Effect.Effect<Duration.Duration> = Effect.gen(function* (
  * @since 0.1.0
  */
 export class Redirect {
-  readonly why: string
+  readonly reason: string
   readonly started: boolean
-  constructor(why: string, started: boolean) {
-    this.why = why
+  constructor(reason: string, started: boolean) {
+    this.reason = reason
     this.started = started
   }
 }
 
 /**
  * Ends the handler and makes the client retry the request on another node. If no node serves the request, the
- * caller's error includes the first 2,000 characters of `why`.
+ * caller's error includes the first 2,000 characters of `reason`.
  *
  * Set `started` if the handler may have had side effects. The client then retries only if the service's
  * `repeat` option allows it, and treats the outcome as unknown until another node replies.
@@ -85,9 +85,9 @@ export class Redirect {
  * @since 0.1.0
  */
 export const redirect = (
-  why: string,
+  reason: string,
   { started = false }: { readonly started?: boolean } = {}
-): Effect.Effect<never> => Effect.die(new Redirect(why, started))
+): Effect.Effect<never> => Effect.die(new Redirect(reason, started))
 
 /** @deprecated Use `redirect`. */
 export const handBack = redirect
@@ -100,7 +100,7 @@ export const handBack = redirect
  * @category references
  * @since 0.1.0
  */
-export const HandlerOwner = Context.Reference<
+export const UncaughtErrorHook = Context.Reference<
   <A>(start: () => A, fail: (error: unknown) => void) => A
 >("@distri/core/service/HandlerOwner", { defaultValue: () => (start) => start() })
 
@@ -109,7 +109,7 @@ export const HandlerOwner = Context.Reference<
  * client called. The prefix prevents a caller from using up the key of another caller or of the application,
  * and from choosing a key that the database would read as part of a write session.
  */
-export const keysOf = (
+export const scopeIdempotencyKey = (
   caller: Principal,
   key: string | undefined
 ): Pick<Request, "idempotencyKey" | "sent"> => {

@@ -19,11 +19,11 @@ import { Load } from "./Load.ts"
 import type { ServiceInfo } from "./UpdateInfo.ts"
 import { Halt } from "../Halt.ts"
 import { memoryShares } from "../memoryShares.ts"
-import { pause } from "../sharedTimer.ts"
+import { coarseSleep } from "../sharedTimer.ts"
 import * as Endpoint from "./Endpoint.ts"
 import {
-  type Arrive,
-  makeArrive,
+  type Admit,
+  makeAdmit,
   advertisedEndpoints,
   RequestTable
 } from "./internal/requestTable.ts"
@@ -35,7 +35,7 @@ import type { ConnectionLimits } from "./Handshake.ts"
 import type { LoadHead } from "./Wire.ts"
 
 /** The types with which a connection submits a request and receives the reply. @category models */
-export type { Arrive, Caller, Open, Respond } from "./internal/requestTable.ts"
+export type { Admit, Caller, OpenStream, Respond } from "./internal/requestTable.ts"
 
 /** Request counts and handler latencies, for the service `Stats`. @category models */
 export interface RequestStats {
@@ -46,7 +46,7 @@ export interface RequestStats {
    * How many of `running` are long polls (handlers that wait for an event) or streams, which do not count as
    * load.
    */
-  readonly waiting: number
+  readonly longLived: number
   readonly services: ReadonlyArray<{
     readonly name: string
     readonly completed: number
@@ -95,14 +95,14 @@ export class Server extends Context.Service<
      * Accepts or rejects a request from its head (the metadata before the body) alone. An accepted request
      * reserves memory for its body until the reply is sent. Call `start` when the body has arrived.
      */
-    readonly arrive: Arrive
+    readonly admit: Admit
     /** Runs or queues an accepted request. `receivedMs` is when the body was complete, by default now. */
     readonly start: (id: number, body: Uint8Array, receivedMs?: number) => void
     /**
      * Records that a chunk of a large body was received or sent, so that the transfer is not aborted as
      * stalled.
      */
-    readonly progress: (id: number) => void
+    readonly recordProgress: (id: number) => void
     /** Removes a queued request, or interrupts its handler (CL13). */
     readonly cancel: (id: number) => void
     readonly load: (service: string) => Effect.Effect<LoadHead>
@@ -117,7 +117,7 @@ export class Server extends Context.Service<
     /** Stops accepting requests, and fails queued requests and long polls with `Draining`. */
     readonly drain: Effect.Effect<void>
     /** Completes when no request is running and every reply has been sent. */
-    readonly idle: Effect.Effect<void>
+    readonly awaitIdle: Effect.Effect<void>
     /** Interrupts the handlers that are still running. */
     readonly stop: Effect.Effect<void>
   }
@@ -155,8 +155,8 @@ const make = Effect.fnUntraced(function* (
       Endpoint.make(service as Service.Any, node, context, random)
     ])
   )
-  const state = Admission.make(laneOptionsOf(endpoints, processLoad), yield* ServiceLimits)
-  const times = new Map(Array.from(endpoints.keys(), (name) => [name, Histogram.make()]))
+  const state = Admission.make(bulkheadOptionsOf(endpoints, processLoad), yield* ServiceLimits)
+  const latencies = new Map(Array.from(endpoints.keys(), (name) => [name, Histogram.make()]))
   const load = (service: string) =>
     Effect.map(version(), (version) => loadOf(state, service, version))
   const table = new RequestTable({
@@ -164,14 +164,14 @@ const make = Effect.fnUntraced(function* (
     state,
     nowMs,
     load: (service) => loadOf(state, service, versionNow(version(), fork)),
-    times,
+    latencies,
     fork: (effect) => fork(halt.guard(effect))
   })
   yield* Effect.addFinalizer(() => table.interruptAll)
 
   const hasRequests = yield* enforceDeadlines(state, table, nowMs)
-  const pressure = yield* samplePeriodically(processLoad.sample, state)
-  const { arrive, mayCall } = makeArrive({
+  const latestLoad = yield* samplePeriodically(processLoad.sample, state)
+  const { admit, mayCall } = makeAdmit({
     node,
     state,
     endpoints,
@@ -180,15 +180,15 @@ const make = Effect.fnUntraced(function* (
       fork(Effect.logError(`the callers function of ${service} failed`, defect)),
     table,
     nowMs,
-    pressure
+    processLoad: latestLoad
   })
 
   return Server.of({
-    arrive: (...request) => {
+    admit: (...request) => {
       hasRequests.openUnsafe()
-      return arrive(...request)
+      return admit(...request)
     },
-    progress: (id) => Admission.recordProgress(state, id, nowMs()),
+    recordProgress: (id) => Admission.recordProgress(state, id, nowMs()),
     start: (id, body, receivedMs) => table.start(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
     load,
@@ -198,10 +198,10 @@ const make = Effect.fnUntraced(function* (
     },
     services: () => serviceInfosOf(endpoints, state),
     mayCall,
-    requestStats: () => requestStats(state, times),
+    requestStats: () => requestStats(state, latencies),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
-    idle: awaitIdle(state),
+    awaitIdle: awaitIdle(state),
     stop: Effect.sync(() => table.execute(Admission.stop(state)))
   })
 })
@@ -219,14 +219,14 @@ const versionNow = (
 /** The services as the node reports them. */
 const serviceInfosOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
-  { lanes }: Admission.State
+  { bulkheads }: Admission.State
 ) =>
   advertisedEndpoints(endpoints).map(({ fingerprint, name, options: { repeat } }) => ({
     name,
     fingerprint,
     repeat,
     // Rounded to keep reports small.
-    meanMs: Number((lanes.get(name)?.meanMs ?? 0).toPrecision(3))
+    meanMs: Number((bulkheads.get(name)?.meanMs ?? 0).toPrecision(3))
   }))
 
 /** Forks the loop that enforces deadlines. The loop sleeps while idle: open the returned latch to wake it. */
@@ -239,7 +239,7 @@ const enforceDeadlines = Effect.fnUntraced(function* (
   const hasRequests = Latch.makeUnsafe(false)
   yield* Effect.andThen(hasRequests.await, () => {
     table.execute(Admission.tick(state, nowMs()))
-    if (state.tickets.size === 0) hasRequests.closeUnsafe()
+    if (state.requests.size === 0) hasRequests.closeUnsafe()
     return Effect.sleep(deadlineCheckEveryMs)
   }).pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
   return hasRequests
@@ -248,11 +248,13 @@ const enforceDeadlines = Effect.fnUntraced(function* (
 /** Runs `sample` periodically, and returns a getter for the latest value. */
 const samplePeriodically = Effect.fnUntraced(function* <A>(
   sample: Effect.Effect<A>,
-  { tickets }: Admission.State
+  { requests }: Admission.State
 ) {
   let last = yield* sample
   // While idle, use the coarser shared timer so that the process wakes less often.
-  yield* Effect.suspend(() => (tickets.size > 0 ? Effect.sleep : pause)(pressureCheckEveryMs)).pipe(
+  yield* Effect.suspend(() =>
+    (requests.size > 0 ? Effect.sleep : coarseSleep)(loadSampleEveryMs)
+  ).pipe(
     Effect.andThen(sample),
     Effect.map((now) => (last = now)),
     Effect.forever({ disableYield: true }),
@@ -262,26 +264,30 @@ const samplePeriodically = Effect.fnUntraced(function* <A>(
 })
 
 /** `Admission` keeps a lane for each service: a queue with its own limits. */
-const laneOptionsOf = (
+const bulkheadOptionsOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
   { cores, memory }: Load["Service"]
 ) =>
   Array.from(
     endpoints.values(),
-    ({ flow, name, options: { access, always, bodyBytesMax, concurrency, waits } }) => ({
+    ({
+      streamKind,
+      name,
+      options: { access, always, bodyBytesMax, concurrency, waits: isLongLived }
+    }) => ({
       service: name,
       concurrency: concurrency === "cores" ? cores : concurrency,
-      counted: !always,
+      isSheddable: !always,
       decodingBytesMax:
         access === "database" ? memoryShares(memory?.heapBytes).decoding : undefined,
-      waits: waits || flow !== undefined,
-      streams: flow !== undefined,
+      isLongLived: isLongLived || streamKind !== undefined,
+      isStream: streamKind !== undefined,
       bodyBytesMax
     })
   )
 
 const deadlineCheckEveryMs = 25
-const pressureCheckEveryMs = 250
+const loadSampleEveryMs = 250
 
 const awaitIdle = (state: Admission.State) =>
   Effect.sync(() => Admission.isIdle(state)).pipe(
@@ -290,30 +296,30 @@ const awaitIdle = (state: Admission.State) =>
   )
 
 const loadOf = (
-  { lanes, queued, running, waiting }: Admission.State,
+  { bulkheads, queued, running, longLived }: Admission.State,
   service: string,
   version: Pick<LoadHead, "log" | "version">
 ): LoadHead => ({
-  inFlight: running - waiting,
+  inFlight: running - longLived,
   queued,
-  meanMs: lanes.get(service)?.meanMs ?? 0,
+  meanMs: bulkheads.get(service)?.meanMs ?? 0,
   ...version
 })
 
 const requestStats = (
-  { counters, lanes, queued, running, waiting }: Admission.State,
-  times: ReadonlyMap<string, Histogram.Histogram>
+  { counters, bulkheads, queued, running, longLived }: Admission.State,
+  latencies: ReadonlyMap<string, Histogram.Histogram>
 ): RequestStats => ({
   counters,
   queued,
   running,
-  waiting,
-  services: Array.from(lanes.values())
-    .filter(({ counted }) => counted)
+  longLived,
+  services: Array.from(bulkheads.values())
+    .filter(({ isSheddable }) => isSheddable)
     .map(({ completed, service }) => ({
       name: service,
       completed,
-      p50Ms: Histogram.percentile(times.get(service)!, 0.5),
-      p99Ms: Histogram.percentile(times.get(service)!, 0.99)
+      p50Ms: Histogram.percentile(latencies.get(service)!, 0.5),
+      p99Ms: Histogram.percentile(latencies.get(service)!, 0.99)
     }))
 })

@@ -13,14 +13,19 @@ import { type Principal, identify, type Identity } from "./Access.ts"
 import type { Caller, Server } from "./Server.ts"
 import { local, type Proof } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
-import { type Connection, type ConnectionLost, consume, type Take } from "../transport/Transport.ts"
+import {
+  type Connection,
+  type ConnectionLost,
+  consume,
+  type FrameHandler
+} from "../transport/Transport.ts"
 import {
   failMalformed,
   replyTimeout,
   ServedRequests,
   type FollowUp
 } from "./internal/servedRequests.ts"
-import { CurrentRefusedNames, nameOf, refusalOfName, type Seen } from "./RefusedNames.ts"
+import { CurrentDenyList, denyListName, denialMessage, type LogVersion } from "./DenyList.ts"
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
 /**
@@ -28,16 +33,16 @@ import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
  *
  * @category models
  */
-export type Received = undefined | { readonly issue: string }
+export type RaftFrameResult = undefined | { readonly issue: string }
 
 /**
- * A connection from another node. `heardMs` returns the monotonic time of the last frame received.
+ * A connection from another node. `lastReceivedMs` returns the monotonic time of the last frame received.
  *
  * @category models
  */
 export interface InboundConnection {
   readonly connection: Connection
-  readonly heardMs: () => number
+  readonly lastReceivedMs: () => number
 }
 
 /** The dependencies that all inbound connections of a node share. @category models */
@@ -48,15 +53,15 @@ export interface ServerContext {
   /** If absent, only the transport limits the number of connections. */
   readonly quota?: ConnectionQuota
   /** Wraps a client's connection, to count the client while it is connected. */
-  readonly counted: <A, E>(serving: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly trackClient: <A, E>(serving: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Handles Raft messages from another node. */
-  readonly onLog: (from: NodeId, messages: Uint8Array) => Received
+  readonly onRaftFrame: (from: NodeId, messages: Uint8Array) => RaftFrameResult
   /** Handles another node's status report. */
   readonly onReport: (from: NodeId, report: UpdateInfo, inbound: InboundConnection) => FollowUp
   /** Called when a connection from another node closes. */
-  readonly onEnd: (inbound: InboundConnection) => void
+  readonly onClose: (inbound: InboundConnection) => void
   /** Handles another node's heartbeat. Returns an effect if there is more work to do. */
-  readonly onAlive: (from: NodeId) => Effect.Effect<void> | undefined
+  readonly onHeartbeat: (from: NodeId) => Effect.Effect<void> | undefined
   /** Sends the caller the node reports that it may see, initially and after changes, until interrupted. */
   readonly announce: (
     connection: Connection,
@@ -93,18 +98,18 @@ export const serve = Effect.fnUntraced(function* (
   connectionId: number
 ) {
   const { proof = local } = connection
-  const quotaReason = context.quota?.enter(proof)
+  const quotaReason = context.quota?.acquire(proof)
   if (quotaReason !== undefined)
-    return yield* Handshake.refuse(connection, { reason: quotaReason, passes: true })
+    return yield* Handshake.reject(connection, { reason: quotaReason, passes: true })
   return yield* Effect.ensuring(
     handshakeAndServe(context, connection, connectionId),
-    Effect.sync(() => context.quota?.leave(proof))
+    Effect.sync(() => context.quota?.release(proof))
   )
 })
 
 /**
  * Performs the handshake. Serves the caller if its key proves the identity that it claims, and its name is
- * not on the deny list (`RefusedNames.ts`).
+ * not on the deny list (`DenyList.ts`).
  */
 const handshakeAndServe = Effect.fnUntraced(function* (
   context: ServerContext,
@@ -113,8 +118,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
 ) {
   const { cluster, node, server } = context
   const { proof = local } = connection
-  const denyList = yield* CurrentRefusedNames
-  const seen = denyList.seenBy(node)
+  const denyList = yield* CurrentDenyList
+  const seen = denyList.versionForHello(node)
   const negotiated = yield* Handshake.accept(
     connection,
     {
@@ -127,41 +132,45 @@ const handshakeAndServe = Effect.fnUntraced(function* (
     ({ node, seen }) => {
       const identity = identify(proof, node)
       if (typeof identity === "string") return { reason: identity }
-      const name = nameOf(identity)
-      return name !== undefined && denyList.has(name, seenOf(identity, seen))
-        ? { reason: refusalOfName(name), name }
+      const name = denyListName(identity)
+      return name !== undefined && denyList.has(name, appliedVersionOf(identity, seen))
+        ? { reason: denialMessage(name), name }
         : undefined
     }
   )
-  const identity = identify(proof, negotiated.theirs.node)
+  const identity = identify(proof, negotiated.remoteHello.node)
   if (typeof identity === "string") return
-  const name = nameOf(identity)
+  const name = denyListName(identity)
   const disconnect = connection.cut ?? connection.close
   const caller = { connection: connectionId, disconnect, identity, isLocal: proof._tag === "Local" }
-  const { relay } = negotiated.theirs
+  const { relay } = negotiated.remoteHello
   const serving =
     relay !== undefined && identity._tag === "Client"
       ? (yield* Relay)(connection, identity.id, relay)
       : readFrames(context, connection, negotiated, caller)
   if (name === undefined) return yield* serving
-  const untilDenied = denyList.until(name, seenOf(identity, negotiated.theirs.seen))
+  const untilDenied = denyList.awaitDenied(
+    name,
+    appliedVersionOf(identity, negotiated.remoteHello.seen)
+  )
   yield* Effect.raceFirst(serving, Effect.andThen(untilDenied, disconnect))
 })
 
 /** `seen` is the database version that the caller has applied. Ignored for clients, which have no database. */
-const seenOf = ({ _tag }: Identity, seen: Seen | undefined) => (_tag === "Node" ? seen : undefined)
+const appliedVersionOf = ({ _tag }: Identity, seen: LogVersion | undefined) =>
+  _tag === "Node" ? seen : undefined
 
 /** Reads and dispatches frames until the connection closes. */
 const readFrames = Effect.fnUntraced(function* (
-  { announce, counted, onAlive, onEnd, onLog, onReport, server }: ServerContext,
+  { announce, trackClient, onHeartbeat, onClose, onRaftFrame, onReport, server }: ServerContext,
   connection: Connection,
-  { protocol, rest }: Handshake.Negotiated,
+  { protocol, earlyFrames }: Handshake.Negotiated,
   caller: Caller
 ) {
-  const inbound: InboundConnection = { connection, heardMs: () => heardMs }
-  const requests = new ServedRequests(connection, Wire.headsOf(protocol), server, caller, {
-    onAlive,
-    onLog,
+  const inbound: InboundConnection = { connection, lastReceivedMs: () => lastReceivedMs }
+  const requests = new ServedRequests(connection, Wire.headCodecOf(protocol), server, caller, {
+    onHeartbeat,
+    onRaftFrame,
     onReport: (from, report) => onReport(from, report, inbound)
   })
 
@@ -171,7 +180,7 @@ const readFrames = Effect.fnUntraced(function* (
 
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
   const nowMs = () => Number(monotonicTimeNanosUnsafe()) / 1e6
-  let heardMs = nowMs()
+  let lastReceivedMs = nowMs()
   const handleFrames = Wire.handleInOrder((frame) => {
     const followUp = requests.handleFrame(frame)
     return followUp === undefined
@@ -187,17 +196,19 @@ const readFrames = Effect.fnUntraced(function* (
     requests.flushCancelled()
     return followUp === undefined ? undefined : Effect.andThen(followUp, flushCancelled)
   }
-  const take: Take<Wire.MalformedFrame | ConnectionLost> = (frames) => {
-    heardMs = nowMs()
+  const onFrames: FrameHandler<Wire.MalformedFrame | ConnectionLost> = (frames) => {
+    lastReceivedMs = nowMs()
     return handleAndFlush(frames)
   }
   const idleTimeout = Effect.suspend(() => {
-    const leftMs = heardMs + idleMaxMs - nowMs()
-    return leftMs > 0 ? Effect.sleep(leftMs) : failMalformed("the caller was silent for 60 s")
+    const remainingMs = lastReceivedMs + idleMaxMs - nowMs()
+    return remainingMs > 0
+      ? Effect.sleep(remainingMs)
+      : failMalformed("the caller was silent for 60 s")
   }).pipe(Effect.forever)
   const read = Effect.andThen(
-    Effect.suspend(() => handleAndFlush(rest) ?? Effect.void),
-    consume(connection, take)
+    Effect.suspend(() => handleAndFlush(earlyFrames) ?? Effect.void),
+    consume(connection, onFrames)
   )
   const serving = Effect.raceAllFirst([
     read,
@@ -207,9 +218,9 @@ const readFrames = Effect.fnUntraced(function* (
   yield* caller.identity._tag === "Node"
     ? Effect.ensuring(
         serving,
-        Effect.sync(() => onEnd(inbound))
+        Effect.sync(() => onClose(inbound))
       )
-    : counted(serving)
+    : trackClient(serving)
 })
 
 /** The maximum number of connected clients without a key. */
@@ -230,8 +241,8 @@ export class ConnectionQuota {
     this.#connectionsMax = connectionsMax
   }
 
-  /** Takes a slot until `leave` is called. If no slot is free, returns the reason. */
-  enter({ _tag }: Proof): string | undefined {
+  /** Takes a slot until `release` is called. If no slot is free, returns the reason. */
+  acquire({ _tag }: Proof): string | undefined {
     if (_tag === "Local" || _tag === "Node") return undefined
     if (_tag === "Nothing" && this.#anonymous >= anonymousMax)
       return `${anonymousMax} clients without a key are connected, which is the limit; use a client key`
@@ -242,7 +253,7 @@ export class ConnectionQuota {
     return undefined
   }
 
-  leave({ _tag }: Proof): void {
+  release({ _tag }: Proof): void {
     if (_tag === "Local" || _tag === "Node") return
     this.#clients--
     if (_tag === "Nothing") this.#anonymous--

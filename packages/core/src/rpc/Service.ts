@@ -46,7 +46,7 @@ export interface ServiceOptions {
   readonly waits: boolean
   /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
-  readonly bytes: JsonCodec.ServiceBytes
+  readonly bytes: JsonCodec.AnyBytesCodec
 }
 
 /**
@@ -74,7 +74,7 @@ interface Database {
  *
  * @category models
  */
-export interface GivenByNode extends RpcMiddleware.AnyServiceWithProps {
+export interface ProvidedByNode extends RpcMiddleware.AnyServiceWithProps {
   readonly error: typeof Schema.Never
   readonly requiredForClient: false
   readonly "~ClientError": never
@@ -97,7 +97,7 @@ export interface Service<
   Payload extends Schema.Top,
   Success extends Schema.Top,
   Error extends Schema.Top
-> extends Rpc.Rpc<Tag, Payload, Success, Error, GivenByNode> {
+> extends Rpc.Rpc<Tag, Payload, Success, Error, ProvidedByNode> {
   /** The layer that serves this service with `handler`. */
   readonly toLayer: <R>(
     handler: (payload: Payload["Type"]) => Effect.Effect<Success["Type"], Error["Type"], R>
@@ -115,7 +115,13 @@ export interface Streaming<
   Payload extends Schema.Top,
   Item extends Schema.Top,
   Error extends Schema.Top
-> extends Rpc.Rpc<Tag, Payload, RpcSchema.Stream<Item, Error>, typeof Schema.Never, GivenByNode> {
+> extends Rpc.Rpc<
+  Tag,
+  Payload,
+  RpcSchema.Stream<Item, Error>,
+  typeof Schema.Never,
+  ProvidedByNode
+> {
   /** The layer that serves this service with `handler`. */
   readonly toLayer: <R>(
     handler: (payload: Payload["Type"]) => Stream.Stream<Item["Type"], Error["Type"], R>
@@ -138,7 +144,7 @@ export type Error<S extends Any> = S["errorSchema"]["Type"]
 /** The item type of the stream that a service returns. @category models */
 export type Item<S extends Any> = Stream.Success<StreamIn<Success<S>>>
 /** The payload as a caller passes it: its stream may fail, and require Effect services. @category models */
-export type Sent<S extends Any> = [StreamOf<Payload<S>>] extends [never]
+export type CallerPayload<S extends Any> = [StreamOf<Payload<S>>] extends [never]
   ? Payload<S>
   : Payload<S> extends AnyStream
     ? WithAnyErrorAndServices<Payload<S>>
@@ -210,7 +216,10 @@ export const make = <
     readonly waits?: boolean
     readonly bodyBytesMax?: number
     readonly bytes?: Partial<
-      JsonCodec.Of<Payload["Type"] | Stream.Success<StreamOf<Payload["Type"]>>, Success["Type"]>
+      JsonCodec.BytesCodec<
+        Payload["Type"] | Stream.Success<StreamOf<Payload["Type"]>>,
+        Success["Type"]
+      >
     >
   } = {}
 ): IsStream extends true
@@ -283,3 +292,9 @@ export type Traits = ServiceOptions
 export const ServiceTraits = OptionsAnnotation
 /** @deprecated Use `optionsOf`. */
 export const traits = optionsOf
+
+/** @deprecated Use `ProvidedByNode`. */
+export type GivenByNode = ProvidedByNode
+
+/** @deprecated Use `CallerPayload`. */
+export type Sent<S extends Any> = CallerPayload<S>

@@ -193,16 +193,16 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
    * Keeps as many of the most recently changed collections as fit. If the services alone exceed the limit,
    * their mean times are set to 0.
    */
-  static fitting(info: typeof fields.Type): UpdateInfo {
+  static truncated(info: typeof fields.Type): UpdateInfo {
     const { collections, ...all } = info
     if (collections === undefined || (collections.length <= collectionsMax && fitsInReport(info))) {
       return new UpdateInfo(info)
     }
     const rest = fitsInReport({ ...all, collections: [] }) ? all : withoutMeanTimes(all)
-    let roomBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
+    let freeBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
     const recent = collections.toSorted((a, b) => b.version - a.version).slice(0, collectionsMax)
     const firstExcess = recent.findIndex(
-      (collection) => (roomBytes -= jsonBytesOf(collection) + 1) < 0
+      (collection) => (freeBytes -= jsonBytesOf(collection) + 1) < 0
     )
     return new UpdateInfo({
       ...rest,
@@ -214,7 +214,7 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
    * A string that differs between two reports if their content differs significantly. Omits fields that
    * change in every report, such as `seq`.
    */
-  static substance({
+  static contentKey({
     load,
     role,
     services,
@@ -228,7 +228,7 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
    * A string that differs between two reports if the change affects routing. Includes the role, because
    * writes go to the leader.
    */
-  static readonly standing: (info: UpdateInfo) => string = memoize(
+  static readonly routingKey: (info: UpdateInfo) => string = memoize(
     ({ incarnation, node, role, services, state }: UpdateInfo) =>
       `${node} ${incarnation} ${state} ${role} ${services.length}`
   )
@@ -241,8 +241,17 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
   }
 
   /** The report for unauthenticated clients: only the given services, and no collections or digest. */
-  static forStrangers(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
+  static redacted(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
     const { collections: _, digest: __, ...rest }: typeof fields.Type = info
     return new UpdateInfo({ ...rest, services }, { disableChecks: true })
   }
+
+  /** @deprecated Use `truncated`. */
+  static readonly fitting = this.truncated
+  /** @deprecated Use `contentKey`. */
+  static readonly substance = this.contentKey
+  /** @deprecated Use `routingKey`. */
+  static readonly standing = this.routingKey
+  /** @deprecated Use `redacted`. */
+  static readonly forStrangers = this.redacted
 }

@@ -22,7 +22,7 @@
  *
  * The first three fields are the prefix. The head is the frame's metadata, and the body its payload. The
  * heads of requests and replies depend on the protocol version (`Head.ts`), so encoding and decoding take the
- * connection's `Heads`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
+ * connection's `HeadCodec`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
  */
 import { Equivalence } from "effect/Bytes"
 import * as Result from "effect/Result"
@@ -30,11 +30,11 @@ import * as Schema from "effect/Schema"
 import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../invariant.ts"
 import { crc32 } from "../crc32.ts"
-import { binaryCodec, type Heads, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
+import { binaryCodec, type HeadCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as Bytes from "./internal/headBytes.ts"
 import type { Amount } from "./pure/Window.ts"
 import * as Effect from "effect/Effect"
-import type { Take } from "../transport/Transport.ts"
+import type { FrameHandler } from "../transport/Transport.ts"
 
 export * from "./Head.ts"
 
@@ -150,17 +150,17 @@ const writePrefix = (kind: number, id: number, end: number): number => {
 export const headBuffer = Bytes.buffer
 
 /** Writes the prefix and head of a request to `headBuffer`, and returns their length. */
-export const writeRequest = (heads: Heads, id: number, head: RequestHead): number =>
-  writePrefix(requestKind, id, heads.putRequest(prefixBytes, head))
+export const writeRequest = (headCodec: HeadCodec, id: number, head: RequestHead): number =>
+  writePrefix(requestKind, id, headCodec.writeRequest(prefixBytes, head))
 
 /** Writes the prefix and head of a reply to `headBuffer`, and returns their length. */
-export const writeReply = (heads: Heads, id: number, head: ReplyHead): number =>
-  writePrefix(replyKind, id, heads.putReply(prefixBytes, head))
+export const writeReply = (headCodec: HeadCodec, id: number, head: ReplyHead): number =>
+  writePrefix(replyKind, id, headCodec.writeReply(prefixBytes, head))
 
-export const encodeRequest = (heads: Heads, id: number, head: RequestHead): Uint8Array =>
-  headBuffer.slice(0, writeRequest(heads, id, head))
-export const encodeReply = (heads: Heads, id: number, head: ReplyHead): Uint8Array =>
-  headBuffer.slice(0, writeReply(heads, id, head))
+export const encodeRequest = (headCodec: HeadCodec, id: number, head: RequestHead): Uint8Array =>
+  headBuffer.slice(0, writeRequest(headCodec, id, head))
+export const encodeReply = (headCodec: HeadCodec, id: number, head: ReplyHead): Uint8Array =>
+  headBuffer.slice(0, writeReply(headCodec, id, head))
 export const encodeProceed = (id: number): Uint8Array => frame("Proceed", id, empty)
 export const encodeChunk = (id: number): Uint8Array => frame("Chunk", id, empty)
 export const encodeInterrupt = (id: number): Uint8Array => frame("Interrupt", id, empty)
@@ -175,7 +175,7 @@ const frameOfNumbers = (
   id: number,
   ...numbers: ReadonlyArray<number>
 ) => {
-  const end = numbers.reduce((at, number) => Bytes.putNumber(at, number), prefixBytes)
+  const end = numbers.reduce((at, number) => Bytes.writeNumber(at, number), prefixBytes)
   return headBuffer.slice(0, writePrefix(kinds.indexOf(kind) + 1, id, end))
 }
 /** The encoded stream items follow as the body. */
@@ -213,9 +213,9 @@ const decodedInfosMax = 256
 /** Caches recent reports, because every connected node forwards the same report. */
 const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame> => {
   const hash = crc32(body)
-  const known = decodedInfos.get(hash)
-  if (known !== undefined && Equivalence(known.body, body)) {
-    return Result.succeed(known.info)
+  const cached = decodedInfos.get(hash)
+  if (cached !== undefined && Equivalence(cached.body, body)) {
+    return Result.succeed(cached.info)
   }
   return Result.map(
     Result.mapError(
@@ -237,7 +237,10 @@ export const chunkRequestId = (first: Uint8Array): number =>
     : 0
 
 /** Reads one frame. Bodies are views of it, not copies. */
-export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, MalformedFrame> => {
+export const decode = (
+  headCodec: HeadCodec,
+  bytes: Uint8Array
+): Result.Result<Message, MalformedFrame> => {
   const kind = kinds[(bytes[0] ?? 0) - 1]
   if (kind === undefined || bytes.length < prefixBytes) return failMalformed("unknown kind")
   const id = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
@@ -246,9 +249,9 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
   // Faster than `subarray`, which looks up the species constructor on every call.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
-    Bytes.open(bytes, prefixBytes, headEnd)
+    Bytes.setInput(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(decodeFrequent(heads, kind, id, body))
+      return Result.succeed(decodeFrequent(headCodec, kind, id, body))
     } catch (error) {
       return failMalformed(Bytes.issueOf(error))
     }
@@ -276,20 +279,20 @@ export const decode = (heads: Heads, bytes: Uint8Array): Result.Result<Message, 
 
 /** Decodes the frequent frames. Call `Bytes.open` on the head first. */
 const decodeFrequent = (
-  heads: Heads,
+  headCodec: HeadCodec,
   _tag: "Request" | "Reply" | "Items" | "Credit",
   id: number,
   body: Uint8Array
 ): Message => {
   switch (_tag) {
     case "Request":
-      return { _tag, id, head: heads.takeRequest(), body }
+      return { _tag, id, head: headCodec.readRequest(), body }
     case "Reply":
-      return { _tag, id, head: heads.takeReply(), body }
+      return { _tag, id, head: headCodec.readReply(), body }
     case "Items":
-      return { _tag, id, items: Bytes.takeNumber(), body }
+      return { _tag, id, items: Bytes.readNumber(), body }
     case "Credit":
-      return { _tag, id, items: Bytes.takeNumber(), bytes: Bytes.takeNumber() }
+      return { _tag, id, items: Bytes.readNumber(), bytes: Bytes.readNumber() }
   }
 }
 
@@ -331,7 +334,7 @@ const allocate = (bytes: number) =>
  * Reassembles a chunked body. The whole buffer is allocated with the first chunk. The OS commits pages only
  * as they are written, so announcing a large body without sending it costs no memory.
  */
-export class Assembly {
+export class BodyAssembler {
   readonly size: number
   #received = 0
   #body: Uint8Array | undefined
@@ -374,20 +377,23 @@ export class Assembly {
   }
 }
 
-/** Handles frames in order. If `take` returns an effect, the effect completes before the next frame. */
+/** Handles frames in order. If `handle` returns an effect, the effect completes before the next frame. */
 export const handleInOrder = <E>(
-  take: (frame: Uint8Array) => Effect.Effect<void, E> | undefined
+  handle: (frame: Uint8Array) => Effect.Effect<void, E> | undefined
 ) => {
-  const from = (frames: ReadonlyArray<Uint8Array>, start: number): ReturnType<Take<E>> => {
+  const handleFrom = (
+    frames: ReadonlyArray<Uint8Array>,
+    start: number
+  ): ReturnType<FrameHandler<E>> => {
     for (let at = start; at < frames.length; at++) {
-      const followUp = take(frames[at]!)
+      const followUp = handle(frames[at]!)
       if (followUp !== undefined)
         return Effect.andThen(
           followUp,
-          Effect.suspend(() => from(frames, at + 1) ?? Effect.void)
+          Effect.suspend(() => handleFrom(frames, at + 1) ?? Effect.void)
         )
     }
     return undefined
   }
-  return (frames: ReadonlyArray<Uint8Array>) => from(frames, 0)
+  return (frames: ReadonlyArray<Uint8Array>) => handleFrom(frames, 0)
 }

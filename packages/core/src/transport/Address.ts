@@ -98,12 +98,12 @@ export const checked = (address: Address): Effect.Effect<Address> =>
 const parseAll = (
   texts: ReadonlyArray<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
-  const found = texts.flatMap((text) =>
+  const items = texts.flatMap((text) =>
     typeof text === "string" ? text.split(/[\s,;]+/).filter((part) => part !== "") : [text]
   )
-  return found.length === 0
+  return items.length === 0
     ? Result.fail(new InvalidAddress({ text: texts.join(), issue: "there is none" }))
-    : Result.all(found.map(parse))
+    : Result.all(items.map(parse))
 }
 
 /**
@@ -131,10 +131,10 @@ export const list = (text: string): Result.Result<ReadonlyArray<Address>, Invali
  * @since 0.1.0
  */
 export const seeds = (
-  given: string | Iterable<string>
+  input: string | Iterable<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
   const texts =
-    typeof given !== "string" && Predicate.isIterable(given) ? Array.from(given) : [given as string]
+    typeof input !== "string" && Predicate.isIterable(input) ? Array.from(input) : [input as string]
   return texts.length === 0
     ? Result.succeed([])
     : Result.map(parseAll(texts), (addresses) => Array.from(new Set(addresses)))

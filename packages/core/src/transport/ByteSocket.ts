@@ -27,17 +27,17 @@ export interface ByteSocket {
   /** Stops reading. Bytes that were already read may still be delivered. */
   readonly pause: () => void
   /** Writes all pieces, in order. If it returns `false`, the next write must wait for `onDrain`. */
-  readonly write: (pieces: Arr.NonEmptyReadonlyArray<Uint8Array>) => boolean
+  readonly write: (buffers: Arr.NonEmptyReadonlyArray<Uint8Array>) => boolean
   /** Half-closes the socket once all pending bytes are written. */
   readonly end: () => void
   /** Aborts the connection immediately. Unwritten bytes are lost. */
-  readonly cut: () => void
+  readonly destroy: () => void
   /** Schedules `flush` for the end of the current event loop tick. */
-  readonly later: (flush: () => void) => void
+  readonly defer: (flush: () => void) => void
 }
 
 /**
- * The callbacks of a socket. Events after `onEnd` or `onBroken` are ignored.
+ * The callbacks of a socket. Events after `onEnd` or `onError` are ignored.
  *
  * @category models
  * @since 0.1.0
@@ -47,27 +47,27 @@ export interface Events {
    * Delivers received bytes. The socket may reuse the chunk's memory only if this returns `true`, which means
    * that the receiver keeps no view on the chunk.
    */
-  readonly onBytes: (chunk: Uint8Array) => unknown
+  readonly onData: (chunk: Uint8Array) => unknown
   readonly onDrain: () => void
   /** The other side has half-closed the connection, and all its bytes have been delivered. */
   readonly onEnd: () => void
-  readonly onBroken: (detail: string) => void
+  readonly onError: (detail: string) => void
 }
 
 const resolved = Promise.resolve()
-const inMicrotask: ByteSocket["later"] = (flush) => void resolved.then(flush)
+const inMicrotask: ByteSocket["defer"] = (flush) => void resolved.then(flush)
 
 /**
  * Adapts an Effect `Socket`. One fiber reads from it until the scope closes.
  *
- * `later` defaults to a microtask. The simulator passes its own scheduler.
+ * `defer` defaults to a microtask. The simulator passes its own scheduler.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const fromSocket = Effect.fnUntraced(function* (
   socket: Socket.Socket,
-  later: ByteSocket["later"] = inMicrotask
+  defer: ByteSocket["defer"] = inMicrotask
 ): Effect.fn.Return<ByteSocket, Socket.SocketError, Scope.Scope> {
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const pull = yield* Socket.readerBytes(socket)
@@ -83,7 +83,7 @@ export const fromSocket = Effect.fnUntraced(function* (
   yield* Effect.gen(function* () {
     while (true) {
       if (isPaused) yield* awaitResume
-      for (const chunk of yield* pull) events.onBytes(chunk)
+      for (const chunk of yield* pull) events.onData(chunk)
     }
   }).pipe(
     Effect.catch((error) => Effect.sync(() => reportError(events, error))),
@@ -94,8 +94,8 @@ export const fromSocket = Effect.fnUntraced(function* (
     if (Exit.isFailure(exit)) reportError(events, Cause.squash(exit.cause) as Socket.SocketError)
   }
   return {
-    start: (given) => {
-      events = given
+    start: (callbacks) => {
+      events = callbacks
     },
     resume: () => {
       isPaused = false
@@ -106,8 +106,8 @@ export const fromSocket = Effect.fnUntraced(function* (
     pause: () => {
       isPaused = true
     },
-    write: (pieces) => {
-      const writeFiber = run(writer.writeAll(pieces))
+    write: (buffers) => {
+      const writeFiber = run(writer.writeAll(buffers))
       const exit = writeFiber.pollUnsafe()
       if (exit === undefined) {
         writeFiber.addObserver((exit) => {
@@ -120,8 +120,8 @@ export const fromSocket = Effect.fnUntraced(function* (
       return true
     },
     end: () => void run(Scope.close(writeScope, Exit.void)),
-    cut: () => void run(Effect.ignore(writer.write(new Socket.CloseEvent()))),
-    later
+    destroy: () => void run(Effect.ignore(writer.write(new Socket.CloseEvent()))),
+    defer
   }
 })
 
@@ -129,7 +129,7 @@ export const fromSocket = Effect.fnUntraced(function* (
 const reportError = (events: Events, { reason }: Socket.SocketError): void => {
   if (reason._tag !== "SocketCloseError") {
     // Prefer the message of the cause: the wrapper's message is generic.
-    events.onBroken(reason.cause instanceof Error ? reason.cause.message : reason.message)
+    events.onError(reason.cause instanceof Error ? reason.cause.message : reason.message)
   } else if (reason.code === 1000) events.onEnd()
-  else events.onBroken("it was cut")
+  else events.onError("it was cut")
 }

@@ -21,7 +21,7 @@ export interface MemorySocketPair {
   readonly left: Socket.Socket
   readonly right: Socket.Socket
   /** Resets the connection: bytes in flight are lost, and both sides fail. */
-  readonly cut: Effect.Effect<void>
+  readonly reset: Effect.Effect<void>
 }
 
 /**
@@ -29,40 +29,40 @@ export interface MemorySocketPair {
  * @since 0.1.0
  */
 export const makePair: Effect.Effect<MemorySocketPair> = Effect.sync(() => {
-  const toRight = makeDirection()
-  const toLeft = makeDirection()
-  const cut = Effect.sync(() => {
-    toRight.cut()
-    toLeft.cut()
+  const toRight = makePipe()
+  const toLeft = makePipe()
+  const reset = Effect.sync(() => {
+    toRight.reset()
+    toLeft.reset()
   })
   return {
-    left: makeSocket(toLeft, toRight, cut),
-    right: makeSocket(toRight, toLeft, cut),
-    cut
+    left: makeSocket(toLeft, toRight, reset),
+    right: makeSocket(toRight, toLeft, reset),
+    reset
   }
 })
 
-interface Direction {
+interface Pipe {
   readonly read: Effect.Effect<Arr.NonEmptyReadonlyArray<Uint8Array>, Socket.SocketError>
   readonly write: (chunks: ReadonlyArray<Uint8Array>) => Effect.Effect<void, Socket.SocketError>
   readonly end: () => void
-  readonly cut: () => void
+  readonly reset: () => void
 }
 
-const makeDirection = (): Direction => {
+const makePipe = (): Pipe => {
   const readable = Latch.makeUnsafe(false)
   const writable = Latch.makeUnsafe(true)
   let pieces: Array<Uint8Array> = []
   let unreadBytes = 0
   let endReason: Socket.SocketError | undefined
 
-  const read: Direction["read"] = Effect.suspend(() => {
+  const read: Pipe["read"] = Effect.suspend(() => {
     if (Arr.isArrayNonEmpty(pieces)) {
-      const taken = pieces
+      const batch = pieces
       pieces = []
       unreadBytes = 0
       writable.openUnsafe()
-      return Effect.succeed(taken)
+      return Effect.succeed(batch)
     }
     if (endReason !== undefined) return Effect.fail(endReason)
     readable.closeUnsafe()
@@ -95,21 +95,17 @@ const makeDirection = (): Direction => {
     end: () => {
       if (endReason === undefined) finish(normalClose)
     },
-    cut: () => {
+    reset: () => {
       pieces = []
       finish(abnormalClose)
     }
   }
 }
 
-const makeSocket = (
-  incoming: Direction,
-  outgoing: Direction,
-  cut: Effect.Effect<void>
-): Socket.Socket => {
+const makeSocket = (incoming: Pipe, outgoing: Pipe, reset: Effect.Effect<void>): Socket.Socket => {
   const writer: Socket.Writer = {
     writeAll: (chunks) => outgoing.write(chunks.map(toBytes)),
-    write: (chunk) => (Socket.isCloseEvent(chunk) ? cut : outgoing.write([toBytes(chunk)]))
+    write: (chunk) => (Socket.isCloseEvent(chunk) ? reset : outgoing.write([toBytes(chunk)]))
   }
   const reader: Socket.Reader = {
     pull: incoming.read,
@@ -120,7 +116,7 @@ const makeSocket = (
       Effect.sync(() => {
         outgoing.end()
         // Once the reader is closed, further writes by the other side fail.
-        incoming.cut()
+        incoming.reset()
       })
     ),
     writer: Effect.acquireRelease(Effect.succeed(writer), () => Effect.sync(outgoing.end))

@@ -25,7 +25,7 @@ interface IncomingSocket {
 }
 
 interface ListenerState {
-  readonly arrivals: Queue.Queue<IncomingSocket>
+  readonly backlog: Queue.Queue<IncomingSocket>
   /** For each open connection, the effect that resets it. */
   readonly resets: Set<Effect.Effect<void>>
 }
@@ -90,13 +90,13 @@ const makeConnect = (listeners: Listeners) => {
       return yield* new DialFailed({ address, reason: "nothing listens there", isRefused: true })
     }
     const pair = yield* MemorySocket.makePair
-    listener.resets.add(pair.cut)
-    yield* Queue.offer(listener.arrivals, {
+    listener.resets.add(pair.reset)
+    yield* Queue.offer(listener.backlog, {
       proof,
-      socket: withCloseCallback(pair.right, () => listener.resets.delete(pair.cut)),
+      socket: withCloseCallback(pair.right, () => listener.resets.delete(pair.reset)),
       remote: `memory:${++connectionCount}`
     })
-    return { socket: pair.left, cut: pair.cut }
+    return { socket: pair.left, cut: pair.reset }
   })
 }
 
@@ -107,40 +107,40 @@ const makeListen = (
   limits: TransportLimits.TransportLimits
 ): Transport["Service"]["listen"] => {
   let nextPort = firstFreePort
-  const withFreePort = (wanted: Address.Address): Address.Address => {
-    const address = Address.withPort(wanted, nextPort++)
-    return listeners.has(address) ? withFreePort(wanted) : address
+  const withFreePort = (requested: Address.Address): Address.Address => {
+    const address = Address.withPort(requested, nextPort++)
+    return listeners.has(address) ? withFreePort(requested) : address
   }
 
-  return Effect.fnUntraced(function* (wanted) {
-    if (listeners.has(wanted)) {
+  return Effect.fnUntraced(function* (requested) {
+    if (listeners.has(requested)) {
       return yield* new ListenFailed({
-        address: wanted,
+        address: requested,
         reason: "AddressInUse",
         detail: "another listener has it; close that one or choose another port"
       })
     }
-    const address = Address.parts(wanted).port === 0 ? withFreePort(wanted) : wanted
-    const arrivals = yield* Queue.unbounded<IncomingSocket>()
+    const address = Address.parts(requested).port === 0 ? withFreePort(requested) : requested
+    const backlog = yield* Queue.unbounded<IncomingSocket>()
     const acceptor = yield* Acceptor.make(limits)
     yield* Effect.acquireRelease(
-      Effect.sync(() => listeners.set(address, { arrivals, resets: new Set() })),
+      Effect.sync(() => listeners.set(address, { backlog, resets: new Set() })),
       () => {
         listeners.delete(address)
         return Effect.flatMap(
-          Queue.clear(arrivals),
+          Queue.clear(backlog),
           Effect.forEach(({ socket }) => Acceptor.refuse(ByteSocket.fromSocket(socket)))
         )
       }
     )
     const run: Listener["run"] = (handler) =>
-      Queue.take(arrivals).pipe(
+      Queue.take(backlog).pipe(
         Effect.flatMap(({ proof, remote, socket }) => {
           const open = Effect.map(ByteSocket.fromSocket(socket), (opened) => ({ ...opened, proof }))
           return acceptor.accept(open, remote, handler)
         }),
         Effect.forever,
-        Effect.ensuring(acceptor.endAll)
+        Effect.ensuring(acceptor.closeAll)
       )
     return { address, run }
   })

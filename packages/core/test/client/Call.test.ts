@@ -33,7 +33,7 @@ it.effect.each([
       } as const
       const call = rawCall(
         runCall,
-        { form, countsTowardLimits: true, repeat: "read" },
+        { request: form, countsTowardLimits: true, repeat: "read" },
         { timeout: "1 second" }
       )
       const late = yield* Effect.forkChild(Effect.flip(call))
@@ -57,8 +57,8 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
     Layer.mock(ConnectionPool, {
       connected: () => connections,
       nodeAt: () => undefined,
-      heard: () => {},
-      another: () => Effect.never
+      resetBackoff: () => {},
+      connectToAnother: () => Effect.never
     }),
     Layer.mock(Placement, {
       pickNow: () => undefined,

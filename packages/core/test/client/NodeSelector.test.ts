@@ -99,7 +99,7 @@ const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: n
   } as const
   return yield* rawCall(
     runCall,
-    { form, countsTowardLimits: true, repeat: "keyed" },
+    { request: form, countsTowardLimits: true, repeat: "keyed" },
     { timeout: timeoutMs }
   )
 }, Effect.scoped)
@@ -108,7 +108,7 @@ const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: n
 const connectedTo = (
   names: ReadonlyArray<string>,
   dialled: Array<string> = [],
-  why: Unreachable["why"] = gone
+  why: Unreachable["error"] = gone
 ) => {
   const connections = new Map(names.map((name) => [nodeId(name), connectionTo(name)]))
   return Placement.layer.pipe(
@@ -118,14 +118,14 @@ const connectedTo = (
     Layer.merge(
       Layer.mock(ConnectionPool, {
         connected: () => connections,
-        another: () =>
+        connectToAnother: () =>
           Effect.suspend(() => {
             dialled.push(gone.address)
-            return Effect.fail([{ address: gone.address, why }])
+            return Effect.fail([{ address: gone.address, error: why }])
           }),
         nodeAt: () => undefined,
-        heard: () => {},
-        node: (node) =>
+        resetBackoff: () => {},
+        connectToNode: (node) =>
           Effect.andThen(
             Effect.sync(() => dialled.push(node)),
             Effect.never

@@ -3,7 +3,7 @@ import * as RetryBudget from "../../src/client/pure/RetryBudget.ts"
 
 const spendAll = (budget: RetryBudget.RetryBudget, nowMs: number) => {
   let spent = 0
-  while (spent < 10_000 && RetryBudget.spend(budget, nowMs)) spent++
+  while (spent < 10_000 && RetryBudget.tryWithdraw(budget, nowMs)) spent++
   return spent
 }
 

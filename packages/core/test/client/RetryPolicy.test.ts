@@ -6,7 +6,7 @@ const node = (name: string) => name as NodeId
 const context = (overrides: Partial<Parameters<typeof RetryPolicy.step>[3]> = {}) => ({
   remainingMs: 1000,
   random: 0.5,
-  spend: () => false,
+  tryWithdraw: () => false,
   ...overrides
 })
 const begun: RetryPolicy.Outcome = { _tag: "Failed", reason: "Aborted" }
@@ -40,19 +40,19 @@ describe("RetryPolicy", () => {
         RetryPolicy.initial(repeat),
         node("a"),
         begun,
-        context({ spend })
+        context({ tryWithdraw: spend })
       )
       assert.strictEqual(first[1]._tag, "TryAnotherNode")
       assert.strictEqual(spent, 0)
-      const second = RetryPolicy.step(first[0], node("b"), begun, context({ spend }))
+      const second = RetryPolicy.step(first[0], node("b"), begun, context({ tryWithdraw: spend }))
       assert.strictEqual(second[1]._tag, "TryAnotherNode")
-      const third = RetryPolicy.step(second[0], node("c"), begun, context({ spend }))
+      const third = RetryPolicy.step(second[0], node("c"), begun, context({ tryWithdraw: spend }))
       assert.strictEqual(third[1]._tag, "Ambiguous")
     }
   )
 
   it("[CL15] does not try a third node after two were lost during a call", () => {
-    const rich = context({ spend: () => true })
+    const rich = context({ tryWithdraw: () => true })
     const [first, again] = RetryPolicy.step(RetryPolicy.initial("pure"), node("a"), lost, rich)
     assert.strictEqual(again._tag, "TryAnotherNode")
     const [handedBack] = RetryPolicy.step(first, node("b"), begun, rich)

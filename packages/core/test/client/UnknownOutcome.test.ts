@@ -74,7 +74,7 @@ const call = Effect.fnUntraced(function* (service: string) {
   } as const
   const answering = rawCall(
     runCall,
-    { form, countsTowardLimits: true, repeat: "keyed" },
+    { request: form, countsTowardLimits: true, repeat: "keyed" },
     { idempotencyKey: "k" }
   )
   const answer = yield* Effect.forkChild(answering)
@@ -90,7 +90,7 @@ const nodes = (...connections: ReadonlyArray<ClientConnection>) =>
     Layer.mock(ConnectionPool, {
       connected: () => new Map(connections.map((connection) => [connection.node, connection])),
       nodeAt: () => undefined,
-      heard: () => {}
+      resetBackoff: () => {}
     }),
     Layer.mock(Placement, {
       pickNow: () => undefined,

@@ -27,8 +27,8 @@ export const connectionTo = (
         Effect.andThen(
           Effect.yieldNow,
           Effect.match(end, {
-            onSuccess: (reply) => request.answered(reply),
-            onFailure: (lost) => request.failed(lost)
+            onSuccess: (reply) => request.onReply(reply),
+            onFailure: (lost) => request.onLost(lost)
           })
         )
       )

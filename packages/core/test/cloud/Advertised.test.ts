@@ -42,7 +42,7 @@ simulated("[CL17] a client leaves a stopping node, whichever address it used as 
       { until: (started) => started > 0, schedule: soon }
     )
     const links = Context.get(yield* Layer.build(Client), ConnectionPool)
-    yield* links.to(address(7401))
+    yield* links.connect(address(7401))
     const stopping = yield* Effect.forkChild(Scope.close(own, Exit.void))
     // The handler runs on, so the node is still there.
     yield* Effect.repeat(

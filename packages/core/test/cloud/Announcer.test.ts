@@ -18,7 +18,7 @@ const listener = (hears: (message: Wire.Message) => void = () => {}) => {
     send: (head, body = new Uint8Array()) =>
       Effect.sync(() => {
         const frame = new Uint8Array([...head, ...body])
-        const message = Effect.runSync(Effect.fromResult(Wire.decode(Wire.headsOf(2), frame)))
+        const message = Effect.runSync(Effect.fromResult(Wire.decode(Wire.headCodecOf(2), frame)))
         hears(message)
         heard.push(
           message._tag === "Node" ? `${message.info.node} ${message.info.seq}` : message._tag

@@ -122,7 +122,7 @@ const nameIn = (text: string) => (JSON.parse(JSON.parse(text)) as { name?: strin
 /** Whether the node reveals the handler time of `Usual` to this caller: in a reply, and on request. */
 const times = Effect.fnUntraced(function* (proof: Proof) {
   const connection = yield* connect({ proof })
-  const { head } = yield* ClientConnection.ask(connection, {
+  const { head } = yield* ClientConnection.sendRequest(connection, {
     target: { service: "Usual", mode: "bytes", params: [] },
     body: new Uint8Array(),
     remainingMs: 10_000
@@ -242,9 +242,9 @@ describe("callers", () => {
       yield* start()
       const info = reportOf("other")
       const frames = (to: ClientConnection.ClientConnection) => [
-        to.post(new Uint8Array([1])),
-        to.tell(info),
-        to.alive
+        to.sendRaft(new Uint8Array([1])),
+        to.sendReport(info),
+        to.sendHeartbeat
       ]
       for (const name of [
         "holder of the cloud key",
@@ -255,10 +255,10 @@ describe("callers", () => {
         for (const at of [0, 1, 2]) {
           const connection = yield* connect(kinds[name])
           yield* frames(connection)[at]!
-          yield* connection.lost
+          yield* connection.closed
         }
       const node = yield* connect(kinds.node)
-      yield* node.alive
+      yield* node.sendHeartbeat
       assert.strictEqual(yield* ask(node, questions.usual), yes)
     }).pipe(Effect.scoped, Effect.provide(Base))
   )

@@ -49,7 +49,11 @@ describe("equal nodes", () => {
             const subject = { node, service: "Work", nowMs: 0 }
             const tookMs = firstMs[i] ?? meanMs
             Placement.recordStart(state, subject)
-            Placement.recordEnd(state, { ...subject, outcome: { _tag: "Answered" }, tookMs })
+            Placement.recordEnd(state, {
+              ...subject,
+              outcome: { _tag: "Answered" },
+              elapsedMs: tookMs
+            })
           }
         }
       })

@@ -37,7 +37,7 @@ describe("a refused client", () => {
       yield* client.call(Echo, bytes)
 
       yield* operator.call(Refuse, { name: "client/web" })
-      yield* connection.lost
+      yield* connection.closed
       assert.strictEqual(yield* ask(connection, echo), "RequestLost")
       assert.strictEqual(yield* asked(web, echo), "HelloRefused")
       const error = yield* Effect.flip(client.call(Echo, bytes))

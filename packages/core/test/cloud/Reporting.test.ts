@@ -18,9 +18,9 @@ it.effect("[CL24] sends a report on a change, and otherwise a heartbeat every se
     yield* TestClock.adjust("4 seconds")
     const news = ["report 0", "alive", "alive", "alive", "alive"]
     assert.deepStrictEqual(heard.get("new"), news)
-    own.holds = false
+    own.isCurrent = false
     yield* TestClock.adjust("1 second")
-    own.holds = true
+    own.isCurrent = true
     yield* TestClock.adjust("10 seconds")
     const later = ["report 1", ...Array.from({ length: 9 }, () => "alive"), "report 2"]
     assert.deepStrictEqual(heard.get("new"), [...news, ...later])
@@ -65,21 +65,21 @@ const start = Effect.gen(function* () {
     heard.set(name, words)
     connected.set(name, {
       protocol,
-      tell: ({ seq }) => hear(`report ${seq}`),
-      alive: Effect.andThen(ready, hear("alive"))
+      sendReport: ({ seq }) => hear(`report ${seq}`),
+      sendHeartbeat: Effect.andThen(ready, hear("alive"))
     })
   }
   const links = {
     connected: () => connected,
     nodeAt: (address: string) => address,
     addresses: Effect.sync(() => new Set(connected.keys())),
-    to: (address: string) => Effect.sync(() => connected.get(address))
+    connect: (address: string) => Effect.sync(() => connected.get(address))
   } as unknown as ConnectionPool["Service"]
-  const own = { holds: true }
+  const own = { isCurrent: true }
   let seq = 0
   const report = {
     current: Effect.sync(() => reportOf("own", { seq: seq++, collections: [] })),
-    holds: () => Effect.sync(() => own.holds),
+    isCurrent: () => Effect.sync(() => own.isCurrent),
     load: Effect.succeed(reportOf("own").load),
     state: Effect.succeed("ready")
   } as unknown as NodeReport

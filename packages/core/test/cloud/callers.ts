@@ -44,7 +44,7 @@ const send = (
   connection: ClientConnection.ClientConnection,
   { data, params = [], service }: Question
 ) =>
-  ClientConnection.ask(connection, {
+  ClientConnection.sendRequest(connection, {
     target: { service, mode: "bytes", params },
     body: data === undefined ? new Uint8Array() : new TextEncoder().encode(JSON.stringify(data)),
     remainingMs: 10_000

@@ -83,7 +83,7 @@ export const measure = (herd: Herd): Measured => {
     const common = { node: ids[node]!, service: "Work", nowMs }
     const outcome = { _tag: failed ? "Failed" : "Answered" } as const
     queue[node]!--
-    Placement.recordEnd(state, { ...common, outcome, tookMs: nowMs - startedAtMs })
+    Placement.recordEnd(state, { ...common, outcome, elapsedMs: nowMs - startedAtMs })
     if (failed) return
     if (herd.repliesTell !== false)
       Placement.recordLoad(state, { ...common, load: loadOf(node), meanMs })

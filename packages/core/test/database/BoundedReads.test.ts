@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
-import { type Caller, LinkFailed } from "../../src/log/RaftTransport.ts"
+import { type Caller, CallFailed } from "../../src/log/RaftTransport.ts"
 import { LogBarrier } from "../../src/log/LogServices.ts"
 import { follower, writer } from "./nodes.ts"
 
@@ -88,7 +88,7 @@ const cutOff = Effect.gen(function* () {
   let broken = false
   const replica = yield* follower((service, payload) =>
     Effect.suspend(() =>
-      broken ? Effect.fail(new LinkFailed({ started: false })) : call(service, payload)
+      broken ? Effect.fail(new CallFailed({ started: false })) : call(service, payload)
     )
   )
   yield* passing

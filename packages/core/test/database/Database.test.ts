@@ -25,7 +25,7 @@ import {
   Unavailable,
   type LogEntry
 } from "../../src/log/ReplicatedLog.ts"
-import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
+import { CallFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
 import { passing } from "../passing.ts"
@@ -142,7 +142,7 @@ it.effect("[DB10] a read waits until the version that its caller has seen is app
     const { call, database } = yield* writer()
     const other = yield* follower(((service, payload) =>
       Effect.suspend(() =>
-        held ? Effect.fail(new LinkFailed({ started: false })) : call(service, payload)
+        held ? Effect.fail(new CallFailed({ started: false })) : call(service, payload)
       )) as Caller)
     yield* readWith(other, "session").pipe(Effect.flip)
     held = true
@@ -171,7 +171,7 @@ it.effect("[ST7] a retry with the same id recovers a lost reply", () =>
       Effect.suspend(() => {
         const answer = call(service, payload)
         return lost && service === (AppendEntry as unknown)
-          ? Effect.andThen(Effect.exit(answer), Effect.fail(new LinkFailed({ started: true })))
+          ? Effect.andThen(Effect.exit(answer), Effect.fail(new CallFailed({ started: true })))
           : answer
       })) as Caller)
     const write = other.documents.execute(add({ color: "red" }), { idempotencyKey: "key" })
@@ -191,7 +191,7 @@ it.effect("[ST7] a write of unknown outcome fails with Ambiguous before its time
     yield* database.documents.execute(create)
     const other = yield* follower(((service, payload) =>
       service === (AppendEntry as unknown)
-        ? Effect.andThen(Effect.sleep("1 second"), Effect.fail(new LinkFailed({ started: true })))
+        ? Effect.andThen(Effect.sleep("1 second"), Effect.fail(new CallFailed({ started: true })))
         : call(service, payload)) as Caller)
     const write = other.documents.execute(add({}), { idempotencyKey: "key", timeout: 2500 })
     const [elapsed, error] = yield* passing(Effect.timed(Effect.flip(write)))

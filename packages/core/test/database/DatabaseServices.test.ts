@@ -198,7 +198,7 @@ it.effect("[DB25] a local read does not queue behind reads that wait for the lea
     let sent = 0
     const ask = (service: Service.Any, payload: object) => {
       const body = encode(service, payload)
-      const taken = router.arrive(
+      const taken = router.admit(
         {
           connection: Math.floor(sent++ / 256),
           identity: { _tag: "Anonymous" },

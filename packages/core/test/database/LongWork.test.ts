@@ -51,18 +51,18 @@ it.effect(
 it.effect("[LI13] an entry is applied completely even if the leader is lost meanwhile", () =>
   Effect.gen(function* () {
     const committed = {
-      first: 1,
-      last: 2,
+      firstIndex: 1,
+      lastIndex: 2,
       listeners: new Set(),
       changed: Effect.never,
-      from: (index: number) => [{ index }]
+      read: (index: number) => [{ index }]
     }
     const raftNode = { hasLeader: true, committed }
     const log = ReplicatedLog.make({
       local: { snapshots: { latest: Effect.never } },
       raftNode: () => raftNode,
       isClosed: () => false,
-      peerView: () => ({ members: [] })
+      discovery: () => ({ members: [] })
     } as never)
     const applied: Array<number> = []
     yield* start(

@@ -5,7 +5,7 @@ import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Database } from "../../src/database/Database.ts"
-import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
+import { CallFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { LogBarrier } from "../../src/log/LogServices.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { follower, writer } from "./nodes.ts"
@@ -35,7 +35,7 @@ it.effect("[DB10] [DB26] a read keeps waiting for a version that is in the log",
     const other = yield* follower(((service, payload) =>
       Effect.suspend(() =>
         held && service !== (LogBarrier as unknown)
-          ? Effect.fail(new LinkFailed({ started: false }))
+          ? Effect.fail(new CallFailed({ started: false }))
           : call(service, payload)
       )) as Caller)
     yield* Effect.flip(countHaving(other, 0))

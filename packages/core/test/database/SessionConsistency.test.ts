@@ -8,7 +8,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Database } from "../../src/database/Database.ts"
 import type { ChangeEvent } from "../../src/database/Documents.ts"
 import { fromStart } from "../../src/database/internal/watchStart.ts"
-import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
+import { CallFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { follower, writer } from "./nodes.ts"
 import { brief, create, put } from "./watchNode.ts"
@@ -128,7 +128,7 @@ it.effect("[DB10] [DB13] a node that never caught up serves local reads but no s
     const { call } = yield* life("1")
     const node = yield* follower(((service, payload) =>
       Effect.suspend(() =>
-        reachable ? call(service, payload) : Effect.fail(new LinkFailed({ started: false }))
+        reachable ? call(service, payload) : Effect.fail(new CallFailed({ started: false }))
       )) as Caller)
     const count = node.documents.count("a", undefined, session)
     assert.strictEqual(yield* refused(count), "Joining")

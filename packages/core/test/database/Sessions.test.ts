@@ -15,7 +15,7 @@ import * as TestClock from "effect/testing/TestClock"
 import type { Database } from "../../src/database/Database.ts"
 import * as WriteSession from "../../src/database/internal/writeSession.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import { LinkFailed, type Caller } from "../../src/log/RaftTransport.ts"
+import { CallFailed, type Caller } from "../../src/log/RaftTransport.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
@@ -196,7 +196,7 @@ it.effect("[ST7] a write of unknown outcome can be retried with the key in its e
       Effect.suspend(() => {
         const answer = call(service, payload)
         return lost && service === (AppendEntry as unknown)
-          ? Effect.andThen(Effect.exit(answer), Effect.fail(new LinkFailed({ started: true })))
+          ? Effect.andThen(Effect.exit(answer), Effect.fail(new CallFailed({ started: true })))
           : answer
       })) as Caller)
     yield* other.documents.execute(create)
@@ -237,7 +237,7 @@ it.effect(
           // Both the write and the expiry of its session are logged; only the reply is lost.
           return call(service, payload).pipe(
             Effect.andThen(log.append(expireAll, { id: "expire" })),
-            Effect.andThen(Effect.fail(new LinkFailed({ started: true })))
+            Effect.andThen(Effect.fail(new CallFailed({ started: true })))
           )
         })) as Caller)
       yield* other.documents.execute(create)

@@ -70,7 +70,7 @@ export const onlyMember = Effect.map(ReplicatedLog, (local) =>
   LogMember.of({
     local,
     status: Effect.die("not asked"),
-    missing: () => [],
+    unreachableSeeds: () => [],
     receive: () => undefined,
     join: () =>
       Effect.map(Effect.orDie(local.identity), (log) => ({
@@ -81,12 +81,12 @@ export const onlyMember = Effect.map(ReplicatedLog, (local) =>
         members: [`${writerNode}/1`],
         wanted: false
       })),
-    fetched: () => {},
-    alone: Effect.never,
-    settled: Effect.void,
-    handOver: Effect.void,
+    recordSnapshotProgress: () => {},
+    awaitIsolated: Effect.never,
+    awaitRole: Effect.void,
+    transferLeadership: Effect.void,
     leave: Effect.void,
-    end: Effect.void,
+    leaveForShutdown: Effect.void,
     remove: () => Effect.void
   })
 )
@@ -104,10 +104,10 @@ export const replicaLog = (
       Layer.succeed(
         RaftTransport,
         RaftTransport.of({
-          known: Effect.succeed([writerNode]),
+          addresses: Effect.succeed([writerNode]),
           call: () => call,
-          post: () => Effect.void,
-          heard: () => {}
+          send: () => Effect.void,
+          resetBackoff: () => {}
         })
       )
     )

@@ -27,7 +27,10 @@ it.effect("[LM20] abandoning a log stops its downloads and its RaftNode", () =>
     assert.isTrue(yield* abandon)
     assert.isUndefined(state.raftNode)
     yield* Deferred.await(interrupted)
-    raftNode.input({ _tag: "Received", message: { ...offer, snapshot: founding(voters).snapshot } })
+    raftNode.enqueue({
+      _tag: "Received",
+      message: { ...offer, snapshot: founding(voters).snapshot }
+    })
     yield* settle
     assert.isTrue(raftNode.isEmpty)
   }).pipe(provided)
@@ -38,7 +41,10 @@ it.effect("[LM15] a snapshot is not downloaded if it is from an old term or alre
     const { fetched, state, start } = yield* make
     yield* start(old, joining)
     const raftNode = state.raftNode!
-    raftNode.input({ _tag: "Received", message: { ...offer, snapshot: founding(voters).snapshot } })
+    raftNode.enqueue({
+      _tag: "Received",
+      message: { ...offer, snapshot: founding(voters).snapshot }
+    })
     yield* settle
     assert.deepInclude(raftNode.view, { term: 2 })
     raftNode.receive([{ ...offer, term: 1 }])
@@ -56,12 +62,12 @@ it.effect("[LM19] after a log is abandoned, `begun` waits for the next RaftNode"
     const { abandon, state, start } = yield* make
     yield* start(old, joining)
     yield* abandon
-    assert.isFalse(yield* Deferred.isDone(state.begun))
+    assert.isFalse(yield* Deferred.isDone(state.started))
     yield* start(next, founding(voters))
-    yield* Deferred.await(state.begun)
+    yield* Deferred.await(state.started)
     yield* settle
     assert.strictEqual(state.raftNode?.log, next)
-    assert.isTrue(state.raftNode?.leads)
+    assert.isTrue(state.raftNode?.isLeader)
   }).pipe(provided)
 )
 
@@ -70,7 +76,7 @@ it.effect("[LM20] a log with local data is not abandoned", () =>
     const { abandon, state, start } = yield* make
     assert.isFalse(yield* abandon)
     yield* start(old, joining)
-    state.raftNode!.markCopied()
+    state.raftNode!.markHasReplicaData()
     assert.isFalse(yield* abandon)
     assert.strictEqual(state.raftNode?.log, old)
     yield* start(next, founding(voters))
@@ -88,7 +94,10 @@ it.effect("[RA7] a sole voter whose log has a leader elsewhere reports an outdat
     const exit = yield* Effect.exit(halt.stopped)
     assert.include(String(exit), "is an older copy: it lacks 4 entries")
   }).pipe(
-    Effect.provideService(RaftTransport, { ...noPeers, known: Effect.succeed(["silent", "b"]) }),
+    Effect.provideService(RaftTransport, {
+      ...noPeers,
+      addresses: Effect.succeed(["silent", "b"])
+    }),
     provided
   )
 )
@@ -117,11 +126,11 @@ const make = Effect.gen(function* () {
     raftNode: undefined,
     isClosed: false,
     isLeaving: false,
-    begun: yield* Deferred.make<void>()
+    started: yield* Deferred.make<void>()
   }
   const interrupted = yield* Deferred.make<void>()
   const fetched: Array<string> = []
-  const snapshot: LogClient["snapshot"] = (_place, { id }) => {
+  const readSnapshot: LogClient["readSnapshot"] = (_place, { id }) => {
     fetched.push(id)
     return Stream.fromEffect(
       Effect.onInterrupt(Effect.never, () => Deferred.succeed(interrupted, undefined))
@@ -130,7 +139,7 @@ const make = Effect.gen(function* () {
   const { abandon, start } = yield* RaftLog.makeLifecycle({
     id: "a/1",
     state,
-    remote: { snapshot, barrierAt } as unknown as LogClient,
+    remote: { readSnapshot, barrierAt } as unknown as LogClient,
     nowMs: () => 0,
     retainedMaxBytes: 1024,
     tickMs: 100,
@@ -142,10 +151,10 @@ const make = Effect.gen(function* () {
 })
 
 const noPeers = RaftTransport.of({
-  known: Effect.succeed([]),
+  addresses: Effect.succeed([]),
   call: () => () => Effect.die("not used") as never,
-  heard: () => {},
-  post: () => Effect.void
+  resetBackoff: () => {},
+  send: () => Effect.void
 })
 
 const provided = Effect.provide(

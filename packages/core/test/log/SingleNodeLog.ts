@@ -28,7 +28,7 @@ import {
   TooLarge,
   Unavailable
 } from "../../src/log/ReplicatedLog.ts"
-import { piecesFrom } from "../../src/log/storage/MemoryStorage.ts"
+import { chunksFrom } from "../../src/log/storage/MemoryStorage.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 
 /**
@@ -215,7 +215,7 @@ const makeSnapshots = (log: LogId, maxBytes: number) => {
       const found = kept.find((snapshot) => snapshot.ref.id === ref.id)
       return found === undefined
         ? Effect.fail(new Unavailable({ reason: "SnapshotGone" }))
-        : Effect.succeed(Stream.fromIterable(piecesFrom(found.pieces, offset)))
+        : Effect.succeed(Stream.fromIterable(chunksFrom(found.pieces, offset)))
     },
     write: Effect.fnUntraced(function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
       const pieces: Array<Uint8Array> = []

@@ -11,7 +11,7 @@ import * as Scope from "effect/Scope"
 import { Halt } from "../../src/Halt.ts"
 import { LogMember } from "../../src/log/LogMember.ts"
 import * as RaftLog from "../../src/log/RaftLog.ts"
-import { type Caller, LinkFailed, RaftTransport } from "../../src/log/RaftTransport.ts"
+import { type Caller, CallFailed, RaftTransport } from "../../src/log/RaftTransport.ts"
 import { ClusterId, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import type { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
@@ -46,20 +46,20 @@ export const makeNetwork = Effect.gen(function* () {
     const reached = <A>(all: ReadonlyMap<string, A>, to: string, way: Way) =>
       Effect.suspend(() => {
         if (frozen.has(to) || frozen.has(from)) return Effect.never
-        if (isDisconnected(from, to, way)) return Effect.fail(new LinkFailed({ started: false }))
+        if (isDisconnected(from, to, way)) return Effect.fail(new CallFailed({ started: false }))
         const found = all.get(to)
         return found === undefined
-          ? Effect.fail(new LinkFailed({ started: false, refused: true }))
+          ? Effect.fail(new CallFailed({ started: false, refused: true }))
           : Effect.succeed(found)
       })
     return RaftTransport.of({
-      known: Effect.succeed(known.filter((other) => other !== from)),
+      addresses: Effect.succeed(known.filter((other) => other !== from)),
       call: (to) =>
         ((service, payload) =>
           Effect.flatMap(reached(calls, to, "call"), (call) => call(service, payload))) as Caller,
-      post: (to, frame) =>
+      send: (to, frame) =>
         Effect.map(reached(members, to, "frame"), ({ receive }) => void receive(from, frame)),
-      heard: () => {}
+      resetBackoff: () => {}
     })
   }
 

@@ -36,7 +36,7 @@ it.effect("a node that reports no address is not dialled", () =>
     const pool = yield* ConnectionPool
     const info = reportOf(2, { address: "somewhere" })
     yield* (yield* NodeTable).report(info)
-    assert.deepStrictEqual(yield* Effect.flip(pool.node(info.node)), [])
+    assert.deepStrictEqual(yield* Effect.flip(pool.connectToNode(info.node)), [])
   }).pipe(Effect.scoped, Effect.provide(Client))
 )
 
@@ -50,7 +50,7 @@ it.effect("[SE6] a node logs a mismatch once, also if the other node started lat
   return Effect.gen(function* () {
     const pool = yield* ConnectionPool
     for (let round = 0; round < 3; round++) {
-      yield* Effect.flip(pool.to(address))
+      yield* Effect.flip(pool.connect(address))
       yield* TestClock.adjust("10 seconds")
     }
     assert.deepStrictEqual(lines, [`this node cannot connect to ${address}: ${mismatch.message}`])
@@ -85,7 +85,7 @@ it.effect("[CL1] an unresponsive address does not block dials to the others", ()
     const listener = yield* (yield* Transport).listen(here)
     yield* Effect.forkScoped(listener.run(greet))
     const pool = yield* ConnectionPool
-    const found = yield* Effect.forkChild(pool.another(new Set()))
+    const found = yield* Effect.forkChild(pool.connectToAnother(new Set()))
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual(dialled, [silent, here])
     assert.strictEqual(found.pollUnsafe()?._tag, "Success")

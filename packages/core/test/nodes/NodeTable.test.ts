@@ -22,7 +22,7 @@ const reported = (info: UpdateInfo, nowMs: number, ageMs = 0): Table.Event => ({
 })
 const heard = (nowMs: number): Table.Event => ({
   _tag: "Ticked",
-  heard: new Map([[A, nowMs]]),
+  heartbeats: new Map([[A, nowMs]]),
   nowMs
 })
 const ticked = (nowMs: number): Table.Event => ({ _tag: "Ticked", nowMs })

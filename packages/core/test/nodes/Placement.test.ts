@@ -31,8 +31,13 @@ const world = (seed = 1) => {
     chooseAfterProbe: (nodes: Placement.Pair) =>
       Placement.chooseAfterProbe(state, { ...common, random, nodes }),
     start: (node: NodeId) => Placement.recordStart(state, { ...common, node }),
-    finish: (node: NodeId, outcome: Placement.Outcome["_tag"], tookMs = 30, retryAfterMs = 500) => {
-      const ended = { ...common, node, tookMs }
+    finish: (
+      node: NodeId,
+      outcome: Placement.Outcome["_tag"],
+      elapsedMs = 30,
+      retryAfterMs = 500
+    ) => {
+      const ended = { ...common, node, elapsedMs }
       Placement.recordEnd(state, { ...ended, outcome: { _tag: outcome, retryAfterMs } })
     },
     observe: (node: NodeId, inFlight: number, meanMs = 30) =>
@@ -41,9 +46,9 @@ const world = (seed = 1) => {
 }
 type World = ReturnType<typeof world>
 
-const serve = (w: World, node: NodeId, outcome: Placement.Outcome["_tag"], tookMs = 30) => {
+const serve = (w: World, node: NodeId, outcome: Placement.Outcome["_tag"], elapsedMs = 30) => {
   w.start(node)
-  w.finish(node, outcome, tookMs)
+  w.finish(node, outcome, elapsedMs)
 }
 const nodeOf = (choice: Placement.Choice) => {
   if (choice._tag !== "Chosen") throw new Error(`expected a node, got ${choice._tag}`)
@@ -314,7 +319,7 @@ describe("nodes that fail", () => {
     for (let i = 0; i < 5; i++) {
       const failed = { service: "Broken", node: nodeId(0), nowMs: 0 }
       Placement.recordStart(state, failed)
-      Placement.recordEnd(state, { ...failed, outcome: { _tag: "Failed" }, tookMs: 1 })
+      Placement.recordEnd(state, { ...failed, outcome: { _tag: "Failed" }, elapsedMs: 1 })
     }
     const random = seeded(1)
     const seen = Array.from({ length: 50 }, () =>
@@ -385,7 +390,7 @@ it("forgets a node that got no request for ten minutes", () => {
   const busyNode = { ...common, node: B }
   Placement.recordStart(state, common)
   Placement.recordStart(state, busyNode)
-  Placement.recordEnd(state, { ...common, outcome: { _tag: "Answered" }, tookMs: 1 })
+  Placement.recordEnd(state, { ...common, outcome: { _tag: "Answered" }, elapsedMs: 1 })
   const random = seeded(1)
   const later = { service: "Work", nowMs: 700_000, random, candidates: [], exclude: never }
   Placement.choose(state, later)

@@ -16,11 +16,11 @@ const limits: Admission.Limits = {
 const ready = (overrides: Partial<Admission.Limits> = {}) => {
   const state = Admission.make(
     [
-      { service: "Slow", concurrency: 1, counted: true },
-      { service: "Wide", concurrency: 2, counted: true },
-      { service: "Write", concurrency: 9, counted: true, decodingBytesMax: 100 },
-      { service: "Stats", concurrency: 256, counted: false },
-      { service: "Watch", concurrency: 3, counted: true, waits: true }
+      { service: "Slow", concurrency: 1, isSheddable: true },
+      { service: "Wide", concurrency: 2, isSheddable: true },
+      { service: "Write", concurrency: 9, isSheddable: true, decodingBytesMax: 100 },
+      { service: "Stats", concurrency: 256, isSheddable: false },
+      { service: "Watch", concurrency: 3, isSheddable: true, isLongLived: true }
     ],
     { ...limits, ...overrides }
   )
@@ -31,7 +31,7 @@ const ready = (overrides: Partial<Admission.Limits> = {}) => {
 const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admission.Arrival => ({
   id,
   connection: id,
-  trusted: false,
+  isFromNode: false,
   service: "Slow",
   bytes: 10,
   remainingMs: 1000,
@@ -42,7 +42,7 @@ const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admiss
 })
 
 const take = (state: Admission.State, id: number, overrides: Partial<Admission.Arrival> = {}) => {
-  const decision = Admission.arrive(state, arrival(id, overrides))
+  const decision = Admission.admit(state, arrival(id, overrides))
   assert.strictEqual(decision._tag, "Accepted")
   return Admission.completeUpload(state, id, overrides.nowMs ?? 0)
 }
@@ -50,7 +50,7 @@ const take = (state: Admission.State, id: number, overrides: Partial<Admission.A
 describe("memory", () => {
   it("[LI6] a full heap sheds services but not the database, which decodes a bounded amount", () => {
     const state = ready()
-    assert.include(Admission.arrive(state, arrival(1, { heapRatio: 0.9 })), { reason: "memory" })
+    assert.include(Admission.admit(state, arrival(1, { heapRatio: 0.9 })), { reason: "memory" })
     const write = (id: number, bytes: number) =>
       take(state, id, { service: "Write", bytes, heapRatio: 0.9 })
     assert.lengthOf(write(2, 300), 1)
@@ -64,7 +64,7 @@ describe("memory", () => {
   it("[LI7] uploads leave a reserve, and stalled uploads are dropped when memory is short", () => {
     const state = ready()
     const ask = (id: number, bytes: number) =>
-      Admission.arrive(state, arrival(id, { bytes, remainingMs: 60_000 }))._tag
+      Admission.admit(state, arrival(id, { bytes, remainingMs: 60_000 }))._tag
     assert.deepStrictEqual(
       [ask(1, 400), ask(2, 400), ask(3, 200)],
       ["Accepted", "Accepted", "Overloaded"]
@@ -104,18 +104,17 @@ describe("Admission", () => {
     const state = ready()
     for (const id of [1, 2, 3, 4]) take(state, id)
     const held = state.heldBytes
-    const decision = Admission.arrive(state, arrival(5, overrides))
-    const reason =
-      decision._tag === "Overloaded" ? decision.reason : "why" in decision ? decision.why : ""
+    const decision = Admission.admit(state, arrival(5, overrides))
+    const reason = "reason" in decision ? decision.reason : ""
     assert.strictEqual(reason, expected)
     assert.strictEqual(state.heldBytes, held)
-    assert.isFalse(state.tickets.has(5))
+    assert.isFalse(state.requests.has(5))
   })
 
   it("[CL10] refuses a body that the node has no memory for", () => {
     const state = ready()
     for (const id of [1, 2]) take(state, id, { bytes: 400 })
-    const decision = Admission.arrive(state, arrival(3, { bytes: 400 }))
+    const decision = Admission.admit(state, arrival(3, { bytes: 400 }))
     assert.deepInclude(decision, { _tag: "Overloaded", reason: "memory" })
   })
 
@@ -126,17 +125,17 @@ describe("Admission", () => {
     assert.strictEqual(state.heldBytes, 400)
     Admission.release(state, 1)
     assert.strictEqual(state.heldBytes, 0)
-    assert.strictEqual(state.accounts.size, 0)
+    assert.strictEqual(state.usages.size, 0)
   })
 
   it("[CL10] unread replies count against new requests", () => {
     const state = ready()
     take(state, 1, { bytes: 10 })
     Admission.finish(state, 1, true, 1, 995)
-    const decision = Admission.arrive(state, arrival(2, { connection: 1 }))
+    const decision = Admission.admit(state, arrival(2, { connection: 1 }))
     assert.deepInclude(decision, { _tag: "Overloaded", reason: "memory" })
     Admission.release(state, 1)
-    assert.deepInclude(Admission.arrive(state, arrival(3, { connection: 1, bytes: 400 })), {
+    assert.deepInclude(Admission.admit(state, arrival(3, { connection: 1, bytes: 400 })), {
       _tag: "Accepted"
     })
   })
@@ -146,7 +145,7 @@ describe("Admission", () => {
     take(state, 1, { remainingMs: 5000 })
     take(state, 2, { remainingMs: 10 })
     const commands = Admission.finish(state, 1, true, 100)
-    assert.deepStrictEqual(commands, [{ _tag: "Answer", id: 2, why: "DeadlineExceeded" }])
+    assert.deepStrictEqual(commands, [{ _tag: "Answer", id: 2, reason: "DeadlineExceeded" }])
   })
 
   it("a tick fails expired queued requests and interrupts expired handlers", () => {
@@ -155,8 +154,8 @@ describe("Admission", () => {
     take(state, 2, { remainingMs: 20 })
     assert.deepStrictEqual(Admission.tick(state, 9), [])
     assert.deepStrictEqual(Admission.tick(state, 30), [
-      { _tag: "Interrupt", id: 1, why: "deadline" },
-      { _tag: "Answer", id: 2, why: "DeadlineExceeded" }
+      { _tag: "Interrupt", id: 1, reason: "deadline" },
+      { _tag: "Answer", id: 2, reason: "DeadlineExceeded" }
     ])
     assert.deepStrictEqual(Admission.tick(state, 40), [])
     Admission.finish(state, 1, false, 41)
@@ -166,13 +165,13 @@ describe("Admission", () => {
   it("[CL18] a drain redirects queued requests, lets handlers finish, and starts no more", () => {
     const state = ready()
     for (const id of [1, 2, 3]) take(state, id)
-    Admission.arrive(state, arrival(4))
+    Admission.admit(state, arrival(4))
     assert.deepStrictEqual(Admission.drain(state), [
-      { _tag: "Answer", id: 2, why: "Draining" },
-      { _tag: "Answer", id: 3, why: "Draining" },
-      { _tag: "Answer", id: 4, why: "Draining" }
+      { _tag: "Answer", id: 2, reason: "Draining" },
+      { _tag: "Answer", id: 3, reason: "Draining" },
+      { _tag: "Answer", id: 4, reason: "Draining" }
     ])
-    assert.deepInclude(Admission.arrive(state, arrival(5)), { _tag: "Refused", why: "Draining" })
+    assert.deepInclude(Admission.admit(state, arrival(5)), { _tag: "Refused", reason: "Draining" })
     assert.deepStrictEqual(Admission.finish(state, 1, true, 1), [])
     assert.strictEqual(state.counters.completed, 1)
     assert.strictEqual(state.counters.handedBack, 3)
@@ -181,19 +180,19 @@ describe("Admission", () => {
   it("[CL18] a drain interrupts and redirects running long polls", () => {
     const state = ready()
     take(state, 1)
-    for (const id of [2, 3, 4, 5]) Admission.arrive(state, arrival(id, { service: "Watch" }))
+    for (const id of [2, 3, 4, 5]) Admission.admit(state, arrival(id, { service: "Watch" }))
     for (const id of [2, 3, 4, 5]) Admission.completeUpload(state, id, 0)
-    assert.deepStrictEqual([state.running, state.waiting], [4, 3])
+    assert.deepStrictEqual([state.running, state.longLived], [4, 3])
     assert.deepStrictEqual(Admission.cancel(state, 4), [
-      { _tag: "Interrupt", id: 4, why: "cancelled" }
+      { _tag: "Interrupt", id: 4, reason: "cancelled" }
     ])
     assert.deepStrictEqual(Admission.drain(state), [
-      { _tag: "Interrupt", id: 2, why: "draining" },
-      { _tag: "Interrupt", id: 3, why: "draining" },
-      { _tag: "Answer", id: 5, why: "Draining" }
+      { _tag: "Interrupt", id: 2, reason: "draining" },
+      { _tag: "Interrupt", id: 3, reason: "draining" },
+      { _tag: "Answer", id: 5, reason: "Draining" }
     ])
     for (const id of [2, 3, 4]) Admission.finish(state, id, false, 9)
-    assert.deepStrictEqual([state.running, state.waiting], [1, 0])
+    assert.deepStrictEqual([state.running, state.longLived], [1, 0])
     assert.deepInclude(state.counters, { handedBack: 3, cancelled: 1, failed: 0, completed: 0 })
   })
 
@@ -201,14 +200,14 @@ describe("Admission", () => {
     const state = ready()
     take(state, 1, { service: "Watch" })
     Admission.finish(state, 1, true, 20_000)
-    assert.strictEqual(state.lanes.get("Watch")!.meanMs, 0)
+    assert.strictEqual(state.bulkheads.get("Watch")!.meanMs, 0)
     assert.deepInclude(state.counters, { completed: 1, taskTimeMs: 0 })
   })
 
   it("[CL10] a connection at its limit of long polls still accepts other requests", () => {
     const state = ready({ waitingMax: 20, queueMax: 20 })
     const ask = (id: number, service: string) =>
-      Admission.arrive(state, arrival(id, { service, connection: 1 }))
+      Admission.admit(state, arrival(id, { service, connection: 1 }))
     for (const id of [1, 2, 3, 4, 5, 6]) assert.strictEqual(ask(id, "Watch")._tag, "Accepted")
     const refused = ask(7, "Watch")
     assert.deepInclude(refused, { _tag: "Overloaded", reason: "connection", retryAfterMs: 1000 })
@@ -223,7 +222,7 @@ describe("Admission", () => {
   it("[CL10] long polls are rejected instead of queued, so that none starves", () => {
     const state = ready()
     for (const id of [1, 2, 3]) take(state, id, { service: "Watch" })
-    const refused = Admission.arrive(state, arrival(4, { service: "Watch" }))
+    const refused = Admission.admit(state, arrival(4, { service: "Watch" }))
     assert.deepInclude(refused, { _tag: "Overloaded", reason: "queue", retryAfterMs: 1000 })
     Admission.finish(state, 1, true, 1)
     take(state, 5, { service: "Watch" })
@@ -245,20 +244,20 @@ describe("Admission", () => {
   it("[CL10] a service that is always answered still has limits for each connection", () => {
     const state = ready()
     const ask = (id: number, overrides: Partial<Admission.Arrival> = {}) =>
-      Admission.arrive(state, arrival(id, { service: "Stats", connection: 1, ...overrides }))
-    assert.deepInclude(ask(1, { bytes: 5000 }), { why: "BodyTooLarge", maxBytes: 4096 })
+      Admission.admit(state, arrival(id, { service: "Stats", connection: 1, ...overrides }))
+    assert.deepInclude(ask(1, { bytes: 5000 }), { reason: "BodyTooLarge", maxBytes: 4096 })
     for (let id = 2; id < 66; id++) assert.strictEqual(ask(id)._tag, "Accepted")
     assert.deepInclude(ask(66), { _tag: "Overloaded", reason: "connection" })
     assert.strictEqual(ask(67, { connection: 2 })._tag, "Accepted")
-    assert.strictEqual(ask(68, { trusted: true, bytes: 5000 })._tag, "Accepted")
+    assert.strictEqual(ask(68, { isFromNode: true, bytes: 5000 })._tag, "Accepted")
   })
 
   it("[CL10] a stalled upload expires, but an upload that makes progress does not", () => {
     const state = ready({ uploadIdleMs: 100 })
-    for (const id of [1, 2]) Admission.arrive(state, arrival(id))
+    for (const id of [1, 2]) Admission.admit(state, arrival(id))
     Admission.recordProgress(state, 2, 80)
     assert.deepStrictEqual(Admission.tick(state, 120), [
-      { _tag: "Answer", id: 1, why: "DeadlineExceeded" }
+      { _tag: "Answer", id: 1, reason: "DeadlineExceeded" }
     ])
     Admission.completeUpload(state, 2, 150)
     assert.deepStrictEqual(Admission.tick(state, 500), [])
@@ -267,7 +266,7 @@ describe("Admission", () => {
   it("[CL10] one connection cannot use the whole memory budget", () => {
     const state = ready({ connectionBytesMax: 300 })
     const ask = (id: number, connection: number) =>
-      Admission.arrive(state, arrival(id, { connection, bytes: 200 }))
+      Admission.admit(state, arrival(id, { connection, bytes: 200 }))
     assert.strictEqual(ask(1, 1)._tag, "Accepted")
     assert.deepInclude(ask(2, 1), { _tag: "Overloaded", reason: "connection" })
     assert.strictEqual(ask(3, 2)._tag, "Accepted")
@@ -275,12 +274,12 @@ describe("Admission", () => {
 
   it("`retryAfterMs` is the estimated queue time, between 50 ms and 5 s", () => {
     const state = ready()
-    const refusal = () => Admission.arrive(state, arrival(99))
+    const refusal = () => Admission.admit(state, arrival(99))
     for (const id of [1, 2, 3, 4]) take(state, id)
     assert.deepInclude(refusal(), { retryAfterMs: 50 })
-    state.lanes.get("Slow")!.meanMs = 300
+    state.bulkheads.get("Slow")!.meanMs = 300
     assert.deepInclude(refusal(), { retryAfterMs: 900 })
-    state.lanes.get("Slow")!.meanMs = 60_000
+    state.bulkheads.get("Slow")!.meanMs = 60_000
     assert.deepInclude(refusal(), { retryAfterMs: 5000 })
   })
 
@@ -320,11 +319,11 @@ describe("Admission", () => {
         }
         for (const { afterMs, bytes, kind, ok, pick, remainingMs, service } of events) {
           nowMs += afterMs
-          const ids = [...state.tickets.keys()]
+          const ids = [...state.requests.keys()]
           const id = ids[pick % Math.max(ids.length, 1)] ?? 0
-          const phase = state.tickets.get(id)?.phase
+          const phase = state.requests.get(id)?.phase
           if (kind === "arrive") {
-            const decision = Admission.arrive(
+            const decision = Admission.admit(
               state,
               arrival(++lastId, { bytes, remainingMs, service, nowMs, connection: pick % 3 })
             )
@@ -351,7 +350,7 @@ describe("Admission", () => {
         }
         execute(Admission.drain(state))
         // After a drain, only requests to `always` services remain queued.
-        for (const { id, phase } of Array.from(state.tickets.values())) {
+        for (const { id, phase } of Array.from(state.requests.values())) {
           if (phase === "replying") continue
           end(id)
           execute(Admission.cancel(state, id))

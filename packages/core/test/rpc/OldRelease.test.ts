@@ -44,7 +44,7 @@ simulated(
       assert.deepInclude(yield* Effect.flip(client.call(Length, { text: "" })), { why: "empty" })
       const large = new Uint8Array(1_000_000).fill(7)
       assert.deepStrictEqual(yield* client.call(Echo, large), large)
-      const heads = Wire.headsOf(1)
+      const heads = Wire.headCodecOf(1)
       const read = (frame: Uint8Array) => Result.getOrThrow(Wire.decode(heads, frame))
       const requests = sent.filter((frame) => frame[0] === 1).map(read)
       const modes = requests.map((one) => one._tag === "Request" && one.head.target.mode)

@@ -6,7 +6,7 @@ import { type Reply, type Request, RequestLost } from "../../src/rpc/ClientConne
 import { PendingRequests } from "../../src/rpc/internal/pendingRequests.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 
-const heads = Wire.headsOf(2)
+const heads = Wire.headCodecOf(2)
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
 
 /** A `PendingRequests` that records which requests were sent, and how each ended. */
@@ -16,15 +16,15 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
   const ended = new Map<Request, Reply | RequestLost>()
   const later: Array<() => void> = []
   const pending = new PendingRequests({
-    heads,
+    headCodec: heads,
     limits,
     send: (id) => sent.push(id),
     open: () => assert.fail("no request streams"),
     upload: (id) => uploaded.push(id),
-    onNode: () => Effect.void,
-    onAlive: () => undefined,
-    lost: (started) => new RequestLost({ node: "a", started }),
-    later: (callback) => later.push(callback)
+    onReport: () => Effect.void,
+    onHeartbeat: () => undefined,
+    lostError: (started) => new RequestLost({ node: "a", started }),
+    defer: (callback) => later.push(callback)
   })
   const endTurn = () => later.splice(0).forEach((callback) => callback())
   const request = (more: Partial<Request> = {}) => {
@@ -33,14 +33,14 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
       countsTowardLimits: true,
       canRetryElsewhere: undefined,
       head: () => assert.fail("the connection writes it"),
-      answered: (reply) => ended.set(made, reply),
-      failed: (lost) => ended.set(made, lost),
+      onReply: (reply) => ended.set(made, reply),
+      onLost: (lost) => ended.set(made, lost),
       ...more
     }
     return { made, id: pending.add(made) }
   }
   const take = (head: Uint8Array, part = new Uint8Array()) =>
-    pending.take(Bytes.concat([head, part])) ?? Effect.void
+    pending.handleFrame(Bytes.concat([head, part])) ?? Effect.void
   const answer = (id: number) =>
     take(Wire.encodeReply(heads, id, { outcome: "success", size: 0, load }))
   return { answer, ended, endTurn, sent, pending, request, take, uploaded }
@@ -101,7 +101,7 @@ describe("PendingRequests", () => {
         const end = (id: number, isAnswered: boolean) => {
           bytes.delete(id)
           if (isAnswered) Effect.runSync(answer(id))
-          else pending.forget(id)
+          else pending.cancel(id)
           endTurn()
         }
         for (const { bytes: length, ends, countsTowardLimits } of steps) {
@@ -110,7 +110,7 @@ describe("PendingRequests", () => {
             const { id } = request({ countsTowardLimits, body: new Uint8Array(length) })
             assert.deepStrictEqual(sent.slice(before), [id])
             sent.pop()
-            pending.forget(id)
+            pending.cancel(id)
             continue
           }
           asked.push(request({ body: new Uint8Array(length) }).id)
@@ -137,7 +137,7 @@ describe("PendingRequests", () => {
   it("[CL27] cancelling all requests at once sends none of the queued ones", () => {
     const { endTurn, sent, pending, request } = open({ requests: 1, bytes: 1000 })
     const ids = [request().id, request().id, request().id]
-    for (const id of ids) pending.forget(id)
+    for (const id of ids) pending.cancel(id)
     endTurn()
     assert.deepStrictEqual(sent, [ids[0]])
   })
@@ -148,7 +148,7 @@ describe("PendingRequests", () => {
       (length) => request({ body: new Uint8Array(length) }).id
     )
     assert.deepStrictEqual(sent, [first])
-    pending.forget(large!)
+    pending.cancel(large!)
     endTurn()
     assert.deepStrictEqual(sent, [first, last])
   })

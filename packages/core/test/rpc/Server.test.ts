@@ -40,7 +40,7 @@ it.effect("[CL8] a request that is cancelled just before it starts frees its slo
           seen: 0,
           idempotencyKey: undefined
         }
-        const taken = server.arrive(caller, head, () => {
+        const taken = server.admit(caller, head, () => {
           answered.push(name)
           then()
           return undefined
@@ -87,7 +87,7 @@ it.effect(
       /** Only connection 0 reads its answers. */
       const ask = (connection: number, size: number) => {
         const disconnect = Effect.asVoid(Deferred.succeed(ends[connection]!, undefined))
-        const taken = server.arrive(
+        const taken = server.admit(
           { connection, disconnect, identity: { _tag: "Anonymous" }, isLocal: true },
           {
             target: { service: "Page", mode: "bytes" },

@@ -40,17 +40,17 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
       connectionLimits: { requests: 256, bytes: 1000 },
       load: () => Effect.succeed({ inFlight: 0, queued: 0, meanMs: 0, version: 0, log: "" }),
       mayCall: () => true,
-      arrive: () => ({ id: 1 }),
+      admit: () => ({ id: 1 }),
       start: (_: number, body: Uint8Array) => void started.push(body),
-      progress: () => {},
+      recordProgress: () => {},
       cancel: () => {}
     } as never,
-    counted: <A, E>(session: Effect.Effect<A, E>) => session,
-    onLog: () => undefined,
+    trackClient: <A, E>(session: Effect.Effect<A, E>) => session,
+    onRaftFrame: () => undefined,
     onReport: (from: NodeId, report: UpdateInfo) =>
       Effect.sync(() => void reports.push([from, report.node])),
-    onEnd: () => {},
-    onAlive: (from: NodeId) => Effect.sync(() => void alive.push(from)),
+    onClose: () => {},
+    onHeartbeat: (from: NodeId) => Effect.sync(() => void alive.push(from)),
     announce: () => Effect.never
   }
   const session = yield* Effect.forkScoped(
@@ -96,7 +96,7 @@ describe("ServerConnection", () => {
           say(Uint8Array.from([...Wire.encodeChunk(id), ...part]))
         const body = new Uint8Array(Wire.chunkBytes + 4464)
         for (const id of [1, 2]) {
-          yield* say(Wire.encodeRequest(Wire.headsOf(2), id, { ...upload, size: body.length }))
+          yield* say(Wire.encodeRequest(Wire.headCodecOf(2), id, { ...upload, size: body.length }))
           yield* send(id, body.subarray(0, Wire.chunkBytes))
         }
         yield* send(1, body.subarray(Wire.chunkBytes))
@@ -133,7 +133,7 @@ describe("ServerConnection", () => {
     Effect.gen(function* () {
       const taken: Array<NodeId> = []
       const table = { report: (info: UpdateInfo) => Effect.sync(() => void taken.push(info.node)) }
-      const take = NodeReport.take(table as never)
+      const take = NodeReport.accept(table as never)
       yield* take(nodeId("other"), reportOf("other"))
       yield* take(nodeId("other"), reportOf("own"))
       assert.deepStrictEqual(taken, [nodeId("other")])

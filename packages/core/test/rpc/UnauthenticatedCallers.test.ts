@@ -37,26 +37,26 @@ describe("unauthenticated callers", () => {
   it("[SE9] the size limit for the hello applies to one frame only", () => {
     const decoder = new Decoder(100)
     decoder.limitNext(10)
-    assert.strictEqual(decoder.push(frame(11)).violation, 11)
+    assert.strictEqual(decoder.push(frame(11)).invalidLength, 11)
     const next = new Decoder(100)
     next.limitNext(10)
     assert.lengthOf(next.push(Uint8Array.from([...frame(10), ...frame(100)])).frames, 2)
-    assert.strictEqual(next.push(frame(101)).violation, 101)
+    assert.strictEqual(next.push(frame(101)).invalidLength, 101)
   })
 
   it("[CL10] with a cloud key, allows 256 anonymous clients and reserves 64 slots for nodes", () => {
     const room = new ConnectionQuota(4096)
     const shop = keyOf("shop")
     const enter = (proof: typeof shop, times: number) =>
-      Array.from({ length: times }, () => room.enter(proof)).filter((why) => why === undefined)
+      Array.from({ length: times }, () => room.acquire(proof)).filter((why) => why === undefined)
         .length
     assert.strictEqual(enter(nothing, 300), 256)
     assert.strictEqual(enter(shop, 5000), 4096 - 64 - 256)
     assert.strictEqual(enter(cloudKey, 100), 100)
     assert.strictEqual(enter(local, 100), 100)
-    room.leave(nothing)
+    room.release(nothing)
     assert.strictEqual(enter(shop, 2), 1)
-    room.leave(shop)
+    room.release(shop)
     assert.strictEqual(enter(nothing, 2), 1)
   })
 

@@ -48,7 +48,7 @@ it("[CL25] a node with very many collections reports those that changed last", (
   const collections = Array.from({ length: 5_000 }, (_, version): CollectionInfo => {
     return { name: `collection-${version}`.padEnd(100, "ü"), documents: 1, bytes: 1, version }
   })
-  const info = UpdateInfo.fitting({ ...honest, collections })
+  const info = UpdateInfo.truncated({ ...honest, collections })
   const named = info.collections!.map(({ version }) => version)
   const bytes = new TextEncoder().encode(JSON.stringify(info)).length
   assert.isAtLeast(bytes, reportMaxBytes - 500)
@@ -56,7 +56,7 @@ it("[CL25] a node with very many collections reports those that changed last", (
     named,
     Array.from({ length: named.length }, (_, i) => 4_999 - i)
   )
-  assert.strictEqual(UpdateInfo.fitting({ ...honest, collections: [] }).collections?.length, 0)
+  assert.strictEqual(UpdateInfo.truncated({ ...honest, collections: [] }).collections?.length, 0)
   assert.isFalse("collections" in UpdateInfo.withoutCollections(info))
 })
 
@@ -66,12 +66,12 @@ it("a report with very many services still fits after all have been called", () 
     fingerprint: "f".repeat(16),
     meanMs: 1.23456789012
   }))
-  const info = UpdateInfo.fitting({ ...honest, services, collections: [] })
+  const info = UpdateInfo.truncated({ ...honest, services, collections: [] })
   assert.deepStrictEqual(
     info.services.map(({ name }) => name),
     services.map(({ name }) => name)
   )
   assert.strictEqual(info.services[0]!.meanMs, 0)
-  const few = UpdateInfo.fitting({ ...honest, services: services.slice(0, 9), collections: [] })
+  const few = UpdateInfo.truncated({ ...honest, services: services.slice(0, 9), collections: [] })
   assert.strictEqual(few.services[0]!.meanMs, 1.23456789012)
 })

@@ -8,7 +8,7 @@ import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 
-const newest = Wire.headsOf(Handshake.protocol.max)
+const newest = Wire.headCodecOf(Handshake.protocol.max)
 const read = (head: Uint8Array, body: Uint8Array = new Uint8Array(), heads = newest) =>
   Result.getOrThrow(Wire.decode(heads, Bytes.concat([head, body])))
 
@@ -30,7 +30,7 @@ const someBytes = (maxLength: number) => fc.uint8Array({ maxLength })
 
 describe("Wire", () => {
   describe.each([1, 2])("protocol %i", (protocol) => {
-    const heads = Wire.headsOf(protocol)
+    const heads = Wire.headCodecOf(protocol)
 
     it.prop("[WI1] a request reads back", { head: Wire.RequestHead }, ({ head }) => {
       // Protocol 1 knows no other form.
@@ -91,7 +91,7 @@ describe("Wire", () => {
       fc.property(someBytes(200), fc.nat(9), (bytes, kind) => {
         if (bytes.length > 0) bytes[0] = kind
         for (const protocol of [1, 2]) {
-          const decoded = Wire.decode(Wire.headsOf(protocol), bytes)
+          const decoded = Wire.decode(Wire.headCodecOf(protocol), bytes)
           if (Result.isFailure(decoded)) assert.strictEqual(decoded.failure._tag, "MalformedFrame")
         }
       }),
@@ -102,7 +102,7 @@ describe("Wire", () => {
   it.each([1, 2])(
     "[WI2] a truncated or corrupt head of protocol %i causes no defect",
     (protocol) => {
-      const heads = Wire.headsOf(protocol)
+      const heads = Wire.headCodecOf(protocol)
       const load = { inFlight: 0, queued: 0, meanMs: 0, log: "l", version: 0 }
       const refusal = new Overloaded({ retryAfterMs: 50, reason: "queue" })
       const frames = [
@@ -130,7 +130,7 @@ describe("Wire", () => {
   )
 
   it("[WI5] protocol 1 is what the first release writes, byte for byte", () => {
-    const heads = Wire.headsOf(1)
+    const heads = Wire.headCodecOf(1)
     const load = { inFlight: 1, queued: 2, meanMs: 0.5, log: "l", version: 4 }
     const refusal = new Overloaded({ retryAfterMs: 50, reason: "queue" })
     const frames = [
@@ -177,7 +177,7 @@ describe("Wire", () => {
     fc.assert(
       fc.property(someSize, (size) => {
         const body = Uint8Array.from({ length: size }, (_, at) => at % 251)
-        const assembly = new Wire.Assembly(size)
+        const assembly = new Wire.BodyAssembler(size)
         const added = Wire.chunks(body, 0).map((part) => assembly.add(part))
         const whole = added.pop()
         assert.isTrue(added.every((part) => part === "Incomplete"))
@@ -194,7 +194,7 @@ describe("Wire", () => {
         const body = new Uint8Array(size)
         const parts = Wire.chunks(body, 0)
         const at = some % parts.length
-        const assembly = new Wire.Assembly(size)
+        const assembly = new Wire.BodyAssembler(size)
         for (const part of parts.slice(0, at)) assembly.add(part)
         const right = parts[at]!.length
         const wrong = other % (2 * Wire.chunkBytes)

@@ -27,7 +27,7 @@ describe("when a node is silent", () => {
         started: true
       })
       assert.deepStrictEqual(heard.slice(-2), ["Probe", "Interrupt"])
-      const lost = yield* Effect.forkChild(link.lost, { startImmediately: true })
+      const lost = yield* Effect.forkChild(link.closed, { startImmediately: true })
       assert.isUndefined(lost.pollUnsafe())
     })
   )
@@ -41,7 +41,7 @@ describe("when a node is silent", () => {
       assert.isUndefined(once.pollUnsafe())
       yield* TestClock.adjust("7 seconds")
       assert.deepInclude(yield* Effect.flip(Fiber.join(once)), { _tag: "RequestLost" })
-      yield* link.lost
+      yield* link.closed
     })
   )
 
@@ -126,7 +126,7 @@ const speechless = Effect.fnUntraced(function* (name: string, port: number) {
   const hear = (frame: Uint8Array) => {
     // The first frame is the hello.
     if (frame[0] === 0x7b) return
-    const message = Result.getOrThrow(Wire.decode(Wire.headsOf(2), frame))
+    const message = Result.getOrThrow(Wire.decode(Wire.headCodecOf(2), frame))
     heard.push(message._tag)
     if (message._tag === "Probe") probe = message.id
   }
@@ -176,7 +176,7 @@ const open = Effect.gen(function* () {
 
 const request = (link: ClientConnection.ClientConnection, canRetryElsewhere?: () => boolean) =>
   Effect.forkChild(
-    ClientConnection.ask(link, {
+    ClientConnection.sendRequest(link, {
       target: { service: "Echo", mode: "typed", fingerprint: "0123456789abcdef" },
       body: new Uint8Array(),
       remainingMs: 60_000,

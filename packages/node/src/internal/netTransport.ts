@@ -63,7 +63,7 @@ export const listen = Effect.fnUntraced(function* (
           acceptor.accept(accept(socket), remoteName(socket), handler)
         )
       )
-      .pipe(Effect.orDie, Effect.ensuring(acceptor.endAll))
+      .pipe(Effect.orDie, Effect.ensuring(acceptor.closeAll))
   return { address: boundAddress(requested, server.address), run }
 })
 

@@ -2,7 +2,7 @@
  * Keeps an unhandled promise rejection from crashing the node. By default Node.js exits, which fails all
  * other requests, and the client's retry would then crash the next node.
  */
-import { HandlerOwner } from "@distri/core/rpc/RequestContext"
+import { UncaughtErrorHook } from "@distri/core/rpc/RequestContext"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -16,7 +16,7 @@ const isAsyncStorageCheap = Number.parseInt(process.versions.node, 10) >= 24
 
 /** Starts each handler in an async context that holds the `fail` callback of its request. */
 export const layer: Layer.Layer<never> = isAsyncStorageCheap
-  ? Layer.succeed(HandlerOwner, (start, fail) => failRequest.run(fail, start))
+  ? Layer.succeed(UncaughtErrorHook, (start, fail) => failRequest.run(fail, start))
   : Layer.empty
 
 /** Installs a listener that logs each unhandled rejection, and fails the request that caused it, if known. */

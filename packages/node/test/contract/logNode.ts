@@ -67,11 +67,11 @@ const begin = Effect.fnUntraced(function* (place: Place, listener: Listener, ofL
     node,
     cluster,
     server,
-    counted: identity,
-    onLog: Context.get(log, LogMember).receive,
-    onAlive: () => undefined,
+    trackClient: identity,
+    onRaftFrame: Context.get(log, LogMember).receive,
+    onHeartbeat: () => undefined,
     onReport: () => Effect.void,
-    onEnd: () => {},
+    onClose: () => {},
     announce: yield* announcing(listen)
   }
   const { guard, stopped } = Context.get(around, Halt)

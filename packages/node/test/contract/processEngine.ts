@@ -110,7 +110,7 @@ const start = Effect.fnUntraced(function* (
   const close = Effect.gen(function* () {
     yield* each(processes, ({ close }) => close)
     // Until all have been answered by the logs themselves.
-    for (const { settled } of links.connected().values()) yield* settled
+    for (const { awaitIdle } of links.connected().values()) yield* awaitIdle
     isClosed = true
   })
   yield* Effect.addFinalizer(() => close)
@@ -120,7 +120,7 @@ const start = Effect.fnUntraced(function* (
   const logAt = (address: Address) =>
     RemoteLog.make({
       info: { engine: "RaftLog", cluster: LogProcess.cluster, durability },
-      call: callNode(links.to(address)),
+      call: callNode(links.connect(address)),
       isClosed: () => isClosed
     })
   const leader = yield* leaderOf(
@@ -142,7 +142,7 @@ const Network = ConnectionPool.layer({ seeds: [], hello }).pipe(
 
 /** Waits until all nodes agree on the leader. */
 const leaderOf = (links: ConnectionPool["Service"], addresses: ReadonlyArray<Address>) =>
-  Effect.forEach(addresses, (address) => callNode(links.to(address))(Standing, undefined), {
+  Effect.forEach(addresses, (address) => callNode(links.connect(address))(Standing, undefined), {
     concurrency: "unbounded"
   }).pipe(
     Effect.map((all) => {

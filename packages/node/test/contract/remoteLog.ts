@@ -1,5 +1,5 @@
 /** The log of a node in another process, through `LogAccess`. Asks once for each call. */
-import { type Caller, LinkFailed } from "@distri/core/log/RaftTransport"
+import { type Caller, CallFailed } from "@distri/core/log/RaftTransport"
 import {
   Ambiguous,
   type LogIndex,
@@ -38,7 +38,7 @@ export const make = ({ call, info, isClosed }: Options): Log => {
 
   /** For calls that have no side effects. */
   const answer = <A, E>(
-    ask: () => Effect.Effect<A, E | LinkFailed>
+    ask: () => Effect.Effect<A, E | CallFailed>
   ): Effect.Effect<A, E | Unavailable> =>
     Effect.catchIf(unless(ask), isLinkFailed, () => (isClosed() ? stopping : noLeader))
 
@@ -103,4 +103,4 @@ export const make = ({ call, info, isClosed }: Options): Log => {
 const stopping = Effect.fail(new Unavailable({ reason: "Stopping" }))
 const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
 
-const isLinkFailed = Schema.is(LinkFailed)
+const isLinkFailed = Schema.is(CallFailed)

@@ -1,6 +1,6 @@
 /** The nodes of the cloud that is upgraded, each of the one release or the other. */
 import type { Stats } from "@distri/core/cloud/Stats"
-import { defaultLimits, votersWanted } from "@distri/core/log/membership/pure/VoterPolicy"
+import { defaultLimits, voterCountFor } from "@distri/core/log/membership/pure/VoterPolicy"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -139,7 +139,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       })
       .join("; ")
 
-  const wanted = votersWanted(names.length, defaultLimits.votersMax)
+  const wanted = voterCountFor(names.length, defaultLimits.votersMax)
   /** All nodes are ready, as many vote as should, and the next one may stop. */
   const isWhole = () => {
     const all = names.flatMap((name) => lives.get(name)?.stats ?? [])

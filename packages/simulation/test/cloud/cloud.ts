@@ -3,7 +3,7 @@ import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
-import { type Mutations, CurrentMutations } from "@distri/core/log/raft/Mutations"
+import { type InjectedBugs, CurrentInjectedBugs } from "@distri/core/log/raft/InjectedBugs"
 import { Database } from "@distri/core/database/Database"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
@@ -60,7 +60,7 @@ export const isFaultKind = (name: string): name is keyof typeof faultKinds =>
 type RaftBreaks = NonNullable<RaftConfig["breaks"]>
 
 /** The bugs that can be injected, in the Raft core and in the code around it. */
-export type CloudBreaks = Mutations & RaftBreaks
+export type CloudBreaks = InjectedBugs & RaftBreaks
 
 const raftBreaks: Record<keyof RaftBreaks, true> = {
   commitEarlierTerms: true,
@@ -80,7 +80,7 @@ const raftBreaks: Record<keyof RaftBreaks, true> = {
   truncateOnEveryAppend: true
 }
 
-const logBreaks: Record<keyof Mutations, true> = {
+const logBreaks: Record<keyof InjectedBugs, true> = {
   acknowledgeBeforeSync: true,
   skipSessions: true,
   readLocally: true,
@@ -115,7 +115,7 @@ const node =
       seeds: others,
       log: { raft: { breaks }, ...(hasDisk && { segmentBytes }) },
       ...(hasDisk && { data: "cloud" })
-    }).pipe(Layer.provide(Layer.succeed(CurrentMutations, breaks)))
+    }).pipe(Layer.provide(Layer.succeed(CurrentInjectedBugs, breaks)))
 
 const program = (profile: Profile) => (client: CloudClient) =>
   Effect.gen(function* () {

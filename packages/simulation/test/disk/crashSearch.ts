@@ -25,13 +25,13 @@ import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Expected from "./Expected.ts"
 
-type Mutations = DiskStorage.Options["mutations"]
+type InjectedBugs = DiskStorage.Options["injectedBugs"]
 
 const voters = ["n1/x", "n2/y", "n3/z"]
 
 /** The first problem of a seed, or undefined. */
-export const run = Effect.fnUntraced(function* (seed: number, mutations: Mutations) {
-  const machine = new Machine(seed, mutations)
+export const run = Effect.fnUntraced(function* (seed: number, injectedBugs: InjectedBugs) {
+  const machine = new Machine(seed, injectedBugs)
   for (let life = 1; life <= 8; life++) {
     const problem = yield* machine.live
     if (problem !== undefined) return `SEED=${seed}, life ${life}: ${problem}`
@@ -40,9 +40,9 @@ export const run = Effect.fnUntraced(function* (seed: number, mutations: Mutatio
 })
 
 /** The first problem of the seeds from 1 to `count`, or undefined. */
-export const search = Effect.fnUntraced(function* (count: number, mutations: Mutations = {}) {
+export const search = Effect.fnUntraced(function* (count: number, injectedBugs: InjectedBugs = {}) {
   for (let seed = 1; seed <= count; seed++) {
-    const problem = yield* run(seed, mutations)
+    const problem = yield* run(seed, injectedBugs)
     if (problem !== undefined) return problem
   }
   return undefined
@@ -51,14 +51,14 @@ export const search = Effect.fnUntraced(function* (count: number, mutations: Mut
 class Machine {
   private readonly image = new DiskImage()
   private readonly random: { [stream in "work" | "faults" | "crash" | "secure"]: Random }
-  private readonly mutations: Mutations
+  private readonly injectedBugs: InjectedBugs
   /** What may be found: the last one is what was under way. */
   private candidates: ReadonlyArray<Expected.Expected | undefined> = [undefined]
   private incarnation: string | undefined
   private snapshots = 0
 
-  constructor(seed: number, mutations: Mutations) {
-    this.mutations = mutations
+  constructor(seed: number, injectedBugs: InjectedBugs) {
+    this.injectedBugs = injectedBugs
     const stream = (name: string) => new Random(seed, `disk/${name}`)
     this.random = {
       work: stream("work"),
@@ -110,7 +110,7 @@ class Machine {
         node: "n1",
         cluster: "cloud",
         segmentBytes: 16 * 1024,
-        mutations: this.mutations
+        injectedBugs: this.injectedBugs
       })
       yield* this.check(storage)
       for (let left = this.random.work.whole(1, 12); left > 0; left--) yield* this.work(storage)

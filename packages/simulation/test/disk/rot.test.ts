@@ -17,15 +17,15 @@ import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 
-type Mutations = DiskStorage.Options["mutations"]
+type InjectedBugs = DiskStorage.Options["injectedBugs"]
 
-const open = (image: DiskImage, mutations: Mutations = {}) =>
+const open = (image: DiskImage, injectedBugs: InjectedBugs = {}) =>
   DiskStorage.make({
     directory: "/log",
     node: "n1",
     cluster: "cloud",
     segmentBytes: 32 * 1024,
-    mutations
+    injectedBugs
   }).pipe(
     Effect.provideService(Disk, SimDisk.make(image)),
     Effect.provide(SecureRandom.layerWebCrypto)
@@ -57,7 +57,7 @@ const segments = ["/log/0000000000000001.wal", "/log/0000000000000006.wal"] as c
 /** The outcome of opening the storage after one bit of one file is flipped. */
 const flipped = Effect.fnUntraced(function* (
   seed: number,
-  mutations: Mutations,
+  injectedBugs: InjectedBugs,
   alone: boolean,
   { image: before, restored, incarnation }: Effect.Success<ReturnType<typeof written>>
 ) {
@@ -69,7 +69,7 @@ const flipped = Effect.fnUntraced(function* (
   file.flipBit(bit)
   const what = `SEED=${seed}: bit ${bit} of ${path}`
   return yield* Effect.gen(function* () {
-    const storage = yield* open(image, mutations)
+    const storage = yield* open(image, injectedBugs)
     if (storage.begun === undefined) {
       assert.notStrictEqual(storage.incarnation, incarnation, what)
       assert.isFalse(alone, what)
@@ -88,13 +88,13 @@ const flipped = Effect.fnUntraced(function* (
   )
 })
 
-const outcomes = Effect.fnUntraced(function* (seeds: number, mutations: Mutations = {}) {
+const outcomes = Effect.fnUntraced(function* (seeds: number, injectedBugs: InjectedBugs = {}) {
   const counts = { same: 0, anew: 0, refused: 0 }
   const single = yield* written()
   const member = yield* written("n2/y")
   for (let seed = 1; seed <= seeds; seed += 2) {
-    counts[yield* flipped(seed, mutations, false, member)] += 1
-    counts[yield* flipped(seed + 1, mutations, true, single)] += 1
+    counts[yield* flipped(seed, injectedBugs, false, member)] += 1
+    counts[yield* flipped(seed + 1, injectedBugs, true, single)] += 1
   }
   return counts
 })

@@ -10,7 +10,7 @@ import {
 } from "@distri/core"
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import { AnswerPeer, ConnectPeer, FollowCalls } from "@distri/core/peer/Protocol"
-import { refuse } from "@distri/core/rpc/Handshake"
+import { reject } from "@distri/core/rpc/Handshake"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -263,7 +263,7 @@ it.effect("a handler calls its caller back", () =>
 it.effect("[PE9] a peer's rejection message cannot inject terminal control characters", () =>
   story(function* () {
     const swap = wiretap((connection) =>
-      Effect.as(Effect.delay(refuse(connection, { reason: "a\u001b[2J\nb" }), 100), connection)
+      Effect.as(Effect.delay(reject(connection, { reason: "a\u001b[2J\nb" }), 100), connection)
     )
     const { view } = yield* granted(1, { ana: { direct: false, swap } })
     assert.include((yield* fails("PeerUnreachable", view)).message, "a [2J b")

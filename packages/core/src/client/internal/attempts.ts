@@ -35,7 +35,7 @@ import type { CallSpec, Deadlines, Expirable, DecodeReply } from "./call.ts"
 import type { NodeSelector, Selection } from "./nodeSelector.ts"
 
 /** The state that all calls of a client share. */
-export interface ClientState {
+export interface SharedState {
   readonly selector: NodeSelector
   readonly deadlines: Deadlines
   readonly budget: RetryBudget.RetryBudget
@@ -46,7 +46,7 @@ export interface ClientState {
 }
 
 /** The parameters of a call, which are the same for all its attempts. */
-export interface CallPlan {
+export interface CallParams {
   readonly service: string
   readonly repeat: Repeat
   readonly call: CallSpec
@@ -68,14 +68,14 @@ export class Call<A, E> implements Request, Expirable {
   deadlineMs: number
   timerIndex = -1
   body: Uint8Array
-  readonly #shared: ClientState
-  readonly #plan: CallPlan
+  readonly #shared: SharedState
+  readonly #params: CallParams
   readonly #context: Context.Context<never>
   readonly #decodeReply: DecodeReply<A, E>
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
   #retry: RetryPolicy.State
   /** The encoded request, as it was last sent. */
-  #form: EncodedRequest
+  #request: EncodedRequest
   /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
   /** Placement counts the attempt as in flight until `ticket.done` is called. */
@@ -92,30 +92,30 @@ export class Call<A, E> implements Request, Expirable {
   #isDone = false
 
   constructor(
-    shared: ClientState,
-    plan: CallPlan,
+    shared: SharedState,
+    params: CallParams,
     context: Context.Context<never>,
     decodeReply: DecodeReply<A, E>,
     resume: (effect: Effect.Effect<A, E | CallError>) => void
   ) {
     this.#shared = shared
-    this.#plan = plan
+    this.#params = params
     this.#context = context
     this.#decodeReply = decodeReply
     this.#resume = resume
-    this.countsTowardLimits = plan.call.countsTowardLimits
-    this.onOpen = plan.call.onOpen
-    this.deadlineMs = plan.deadlineMs
-    this.#retry = RetryPolicy.initial(plan.repeat, {
-      isDatabase: DatabaseServices.requests.has(plan.service)
+    this.countsTowardLimits = params.call.countsTowardLimits
+    this.onOpen = params.call.onOpen
+    this.deadlineMs = params.deadlineMs
+    this.#retry = RetryPolicy.initial(params.repeat, {
+      isDatabase: DatabaseServices.requests.has(params.service)
     })
-    this.#form = plan.call.form
-    this.body = this.#form.body
+    this.#request = params.call.request
+    this.body = this.#request.body
   }
 
-  begin(): void {
+  start(): void {
     const { budget, deadlines, selector } = this.#shared
-    const { node, service, startMs } = this.#plan
+    const { node, service, startMs } = this.#params
     if (this.deadlineMs <= startMs) return this.#end(Effect.fail(this.#deadlineExceeded()))
     RetryBudget.recordCall(budget, startMs)
     deadlines.add(this)
@@ -135,7 +135,7 @@ export class Call<A, E> implements Request, Expirable {
 
   #selectNode(): void {
     const { selector } = this.#shared
-    const selection = selector.select(this.#plan.service, this.#retry.exclude)
+    const selection = selector.select(this.#params.service, this.#retry.exclude)
     this.#fork(selection, (selection) => this.#attempt(selection))
   }
 
@@ -154,26 +154,27 @@ export class Call<A, E> implements Request, Expirable {
     })
   }
 
-  #attempt({ ticket, to }: Selection): void {
+  #attempt({ ticket, connection }: Selection): void {
     if (this.#isDone) return ticket?.done({ _tag: "Refused" })
     this.#ticket = ticket
-    const { form, payload, codec } = this.#plan.call
-    // `form` has the compact encoding. A node that does not take it needs the payload encoded again.
-    if (codec === undefined || codec.takesCompact(to)) return this.#send(to, form)
-    this.#fork(Effect.result(codec.encode(payload, to)), (encoded) => {
+    const { request, payload, codec } = this.#params.call
+    // `request` has the compact encoding. A node that does not take it needs the payload encoded again.
+    if (codec === undefined || codec.acceptsCompact(connection))
+      return this.#send(connection, request)
+    this.#fork(Effect.result(codec.encode(payload, connection)), (encoded) => {
       if (this.#isDone) return
-      if (encoded._tag === "Success") this.#send(to, encoded.success)
-      else this.#endAttempt(fromRejection(to.node, this.#identity(), encoded.failure))
+      if (encoded._tag === "Success") this.#send(connection, encoded.success)
+      else this.#endAttempt(fromRejection(connection.node, this.#identity(), encoded.failure))
     })
   }
 
-  #send(to: ClientConnection, form: EncodedRequest): void {
-    this.#form = form
-    this.body = form.body
-    this.#connection = to
+  #send(connection: ClientConnection, request: EncodedRequest): void {
+    this.#request = request
+    this.body = request.body
+    this.#connection = connection
     this.#isSent = false
-    const id = to.send(this)
-    if (id === undefined) this.failed(new RequestLost({ node: to.node, started: false }))
+    const id = connection.send(this)
+    if (id === undefined) this.onLost(new RequestLost({ node: connection.node, started: false }))
     else this.#requestId = id
   }
 
@@ -182,7 +183,7 @@ export class Call<A, E> implements Request, Expirable {
   get canRetryElsewhere(): (() => boolean) | undefined {
     // If no other node can serve the call, keep waiting for the current node even if it is silent.
     return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
-      ? this.#shared.selector.hasChoice
+      ? this.#shared.selector.hasAlternativeNode
       : undefined
   }
 
@@ -190,16 +191,16 @@ export class Call<A, E> implements Request, Expirable {
     const { nowMs, seen } = this.#shared
     this.#isSent = true
     return {
-      target: this.#form.target,
+      target: this.#request.target,
       size: this.body.length,
-      remainingMs: Math.max(0, this.#plan.deadlineMs - nowMs()),
+      remainingMs: Math.max(0, this.#params.deadlineMs - nowMs()),
       log: seen.log,
       seen: seen.version,
-      idempotencyKey: this.#plan.idempotencyKey
+      idempotencyKey: this.#params.idempotencyKey
     }
   }
 
-  answered(reply: Reply): void {
+  onReply(reply: Reply): void {
     const shared = this.#shared
     const { load, refusal } = reply.head
     if (refusal !== undefined && !this.#isDone) return this.#onRejection(reply, refusal)
@@ -216,18 +217,18 @@ export class Call<A, E> implements Request, Expirable {
   }
 
   #onRejection(reply: Reply, refusal: RpcError): void {
-    const to = this.#connection!
+    const connection = this.#connection!
     this.#connection = undefined
     // If the rejection shows that the node needs another encoding, resend to the same node.
-    if (this.#plan.call.codec?.learn(to, this.#form, reply) === true)
-      this.#attempt({ to, ticket: this.#ticket })
-    else this.#endAttempt(fromRejection(to.node, this.#identity(), refusal))
+    if (this.#params.call.codec?.renegotiate(connection, this.#request, reply) === true)
+      this.#attempt({ connection, ticket: this.#ticket })
+    else this.#endAttempt(fromRejection(connection.node, this.#identity(), refusal))
   }
 
-  failed({ started }: RequestLost): void {
-    const to = this.#connection!
-    to.cancel(this.#requestId)
-    this.#endAttempt(fromLostConnection(to.node, this.#identity(), started))
+  onLost({ started }: RequestLost): void {
+    const connection = this.#connection!
+    connection.cancel(this.#requestId)
+    this.#endAttempt(fromLostConnection(connection.node, this.#identity(), started))
   }
 
   // The `Expirable` interface, which the deadline timer calls.
@@ -236,7 +237,7 @@ export class Call<A, E> implements Request, Expirable {
     if (
       this.#connection !== undefined &&
       this.#isSent &&
-      this.deadlineMs === this.#plan.deadlineMs
+      this.deadlineMs === this.#params.deadlineMs
     ) {
       this.deadlineMs += replyGraceMs
       return this.#shared.deadlines.add(this)
@@ -256,9 +257,9 @@ export class Call<A, E> implements Request, Expirable {
       ticket?.done(failure.outcome)
       return this.#retryOrFail(failure)
     }
-    const ran = failure._tag === "ServiceFailed"
-    ticket?.done({ _tag: ran || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused" })
-    this.#end(Effect.fail(ran ? failure : (this.#unknownOutcome ?? failure)))
+    const hasRun = failure._tag === "ServiceFailed"
+    ticket?.done({ _tag: hasRun || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused" })
+    this.#end(Effect.fail(hasRun ? failure : (this.#unknownOutcome ?? failure)))
   }
 
   #retryOrFail({ error, node, outcome }: AttemptFailed): void {
@@ -266,13 +267,13 @@ export class Call<A, E> implements Request, Expirable {
     if (outcome._tag === "Failed" && outcome.reason !== "NotSent") this.#unknownOutcome ??= error
     if (outcome._tag !== "NoNodeAvailable") this.#lastError = error
     // The caller chose the node, so there is no other node to try.
-    if (this.#plan.node !== undefined) return this.#end(Effect.fail(error))
+    if (this.#params.node !== undefined) return this.#end(Effect.fail(error))
     const now = nowMs()
-    const giveUpMs = selector.hasReachedCloud() ? Infinity : this.#plan.startMs + unreachableMaxMs
+    const giveUpMs = selector.hasReachedCloud() ? Infinity : this.#params.startMs + unreachableMaxMs
     const [state, decision] = RetryPolicy.step(this.#retry, node, outcome, {
-      remainingMs: Math.min(this.#plan.deadlineMs, giveUpMs) - now,
+      remainingMs: Math.min(this.#params.deadlineMs, giveUpMs) - now,
       random: random(),
-      spend: () => RetryBudget.spend(budget, now)
+      tryWithdraw: () => RetryBudget.tryWithdraw(budget, now)
     })
     this.#retry = state
     const lostNode = outcome._tag === "Failed" && outcome.reason === "NodeLost" ? node : undefined
@@ -319,14 +320,14 @@ export class Call<A, E> implements Request, Expirable {
   /** An exception while decoding must fail this call only, not the connection's read loop. */
   #decode(reply: Reply): Effect.Effect<A, E> {
     try {
-      return this.#decodeReply(reply, this.#form, this.#unknownOutcome)
+      return this.#decodeReply(reply, this.#request, this.#unknownOutcome)
     } catch (defect) {
       return Effect.die(defect)
     }
   }
 
   #identity(): CallIdentity {
-    const { idempotencyKey, service } = this.#plan
+    const { idempotencyKey, service } = this.#params
     return idempotencyKey === undefined ? { service } : { service, idempotencyKey }
   }
 

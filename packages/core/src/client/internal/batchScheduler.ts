@@ -60,8 +60,9 @@ export class BatchScheduler {
     const isAsync = request.pollUnsafe() === undefined
     request.addObserver((exit) => {
       this.#requests.delete(request)
-      const isAlone = this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
-      this.#flushImmediately = isAlone && isAsync
+      const isOnlyOperation =
+        this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
+      this.#flushImmediately = isOnlyOperation && isAsync
       onExit(exit)
       if (!this.#flushImmediately) return
       this.#flushImmediately = false

@@ -1,7 +1,7 @@
 /**
  * Implements the untyped calls of `Client` (`sendData` and its variants): a service name and raw bytes.
  *
- * `call.ts` runs each call, and describes `form` (the encoded request) and `unknownOutcome`.
+ * `call.ts` runs each call, and describes `request` (the encoded request) and `unknownOutcome`.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -12,9 +12,9 @@ import { LiveQuery } from "../../database/QueryServices.ts"
 import { Watch } from "../../database/WatchService.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
-import { type Flow, flowOf } from "../../rpc/codec/Parts.ts"
+import { type StreamKind, streamKindOf } from "../../rpc/codec/Parts.ts"
 import type { Codecs, EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
-import { singly } from "../../rpc/Duplex.ts"
+import { unbatched } from "../../rpc/Duplex.ts"
 import { ServiceError } from "../CallError.ts"
 import type { CallOptions, Client } from "../Client.ts"
 import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts"
@@ -35,7 +35,7 @@ export const make = (runCall: RunCall): Calls => {
   const send = <A>(
     [body, service, params, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
-    flow?: Flow,
+    streamKind?: StreamKind,
     onOpen?: Request["onOpen"]
   ) =>
     Effect.withFiber(({ context }) => {
@@ -44,19 +44,19 @@ export const make = (runCall: RunCall): Calls => {
           `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
       if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
-      const { codecs, target: plainTarget } = cachedForm(service)
+      const { codecs, target: defaultTarget } = cachedTarget(service)
       // An untyped call has no schema to fingerprint, so it sends its flow: the directions in which it
       // streams.
       const target: EncodedRequest["target"] =
-        params.length === 0 && flow === undefined
-          ? plainTarget
-          : { service, mode: "bytes", params, ...(flow && { fingerprint: flow }) }
+        params.length === 0 && streamKind === undefined
+          ? defaultTarget
+          : { service, mode: "bytes", params, ...(streamKind && { fingerprint: streamKind }) }
       // Streams, long polls and stats requests do not count towards a node's load. The client does not have the
       // definitions of other services, so it assumes that they count.
-      const countsTowardLimits = !flow && !uncounted.has(service)
+      const countsTowardLimits = !streamKind && !uncounted.has(service)
       return runCall(
         context,
-        { form: { target, body, codecs }, countsTowardLimits, onOpen },
+        { request: { target, body, codecs }, countsTowardLimits, onOpen },
         options,
         decodeReply
       )
@@ -67,11 +67,12 @@ export const make = (runCall: RunCall): Calls => {
   ) => {
     const input = Stream.isStream(data) ? data : undefined
     const openingArgs: CallArguments = [input ? new Uint8Array() : data, service, params, options]
-    const flow = flowOf(input !== undefined, returnsStream)
-    return Effect.succeed<Streaming.Streamed>({
+    const streamKind = streamKindOf(input !== undefined, returnsStream)
+    return Effect.succeed<Streaming.StreamingCall>({
       input,
       timeout: options?.timeout,
-      open: (onOpen) => send(openingArgs, (_, form) => Effect.succeed(form), flow, onOpen)
+      open: (onOpen) =>
+        send(openingArgs, (_, request) => Effect.succeed(request), streamKind, onOpen)
     })
   }
   const sendDataWithParams = (...args: CallArguments) =>
@@ -98,7 +99,7 @@ const cache = new Map<string, Omit<EncodedRequest, "body">>()
 const cacheMax = 1000
 
 /** The cached target and codecs for calls of `service` without parameters. */
-const cachedForm = (service: string) => {
+const cachedTarget = (service: string) => {
   if (!cache.has(service)) {
     if (cache.size >= cacheMax) cache.clear()
     cache.set(service, {
@@ -110,7 +111,7 @@ const cachedForm = (service: string) => {
 }
 
 const codecsOf = (service: string): Codecs => {
-  const items = singly({
+  const items = unbatched({
     encode: (item) =>
       isBytes(item) ? Effect.succeed(item) : Effect.fail(notBytesError(service, item)),
     decode: Effect.succeed

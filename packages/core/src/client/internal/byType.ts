@@ -1,7 +1,7 @@
 /**
  * Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas.
  *
- * `call.ts` runs each call, and describes `form` (the encoded request) and `unknownOutcome`.
+ * `call.ts` runs each call, and describes `request` (the encoded request) and `unknownOutcome`.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -28,15 +28,15 @@ export const make = (runCall: RunCall): Calls => {
   ) => {
     const codec = ServiceCodec.of(service)
     const { countsTowardLimits, repeat } = codec
-    const run = (form: ServiceCodec.EncodedRequest) =>
+    const run = (request: ServiceCodec.EncodedRequest) =>
       runCall(
         context,
-        { form, codec, payload, countsTowardLimits, repeat, onOpen },
+        { request, codec, payload, countsTowardLimits, repeat, onOpen },
         options,
         decodeReply
       )
-    const form = codec.encode(payload)
-    return isSuccessExit(form) ? run(form.value) : Effect.flatMap(form, run)
+    const request = codec.encode(payload)
+    return isSuccessExit(request) ? run(request.value) : Effect.flatMap(request, run)
   }
   const makeStreamingCall = (
     method: "stream" | "upload",
@@ -44,14 +44,14 @@ export const make = (runCall: RunCall): Calls => {
   ) =>
     Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
       Effect.withFiber(({ context }) =>
-        send(context, [service, fields, options], (_, form) => Effect.succeed(form), onOpen)
+        send(context, [service, fields, options], (_, request) => Effect.succeed(request), onOpen)
       )
     )
   const upload = (...args: CallArguments) => Streaming.result(makeStreamingCall("upload", args))
   return {
     call: (...args: CallArguments) =>
       Effect.withFiber(({ context }) =>
-        ServiceCodec.of(args[0]).flow === undefined
+        ServiceCodec.of(args[0]).streamKind === undefined
           ? send(context, args, decodeResult)
           : upload(...args)
       ),
@@ -71,5 +71,5 @@ const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, 
       )
 }
 
-const decodeDetailed: DecodeReply<unknown, unknown> = (reply, form, unknownOutcome) =>
-  Effect.map(decodeResult(reply, form, unknownOutcome), (value) => ({ value, unknownOutcome }))
+const decodeDetailed: DecodeReply<unknown, unknown> = (reply, request, unknownOutcome) =>
+  Effect.map(decodeResult(reply, request, unknownOutcome), (value) => ({ value, unknownOutcome }))

@@ -19,7 +19,7 @@ import * as NodeStats from "../../nodes/pure/NodeStats.ts"
 import type { Repeat } from "../../rpc/Access.ts"
 import type { Reply, Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
-import type { EncodedRequest, Typed } from "../../rpc/codec/ServiceCodec.ts"
+import type { EncodedRequest, ServiceCodec } from "../../rpc/codec/ServiceCodec.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { nameMaxLength, paramsMaxLength } from "../../rpc/Wire.ts"
@@ -27,35 +27,35 @@ import type { Address } from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import * as RetryBudget from "../pure/RetryBudget.ts"
 import * as SeenVersion from "../pure/SeenVersion.ts"
-import { Call, type ClientState } from "./attempts.ts"
+import { Call, type SharedState } from "./attempts.ts"
 import { makeNodeSelector } from "./nodeSelector.ts"
 
 const defaultTimeoutMs = 30_000
 const timeoutMaxMs = 600_000
 
 /**
- * What to send. `form` is the encoded request, with the codecs for its reply. `rpc/ClientConnection.ts`
+ * What to send. `request` is the encoded request, with the codecs for its reply. `rpc/ClientConnection.ts`
  * describes `countsTowardLimits` and `opened`.
  */
 export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen"> {
-  readonly form: EncodedRequest
+  readonly request: EncodedRequest
   /**
    * Whether the service is safe to retry. Absent in an untyped call (`sendData`), which uses what the nodes
    * report.
    */
   readonly repeat?: Repeat | undefined
   /** Encodes `payload` again for a node that needs a different encoding. */
-  readonly codec?: Typed
+  readonly codec?: ServiceCodec
   readonly payload?: unknown
 }
 
 /**
- * Converts a reply into the result of the call. `form` is the request as it was last sent. If an earlier
+ * Converts a reply into the result of the call. `request` is the request as it was last sent. If an earlier
  * attempt may have run, `unknownOutcome` is the error of that attempt.
  */
 export type DecodeReply<A, E> = (
   reply: Reply,
-  form: EncodedRequest,
+  request: EncodedRequest,
   unknownOutcome: CallError | undefined
 ) => Effect.Effect<A, E>
 
@@ -81,15 +81,15 @@ export const makeRunCall = Effect.gen(function* () {
   const pool = yield* ConnectionPool
   const { nodes } = yield* NodeTable
   const random = yield* SecureRandom.SecureRandom
-  const generator = yield* Random.Random
+  const prng = yield* Random.Random
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const shared: ClientState = {
+  const shared: SharedState = {
     selector: yield* makeNodeSelector,
     deadlines: yield* makeDeadlines(nowMs),
     budget: RetryBudget.make(),
     nowMs,
-    random: () => generator.nextDoubleUnsafe(),
+    random: () => prng.nextDoubleUnsafe(),
     seen: SeenVersion.initial
   }
   // A random prefix per client plus a counter is as unique as a random key per call.
@@ -99,10 +99,10 @@ export const makeRunCall = Effect.gen(function* () {
   const reportedRepeat = (service: string) => repeatOf(SubscriptionRef.getUnsafe(nodes), service)
   /** Connects to a node if none is connected: its first report lists the services that it offers. */
   const ensureConnection = Effect.suspend(() =>
-    pool.connected().size === 0 ? Effect.ignore(pool.another(new Set())) : Effect.void
+    pool.connected().size === 0 ? Effect.ignore(pool.connectToAnother(new Set())) : Effect.void
   )
 
-  const begin = <A, E>(
+  const startCall = <A, E>(
     context: Context.Context<never>,
     spec: CallSpec,
     { idempotencyKey, node }: Options,
@@ -113,8 +113,8 @@ export const makeRunCall = Effect.gen(function* () {
   ): Effect.Effect<A, E | CallError> =>
     Effect.callback((resume) => {
       const { deadlineMs } = Context.get(context, CurrentRequest)
-      const plan = {
-        service: spec.form.target.service,
+      const params = {
+        service: spec.request.target.service,
         repeat,
         call: spec,
         idempotencyKey:
@@ -124,26 +124,27 @@ export const makeRunCall = Effect.gen(function* () {
         startMs,
         deadlineMs: Math.min(startMs + timeoutMs, deadlineMs)
       }
-      const call = new Call(shared, plan, context, decode, resume)
-      call.begin()
+      const call = new Call(shared, params, context, decode, resume)
+      call.start()
       return Effect.sync(() => call.interrupt())
     })
 
   const runCall: RunCall = (context, call, options = noOptions, decode) => {
     const { idempotencyKey, timeout } = options
-    const { form } = call
-    const invalid = checkHead(form, idempotencyKey)
-    if (invalid !== undefined) return Effect.fail(invalid)
+    const { request } = call
+    const error = checkHead(request, idempotencyKey)
+    if (error !== undefined) return Effect.fail(error)
     const startMs = nowMs()
     const timeoutMs =
       timeout === undefined ? defaultTimeoutMs : Math.min(millisOf(timeout), timeoutMaxMs)
-    const { service } = form.target
+    const { service } = request.target
     const repeat = call.repeat ?? reportedRepeat(service)
     if (repeat !== undefined)
-      return begin(context, call, options, repeat, startMs, timeoutMs, decode)
-    return Effect.flatMap(Effect.timeoutOption(ensureConnection, timeoutMs), () =>
-      begin(context, call, options, reportedRepeat(service) ?? "once", startMs, timeoutMs, decode)
-    )
+      return startCall(context, call, options, repeat, startMs, timeoutMs, decode)
+    return Effect.flatMap(Effect.timeoutOption(ensureConnection, timeoutMs), () => {
+      const reported = reportedRepeat(service) ?? "once"
+      return startCall(context, call, options, reported, startMs, timeoutMs, decode)
+    })
   }
   return runCall
 })
@@ -153,8 +154,8 @@ const noOptions: Options = {}
 /** The `repeat` option of a service, if a known node reports that service. */
 const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat | undefined => {
   for (const { info } of nodes.values()) {
-    const offered = NodeStats.offered(info.services, service)
-    if (offered !== undefined) return offered.repeat
+    const serviceInfo = NodeStats.findService(info.services, service)
+    if (serviceInfo !== undefined) return serviceInfo.repeat
   }
   return undefined
 }
@@ -223,7 +224,7 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
   // An array, because a `Set` that changes this often retains deleted entries and slows garbage collection.
   const entries: Array<Expirable> = []
   const wakeUp = Latch.makeUnsafe(false)
-  let wakeMs = Infinity
+  let wakeAtMs = Infinity
 
   const remove = (entry: Expirable) => {
     const last = entries.pop()!
@@ -236,17 +237,17 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
 
   const expireDue = () => {
     const now = nowMs()
-    wakeMs = Infinity
+    wakeAtMs = Infinity
     for (const entry of entries.slice()) {
       // Expiring an earlier entry may have removed this one.
       if (entry.timerIndex < 0) continue
-      if (entry.deadlineMs > now) wakeMs = Math.min(wakeMs, entry.deadlineMs)
+      if (entry.deadlineMs > now) wakeAtMs = Math.min(wakeAtMs, entry.deadlineMs)
       else {
         remove(entry)
         entry.expire()
       }
     }
-    return wakeMs - now
+    return wakeAtMs - now
   }
 
   const timerLoop = Effect.suspend(() => {
@@ -269,8 +270,8 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
   return {
     add: (entry) => {
       entry.timerIndex = entries.push(entry) - 1
-      if (entry.deadlineMs >= wakeMs) return
-      wakeMs = entry.deadlineMs
+      if (entry.deadlineMs >= wakeAtMs) return
+      wakeAtMs = entry.deadlineMs
       wakeUp.openUnsafe()
     },
     delete: (entry) => {

@@ -19,7 +19,7 @@ import { AttemptFailed } from "./attempts.ts"
 
 /** The target of an attempt. Placement counts the request as in flight until `ticket.done` is called. */
 export interface Selection {
-  readonly to: ClientConnection
+  readonly connection: ClientConnection
   readonly ticket: Ticket | undefined
 }
 
@@ -39,7 +39,7 @@ export interface NodeSelector {
     address: Address.Address
   ) => Effect.Effect<Selection, CallError>
   /** Whether more than one node is up and ready. */
-  readonly hasChoice: () => boolean
+  readonly hasAlternativeNode: () => boolean
   /** Whether `select` has ever found a connected node, or one that accepted a dial but was too busy to reply. */
   readonly hasReachedCloud: () => boolean
 }
@@ -49,12 +49,12 @@ export const makeNodeSelector = Effect.gen(function* () {
   const table = yield* NodeTable
   const placement = yield* Placement
   const scope = yield* Effect.scope
-  let reached = false
+  let hasReachedCloud = false
 
   const selectionOf = (ticket: Ticket): Selection | undefined => {
-    const to = pool.connected().get(ticket.node)
-    if (to === undefined) ticket.done({ _tag: "Refused" })
-    return to === undefined ? undefined : { to, ticket }
+    const connection = pool.connected().get(ticket.node)
+    if (connection === undefined) ticket.done({ _tag: "Refused" })
+    return connection === undefined ? undefined : { connection, ticket }
   }
 
   const selectNow = (service: string, nowMs: number): Selection | undefined => {
@@ -80,23 +80,23 @@ export const makeNodeSelector = Effect.gen(function* () {
         })
         while (true) {
           const candidates = new Set(pool.connected().keys())
-          reached ||= candidates.size > 0
+          hasReachedCloud ||= candidates.size > 0
           const leader = isWrite(service) ? leaderOf(table, exclude) : undefined
           if (leader !== undefined && candidates.has(leader)) {
             const selection = yield* pickAmong(new Set([leader]))
             if (!(selection instanceof NoNodeAvailable)) return selection
           } else if (leader !== undefined) {
             // Connect to the leader in the background, for later writes. This write does not wait.
-            yield* restore(Effect.forkIn(Effect.ignore(pool.node(leader)), scope))
+            yield* restore(Effect.forkIn(Effect.ignore(pool.connectToNode(leader)), scope))
           }
           const selection = yield* pickAmong(candidates)
           if (!(selection instanceof NoNodeAvailable)) return selection
-          const hiding = nodeHidingServices(service, pool, table, exclude)
-          if (hiding !== undefined) return { to: hiding, ticket: undefined }
-          yield* Effect.mapError(restore(pool.another(exclude)), (failedDials) => {
-            reached ||= failedDials.some(({ why }) => !notANodeErrors.has(why._tag))
+          const filteringNode = findFilteringNode(service, pool, table, exclude)
+          if (filteringNode !== undefined) return { connection: filteringNode, ticket: undefined }
+          yield* Effect.mapError(restore(pool.connectToAnother(exclude)), (failedDials) => {
+            hasReachedCloud ||= failedDials.some(({ error }) => !notANodeErrors.has(error._tag))
             for (const node of exclude) candidates.delete(node)
-            return explainNoNode(selection, candidates, failedDials, table)
+            return noNodeFailure(selection, candidates, failedDials, table)
           })
         }
       })
@@ -106,15 +106,15 @@ export const makeNodeSelector = Effect.gen(function* () {
     service: string,
     address: Address.Address
   ): Effect.Effect<Selection, CallError> =>
-    Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.to), {
-      onSuccess: (to) => ({ to, ticket: undefined }),
-      onFailure: (why) => combineDialErrors(service, [{ address, why }])
+    Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.connect), {
+      onSuccess: (connection) => ({ connection, ticket: undefined }),
+      onFailure: (error) => combineDialErrors(service, [{ address, error }])
     })
 
   return {
     connectTo,
-    hasChoice: () => hasChoiceIn(table),
-    hasReachedCloud: () => reached,
+    hasAlternativeNode: () => hasSeveralReadyNodes(table),
+    hasReachedCloud: () => hasReachedCloud,
     select,
     selectNow
   } satisfies NodeSelector
@@ -122,8 +122,8 @@ export const makeNodeSelector = Effect.gen(function* () {
 
 const probe = (pool: ConnectionPool["Service"], service: string) => (node: NodeId) =>
   Effect.gen(function* () {
-    const to = yield* Effect.fromNullishOr(pool.connected().get(node))
-    const load = yield* to.probe(service)
+    const connection = yield* Effect.fromNullishOr(pool.connected().get(node))
+    const load = yield* connection.probe(service)
     return { load, meanMs: load.meanMs }
   })
 
@@ -140,10 +140,10 @@ const rejectedOrDownErrors: ReadonlySet<string> = new Set(["DialFailed", "HelloR
 
 const noNodes: ReadonlySet<NodeId> = new Set()
 
-const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
-  let ready = 0
+const hasSeveralReadyNodes = (table: NodeTable["Service"]): boolean => {
+  let readyCount = 0
   for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values())
-    if (status === "up" && info.state === "ready" && ++ready > 1) return true
+    if (status === "up" && info.state === "ready" && ++readyCount > 1) return true
   return false
 }
 
@@ -152,7 +152,7 @@ const hasChoiceIn = (table: NodeTable["Service"]): boolean => {
  * list `service`. The request is sent there anyway: the node's rejection gives the reason, which saves
  * dialling other nodes.
  */
-const nodeHidingServices = (
+const findFilteringNode = (
   service: string,
   pool: ConnectionPool["Service"],
   { nodes }: NodeTable["Service"],
@@ -160,8 +160,12 @@ const nodeHidingServices = (
 ) => {
   const views = SubscriptionRef.getUnsafe(nodes)
   for (const [node, connection] of pool.connected()) {
-    const listed = views.get(node)?.info.services
-    if (connection.tellsPart && !exclude.has(node) && !listed?.some(({ name }) => name === service))
+    const services = views.get(node)?.info.services
+    if (
+      connection.filtersServices &&
+      !exclude.has(node) &&
+      !services?.some(({ name }) => name === service)
+    )
       return connection
   }
   return undefined
@@ -171,8 +175,8 @@ const nodeHidingServices = (
 const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => {
   for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
     const { node, role, state } = info
-    const leads = role === "leader" && state === "ready" && status === "up"
-    if (leads && !exclude.has(node)) return node
+    const isLeader = role === "leader" && state === "ready" && status === "up"
+    if (isLeader && !exclude.has(node)) return node
   }
   return undefined
 }
@@ -182,7 +186,7 @@ const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => 
  * failure is permanent if the reachable nodes lack the service, have another protocol version, or reject this
  * client.
  */
-const explainNoNode = (
+const noNodeFailure = (
   { retryAfterMs, service, tried }: NoNodeAvailable,
   candidates: ReadonlySet<NodeId>,
   failedDials: ReadonlyArray<Unreachable>,
@@ -225,19 +229,19 @@ const combineDialErrors = (
 ): CloudUnreachable | NotAuthorized | VersionMismatch => {
   // `HelloRefused`: the node rejected the handshake. `passes`: that rejection is temporary.
   const refused = failedDials.find(
-    ({ why }) => why._tag === "HelloRefused" && why.passes !== true
-  )?.why
+    ({ error }) => error._tag === "HelloRefused" && error.passes !== true
+  )?.error
   if (
     refused?._tag === "HelloRefused" &&
-    failedDials.every(({ why }) => why === refused || rejectedOrDownErrors.has(why._tag))
+    failedDials.every(({ error }) => error === refused || rejectedOrDownErrors.has(error._tag))
   )
     return new NotAuthorized({ service, reason: refused.reason })
-  const mismatch = failedDials.find(({ why }) => why._tag === "VersionMismatch")?.why
+  const mismatch = failedDials.find(({ error }) => error._tag === "VersionMismatch")?.error
   return mismatch?._tag === "VersionMismatch" &&
-    failedDials.every(({ why }) => why._tag === "VersionMismatch")
+    failedDials.every(({ error }) => error._tag === "VersionMismatch")
     ? mismatch
     : new CloudUnreachable({ service, tried: dialErrors(failedDials) })
 }
 
 const dialErrors = (failedDials: ReadonlyArray<Unreachable>): CloudUnreachable["tried"] =>
-  failedDials.map(({ address, why }) => ({ node: address, why: why.message }))
+  failedDials.map(({ address, error }) => ({ node: address, why: error.message }))

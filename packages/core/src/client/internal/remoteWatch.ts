@@ -44,13 +44,15 @@ export const watch = (
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
     const initialToken = typeof after === "string" ? after : undefined
     const start: PollState = { after, pinnedNode: undefined, failures: 0 }
-    return Stream.paginate({ ...start, ready: initialToken !== undefined }, ({ ready, ...state }) =>
-      Effect.map(pollOnce(spec, state, initialToken), ([{ events, start }, nextState]) => {
-        const emitted: ReadonlyArray<ChangeEvent> = ready
-          ? events
-          : [{ kind: "ready", token: start }, ...events]
-        return [emitted, Option.some({ ...nextState, ready: true })] as const
-      })
+    return Stream.paginate(
+      { ...start, hasEmittedReady: initialToken !== undefined },
+      ({ hasEmittedReady, ...state }) =>
+        Effect.map(pollOnce(spec, state, initialToken), ([{ events, start }, nextState]) => {
+          const emitted: ReadonlyArray<ChangeEvent> = hasEmittedReady
+            ? events
+            : [{ kind: "ready", token: start }, ...events]
+          return [emitted, Option.some({ ...nextState, hasEmittedReady: true })] as const
+        })
     )
   }
 
@@ -132,11 +134,11 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
       )
       if (result._tag === "Success") {
         const { events, node, token } = result.success
-        const idle = pinnedNode !== undefined && events.length === 0
+        const isIdle = pinnedNode !== undefined && events.length === 0
         if (pinnedNode !== undefined || events.length > 0) failures = 0
         return [
           result.success,
-          { after: token, pinnedNode: idle ? undefined : addressOf(node), failures }
+          { after: token, pinnedNode: isIdle ? undefined : addressOf(node), failures }
         ]
       }
       const { failure } = result

@@ -20,10 +20,10 @@ import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { StreamBroken } from "../CallError.ts"
 import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 
-export interface Streamed {
+export interface StreamingCall {
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (
-    opened: (stream: OpenStream) => void
+    onOpen: (stream: OpenStream) => void
   ) => Effect.Effect<EncodedRequest, unknown, Scope.Scope>
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
   /** The longest time without an item in either direction. */
@@ -31,24 +31,28 @@ export interface Streamed {
 }
 
 /** The items of a service that returns a stream. */
-export const items = (call: Effect.Effect<Streamed, unknown>) =>
+export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
   Stream.unwrap(Effect.map(Effect.flatMap(call, openStream), ({ items }) => items))
 
 /** The result of a service that only takes a stream. */
-export const result = (call: Effect.Effect<Streamed, unknown>) =>
+export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
   Effect.flatMap(call, openStream).pipe(
     Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
     Effect.scoped
   )
 
-const openStream = Effect.fnUntraced(function* ({ input, open, timeout = "30 seconds" }: Streamed) {
+const openStream = Effect.fnUntraced(function* ({
+  input,
+  open,
+  timeout = "30 seconds"
+}: StreamingCall) {
   const idleMs = millisOf(timeout)
-  let opened: OpenStream | undefined
-  yield* Effect.addFinalizer(() => Effect.sync(() => opened?.cancel()))
-  const { codecs, target } = yield* open((stream) => (opened = stream))
+  let stream: OpenStream | undefined
+  yield* Effect.addFinalizer(() => Effect.sync(() => stream?.cancel()))
+  const { codecs, target } = yield* open((opened) => (stream = opened))
   // `duplex` carries the items in both directions. `last` is the node's final reply, or `undefined` if the
   // connection is lost.
-  const { cancel, duplex, last, node } = opened!
+  const { cancel, duplex, finalReply, node } = stream!
   const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
       const { acknowledged: taken, received } = duplex
@@ -61,16 +65,19 @@ const openStream = Effect.fnUntraced(function* ({ input, open, timeout = "30 sec
     const isRedirect = refusal._tag === "Draining" || refusal._tag === "NotReady"
     return isRedirect ? failBroken("Draining") : Effect.fail(refusal)
   }
-  const result = yield* Effect.cached(Effect.flatMap(Deferred.await(last), outcomeOf))
+  const result = yield* Effect.cached(Effect.flatMap(Deferred.await(finalReply), outcomeOf))
 
-  const writing =
+  const writeInput =
     input === undefined
       ? Effect.void
       : Effect.andThen(
           duplex.write<unknown, unknown, unknown>(input, codecs.input!, identity),
           duplex.closeSend
         )
-  yield* Effect.raceFirst(Deferred.await(last), Effect.andThen(writing, Effect.never)).pipe(
+  yield* Effect.raceFirst(
+    Deferred.await(finalReply),
+    Effect.andThen(writeInput, Effect.never)
+  ).pipe(
     Effect.matchCause({
       onSuccess: () => duplex.end(Effect.andThen(result, Cause.done())),
       onFailure: (cause) => {
@@ -92,18 +99,18 @@ const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
 /**
  * The method of a client or a peer that calls a service with this flow: the directions in which it streams.
  */
-const methodFor = (flow: Parts.Flow | undefined) =>
-  flow === undefined ? "call" : flow === "a stream in" ? "upload" : "stream"
+const methodFor = (streamKind: Parts.StreamKind | undefined) =>
+  streamKind === undefined ? "call" : streamKind === "a stream in" ? "upload" : "stream"
 
 /** Prepares a typed call of a client or a peer. `send` gets the payload without its stream. */
 export const prepare = (
   method: "stream" | "upload",
   service: Service.Any,
   payload: unknown,
-  timeout: Streamed["timeout"],
-  send: (fields: unknown, onOpen: (stream: OpenStream) => void) => ReturnType<Streamed["open"]>
-): Effect.Effect<Streamed, InvalidPayload> =>
-  Effect.map(split(method, service, payload), ({ fields, input }): Streamed => ({
+  timeout: StreamingCall["timeout"],
+  send: (fields: unknown, onOpen: (stream: OpenStream) => void) => ReturnType<StreamingCall["open"]>
+): Effect.Effect<StreamingCall, InvalidPayload> =>
+  Effect.map(split(method, service, payload), ({ fields, input }): StreamingCall => ({
     input,
     timeout,
     open: (onOpen) => send(fields, onOpen)
@@ -115,16 +122,17 @@ const split = Effect.fnUntraced(function* (
   service: Service.Any,
   payload: unknown
 ) {
-  const { field, flow, input: item } = Parts.of(service)
-  if (method !== methodFor(flow))
+  const { inputField, streamKind, input: item } = Parts.of(service)
+  if (method !== methodFor(streamKind))
     throw new TypeError(
-      `${service._tag} has ${Parts.describeFlow(flow)}: use ${methodFor(flow)}(...) to call it`
+      `${service._tag} has ${Parts.describeStreamKind(streamKind)}: use ${methodFor(streamKind)}(...) to call it`
     )
   if (item === undefined) return { fields: payload, input: undefined }
-  const { [field ?? ""]: input, ...fields } = Object(
-    field === undefined ? { "": payload } : payload
+  const { [inputField ?? ""]: input, ...fields } = Object(
+    inputField === undefined ? { "": payload } : payload
   )
-  if (Stream.isStream(input)) return { fields: field === undefined ? undefined : fields, input }
-  const issue = `${field ?? "it"} has to be a Stream, such as Stream.fromIterable(items)`
+  if (Stream.isStream(input))
+    return { fields: inputField === undefined ? undefined : fields, input }
+  const issue = `${inputField ?? "it"} has to be a Stream, such as Stream.fromIterable(items)`
   return yield* new InvalidPayload({ service: service._tag, issue })
 })

@@ -9,7 +9,7 @@ export interface RetryBudget {
   /** The latest second that the window has advanced to. */
   second: number
   /** Recent retries. The count decays by a tenth each second. */
-  spent: number
+  retries: number
 }
 
 const windowSeconds = 10
@@ -19,21 +19,21 @@ const reserveMax = 10
 export const make = (): RetryBudget => ({
   calls: new Float64Array(windowSeconds),
   second: 0,
-  spent: 0
+  retries: 0
 })
 
 export const recordCall = (budget: RetryBudget, nowMs: number): void => {
   advance(budget, nowMs)
-  const at = budget.second % windowSeconds
-  budget.calls[at] = budget.calls[at]! + 1
+  const slot = budget.second % windowSeconds
+  budget.calls[slot] = budget.calls[slot]! + 1
 }
 
 /** Takes one retry from the budget. Returns `false` if none is left. */
-export const spend = (budget: RetryBudget, nowMs: number): boolean => {
+export const tryWithdraw = (budget: RetryBudget, nowMs: number): boolean => {
   advance(budget, nowMs)
   const calls = budget.calls.reduce((sum, count) => sum + count, 0)
-  if (budget.spent >= calls * retryRatio + reserveMax) return false
-  budget.spent++
+  if (budget.retries >= calls * retryRatio + reserveMax) return false
+  budget.retries++
   return true
 }
 
@@ -42,6 +42,6 @@ const advance = (budget: RetryBudget, nowMs: number): void => {
   if (second <= budget.second) return
   const elapsedSeconds = Math.min(second - budget.second, windowSeconds)
   for (let i = 1; i <= elapsedSeconds; i++) budget.calls[(budget.second + i) % windowSeconds] = 0
-  budget.spent *= 1 - elapsedSeconds / windowSeconds
+  budget.retries *= 1 - elapsedSeconds / windowSeconds
   budget.second = second
 }

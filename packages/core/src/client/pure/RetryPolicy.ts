@@ -57,12 +57,12 @@ export interface State {
   /** Nodes that can never serve this call. */
   readonly incompatible: ReadonlySet<NodeId>
   /** The number of `Wait` decisions so far, which sets the backoff. */
-  readonly waits: number
+  readonly backoffs: number
   /** The number of retries after an attempt that may have started. */
   readonly resends: number
   /** The number of nodes that were lost while handling the call. */
-  readonly losses: number
-  readonly lossesMax: number
+  readonly lostNodes: number
+  readonly lostNodesMax: number
   /** The shortest delay that an overloaded node asked for, or 0 if none did. */
   readonly retryAfterMs: number
 }
@@ -75,12 +75,12 @@ const noNodes: ReadonlySet<NodeId> = new Set()
  */
 export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => ({
   repeat,
-  lossesMax: isDatabase ? Infinity : 2,
+  lostNodesMax: isDatabase ? Infinity : 2,
   exclude: noNodes,
   incompatible: noNodes,
-  waits: 0,
+  backoffs: 0,
   resends: 0,
-  losses: 0,
+  lostNodes: 0,
   retryAfterMs: 0
 })
 
@@ -97,7 +97,7 @@ const backoffMaxMs = 1000
 
 /**
  * Decides the next step after an attempt at `node`. `remainingMs`: the time until the deadline. `random`: 0
- * to 1, for jitter. `spend` takes one retry from the budget, and returns `false` if none is left.
+ * to 1, for jitter. `tryWithdraw` takes one retry from the budget, and returns `false` if none is left.
  */
 export const step = (
   state: State,
@@ -106,7 +106,7 @@ export const step = (
   context: {
     readonly remainingMs: number
     readonly random: number
-    readonly spend: () => boolean
+    readonly tryWithdraw: () => boolean
   }
 ): readonly [State, Decision] => {
   const exclude = node === undefined ? state.exclude : new Set([...state.exclude, node])
@@ -124,12 +124,12 @@ export const step = (
     }
     case "Failed": {
       if (outcome.reason === "NotSent") return [{ ...state, exclude }, tryAnother]
-      const losses = state.losses + (outcome.reason === "NodeLost" ? 1 : 0)
-      if (state.repeat === "once" || losses >= state.lossesMax)
+      const lostNodes = state.lostNodes + (outcome.reason === "NodeLost" ? 1 : 0)
+      if (state.repeat === "once" || lostNodes >= state.lostNodesMax)
         return [state, { _tag: "Ambiguous" }]
-      const next = { ...state, exclude, resends: state.resends + 1, losses }
+      const next = { ...state, exclude, resends: state.resends + 1, lostNodes }
       const isFirstResend = state.resends === 0
-      return [next, isFirstResend || context.spend() ? tryAnother : { _tag: "Ambiguous" }]
+      return [next, isFirstResend || context.tryWithdraw() ? tryAnother : { _tag: "Ambiguous" }]
     }
     case "NoNodeAvailable": {
       // If every rejection was permanent, waiting cannot help.
@@ -144,7 +144,7 @@ export const step = (
       const next = {
         ...state,
         exclude: state.incompatible,
-        waits: state.waits + 1,
+        backoffs: state.backoffs + 1,
         retryAfterMs: 0
       }
       return [next, { _tag: "Wait", ms }]
@@ -162,5 +162,5 @@ const waitMs = (state: State, random: number): number =>
     ? state.retryAfterMs * (1 + random / 2)
     : Math.max(
         backoffMinMs,
-        random * Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(state.waits + 1, 10))
+        random * Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(state.backoffs + 1, 10))
       )

@@ -5,7 +5,7 @@ import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 
 /** Creates missing collections and indexes, and retries until the log has a leader. Returns the fiber. */
-export const offer = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
+export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
   const { documents } = yield* Database
   return yield* Effect.forEach(
     collections,

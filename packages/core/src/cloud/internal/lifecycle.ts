@@ -10,24 +10,24 @@ import type * as Scope from "effect/Scope"
 import type * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 import { Halt } from "../../Halt.ts"
-import { LogMember, noCloud } from "../../log/LogMember.ts"
+import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { millisOf } from "../../millisOf.ts"
-import { Names } from "../../nodes/Names.ts"
+import { NameRegistry } from "../../nodes/NameRegistry.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener, transportOf } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
-import { Refusals } from "../AccessServices.ts"
+import { DenyListEntries } from "../AccessServices.ts"
 import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
 import * as Collections from "./collections.ts"
-import { enforceRefusals } from "./refusals.ts"
+import { enforceDenyList } from "./denyList.ts"
 import * as Reporting from "./reporting.ts"
-import * as Roster from "./roster.ts"
+import * as NodeList from "./nodeList.ts"
 
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
 interface Options {
@@ -47,7 +47,7 @@ export const startNode = Effect.fnUntraced(function* (
   const server = yield* Server
   const halt = yield* Halt
   const member = yield* LogMember
-  const names = yield* Names
+  const names = yield* NameRegistry
   const { node } = names.self
   const drainTimeout = Duration.millis(millisOf(options.drainTimeout ?? "25 seconds"))
   const report = yield* NodeReport.make({
@@ -58,38 +58,39 @@ export const startNode = Effect.fnUntraced(function* (
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
-  const awaitDenyList = yield* enforceRefusals(node)
+  const awaitDenyList = yield* enforceDenyList(node)
   let connections = 0
   const accept = (connection: Connection) =>
     ServerConnection.serve(connectionContext, connection, ++connections)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
-  const announceState = yield* Reporting.startReporting(report, yield* Roster.start(node))
+  const announceState = yield* Reporting.startReporting(report, yield* NodeList.start(node))
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error (`halt`), if another process has this node's name (`taken`), or if
   // another node's release does not support names (`notKnown`).
   yield* Effect.raceAllFirst([
     Effect.andThen(catchUp, awaitDenyList),
     halt.stopped,
-    names.taken,
-    names.notKnown
+    names.conflict,
+    names.unsupported
   ])
-  yield* Effect.forkScoped(halt.guard(Effect.orDie(names.taken)))
-  const unreachableAddresses = member.missing()
+  yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
+  const unreachableAddresses = member.unreachableSeeds()
   if (unreachableAddresses.length > 0)
     yield* Effect.logWarning(
-      `this node serves, but not the database: ${noCloud(unreachableAddresses)}`
+      `this node serves, but not the database: ${noCloudMessage(unreachableAddresses)}`
     )
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
-  if ((yield* transportOf("a CloudNode")).isProven === true) yield* Collections.offer([Refusals])
+  if ((yield* transportOf("a CloudNode")).isProven === true)
+    yield* Collections.ensure([DenyListEntries])
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
 
   const collections = options.collections ?? []
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  yield* Collections.offer(typeof collections === "function" ? [collections] : collections)
+  yield* Collections.ensure(typeof collections === "function" ? [collections] : collections)
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.
@@ -97,8 +98,8 @@ export const startNode = Effect.fnUntraced(function* (
     drain({
       server,
       announce: Effect.andThen(report.setState("draining"), announceState),
-      clients: report.clients,
-      handOver: Effect.ignore(member.handOver),
+      clientCount: report.clientCount,
+      transferLeadership: Effect.ignore(member.transferLeadership),
       leave: Effect.ignore(leaveIfNeeded(member, node, options)),
       drainTimeout
     }).pipe(Effect.andThen(report.setState("stopped")))
@@ -133,15 +134,17 @@ const isInvariantViolation = (defect: unknown): boolean =>
 
 /** Removes a stopping node from the voters (`end`), as `leaveOnStop` or its default requires. */
 const leaveIfNeeded = (
-  { end, status }: LogMember["Service"],
+  { leaveForShutdown, status }: LogMember["Service"],
   node: string,
   { data, leaveOnStop = data === undefined ? true : undefined }: Options
 ): Effect.Effect<void, Unavailable> => {
-  if (leaveOnStop !== undefined) return leaveOnStop ? end : Effect.void
+  if (leaveOnStop !== undefined) return leaveOnStop ? leaveForShutdown : Effect.void
   // With a disk, a voter keeps its vote, unless it is the only voter: then all writes would wait for its
   // return. A replica announces that it is leaving, so that the leader does not promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
-    role === "replica" || (voters.length === 1 && voters[0] === node) ? end : Effect.void
+    role === "replica" || (voters.length === 1 && voters[0] === node)
+      ? leaveForShutdown
+      : Effect.void
   )
 }
 
@@ -154,9 +157,9 @@ const catchUpTimeout = "1 minute"
  */
 const catchUp = Effect.gen(function* () {
   const { barrier } = yield* Database
-  const { alone, settled } = yield* LogMember
-  yield* Effect.andThen(settled, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
-    Effect.raceFirst(alone),
+  const { awaitIsolated, awaitRole } = yield* LogMember
+  yield* Effect.andThen(awaitRole, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
+    Effect.raceFirst(awaitIsolated),
     Effect.timeoutOrElse({
       duration: catchUpTimeout,
       orElse: () =>
@@ -171,29 +174,29 @@ const catchUp = Effect.gen(function* () {
 /** Builds the state and callbacks that all incoming connections share. */
 const makeConnectionContext = Effect.fnUntraced(function* (
   cluster: string,
-  { counted }: NodeReport.NodeReport
+  { trackClient }: NodeReport.NodeReport
 ): Effect.fn.Return<
   ServerConnection.ServerContext,
   never,
-  Server | LogMember | NodeTable | Names | Scope.Scope
+  Server | LogMember | NodeTable | NameRegistry | Scope.Scope
 > {
   const server = yield* Server
   const table = yield* NodeTable
-  const { end, self, use } = yield* Names
-  const acceptReport = NodeReport.take(table)
+  const { release, self, claim } = yield* NameRegistry
+  const acceptReport = NodeReport.accept(table)
   return {
     node: self.node,
     cluster,
     server,
-    counted,
+    trackClient,
     quota: new ServerConnection.ConnectionQuota(yield* ConnectionsMax),
     announce: yield* Announcer.make(self.node, server.mayCall),
-    onLog: (yield* LogMember).receive,
+    onRaftFrame: (yield* LogMember).receive,
     onReport: (from, report, inbound) =>
       from === report.node
-        ? Effect.andThen(use(inbound, report), acceptReport(from, report))
+        ? Effect.andThen(claim(inbound, report), acceptReport(from, report))
         : acceptReport(from, report),
-    onEnd: end,
-    onAlive: (from) => table.heard?.(from)
+    onClose: release,
+    onHeartbeat: (from) => table.heard?.(from)
   }
 })

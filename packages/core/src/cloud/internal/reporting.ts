@@ -5,28 +5,28 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
-import { meshMax } from "../../log/membership/pure/PollTargets.ts"
+import { fullMeshMax } from "../../log/membership/pure/PollTargets.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
-import { pause } from "../../sharedTimer.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
 import type { NodeReport } from "../NodeReport.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
-import type { Audience } from "./roster.ts"
+import type { Recipients } from "./nodeList.ts"
 
 /** A report is resent after this long, even if unchanged. */
-const repeatAfterMs = 10_000
+const resendAfterMs = 10_000
 const sampleLoadEveryMs = 250
 
-type Send = (to: ClientConnection) => Effect.Effect<void>
+type Send = (connection: ClientConnection) => Effect.Effect<void>
 
 /**
- * Starts sending reports to the nodes that `audience` selects (see `roster.ts`). Returns an effect that
+ * Starts sending reports to the nodes that `recipients` selects (see `nodeList.ts`). Returns an effect that
  * signals a state change to the scheduler.
  */
 export const startReporting = Effect.fnUntraced(function* (
   report: NodeReport,
-  audience: Effect.Effect<Audience>
+  recipients: Effect.Effect<Recipients>
 ) {
   const pool = yield* ConnectionPool
   const table = yield* NodeTable
@@ -36,11 +36,13 @@ export const startReporting = Effect.fnUntraced(function* (
   let last: { readonly info: UpdateInfo; readonly atMs: number } | undefined
   let sentTo = new WeakSet<ClientConnection>()
 
-  const sendReport = (to: ClientConnection, info: UpdateInfo) =>
-    Effect.ignore(Effect.tap(to.tell(info), () => Effect.sync(() => sentTo.add(to))))
+  const sendReport = (connection: ClientConnection, info: UpdateInfo) =>
+    Effect.ignore(
+      Effect.tap(connection.sendReport(info), () => Effect.sync(() => sentTo.add(connection)))
+    )
 
-  const sendsToAudience = (send: Send) =>
-    Effect.flatMap(audience, (includes) => {
+  const sendsToRecipients = (send: Send) =>
+    Effect.flatMap(recipients, (includes) => {
       if (includes === "all") return sendsToAll(send)
       const connected = Array.from(pool.connected().values())
       return Effect.succeed(connected.filter(({ node }) => includes(node)).map(send))
@@ -54,10 +56,10 @@ export const startReporting = Effect.fnUntraced(function* (
         const node = pool.nodeAt(address)
         return node === undefined || !connected.has(node)
       }
-      const dialled = Array.from(addresses).filter(isUnconnected)
+      const unconnected = Array.from(addresses).filter(isUnconnected)
       return [
         ...Array.from(connected.values(), send),
-        ...dialled.map((address) => Effect.ignore(Effect.flatMap(pool.to(address), send)))
+        ...unconnected.map((address) => Effect.ignore(Effect.flatMap(pool.connect(address), send)))
       ]
     })
 
@@ -65,22 +67,24 @@ export const startReporting = Effect.fnUntraced(function* (
     last = { info, atMs: nowMs() }
     sentTo = new WeakSet()
     yield* table.report(info)
-    yield* Effect.all(yield* sendsToAudience((to) => sendReport(to, info)), {
+    yield* Effect.all(yield* sendsToRecipients((connection) => sendReport(connection, info)), {
       concurrency: "unbounded",
       discard: true
     })
   })
 
   /** Sends heartbeats if the last report is still accurate. Returns false if a new report is needed. */
-  const confirm = Effect.gen(function* () {
-    if (last === undefined || nowMs() - last.atMs >= repeatAfterMs) return false
+  const tryHeartbeat = Effect.gen(function* () {
+    if (last === undefined || nowMs() - last.atMs >= resendAfterMs) return false
     const { info } = last
     // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
-    if (!(yield* report.holds(info))) return false
+    if (!(yield* report.isCurrent(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    const sends = yield* sendsToAudience((to) =>
-      sentTo.has(to) ? Effect.ignore(to.alive) : sendReport(to, info)
+    const sends = yield* sendsToRecipients((connection) =>
+      sentTo.has(connection)
+        ? Effect.ignore(connection.sendHeartbeat)
+        : sendReport(connection, info)
     )
     // A slow node does not delay the others.
     for (const send of sends) yield* Effect.forkChild(send, { startImmediately: true })
@@ -88,17 +92,17 @@ export const startReporting = Effect.fnUntraced(function* (
   })
 
   const context = yield* Layer.build(
-    UpdateScheduler.layer({ current: report.current, broadcast, confirm })
+    UpdateScheduler.layer({ current: report.current, broadcast, tryHeartbeat })
   )
   const scheduler = Context.get(context, UpdateScheduler)
-  const isLargeCloud = () => SubscriptionRef.getUnsafe(table.nodes).size > meshMax
+  const isLargeCloud = () => SubscriptionRef.getUnsafe(table.nodes).size > fullMeshMax
   yield* Effect.flatMap(report.load, (load) =>
     Effect.andThen(
       // In a large cloud, load changes wait for the regular report, once a second.
       isLargeCloud() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
       // An idle node uses `pause`, a shared timer that may fire up to 500 ms late, so new load may be
       // reported slightly later.
-      (load.inFlight + load.queued > 0 ? Effect.sleep : pause)(sampleLoadEveryMs)
+      (load.inFlight + load.queued > 0 ? Effect.sleep : coarseSleep)(sampleLoadEveryMs)
     )
   ).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
   return Effect.flatMap(report.state, (state) => scheduler.signal({ _tag: "StateChanged", state }))

@@ -19,15 +19,18 @@ const nameMaxLength = 128
 const reservedBytes = 2048
 
 const accessKinds: ReadonlyArray<AccessKind> = ["internal", "public", "database"]
-const repeats: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
+const repeatValues: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
-/** Returns a message if the node cannot offer `own` beside its `builtIn` services, otherwise `undefined`. */
-export const servicesIssue = (own: Services | undefined, builtIn: Services): string | undefined => {
-  if (own?.keys === undefined)
+/** Returns a message if the node cannot offer `custom` beside its `builtIn` services, otherwise `undefined`. */
+export const servicesIssue = (
+  custom: Services | undefined,
+  builtIn: Services
+): string | undefined => {
+  if (custom?.keys === undefined)
     return "a node offers a group of services, also where there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
-  for (const [name, service] of own) {
+  for (const [name, service] of custom) {
     if (name === "" || name.length > nameMaxLength)
       return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
@@ -38,12 +41,12 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
       return `${name} has access "${String(access)}", which is not valid; write callers: "anyone", "clients", "nodes", or a function that returns a reason to reject`
     if (!isCallers(callers))
       return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that returns a reason to reject`
-    if (!repeats.includes(repeat))
-      return `${name} has repeat "${repeat}", and may have one of ${repeats.join(", ")}`
+    if (!repeatValues.includes(repeat))
+      return `${name} has repeat "${repeat}", and may have one of ${repeatValues.join(", ")}`
     if (concurrency !== "cores" && !(concurrency > 0))
       return `${name} has concurrency ${concurrency}, so that none of its calls would start; write a number from 1, or "cores"`
   }
-  const services = [...own.values(), ...builtIn.values()].map((service) => ({
+  const services = [...custom.values(), ...builtIn.values()].map((service) => ({
     name: service._tag,
     fingerprint: Fingerprint.of(service as Service.Any),
     // The longest value, because this list only estimates the size of a report.
@@ -53,7 +56,7 @@ export const servicesIssue = (own: Services | undefined, builtIn: Services): str
   }))
   const bytes = reservedBytes + new TextEncoder().encode(JSON.stringify(services)).length
   return bytes > reportMaxBytes
-    ? `these ${own.size} services are more than one node can report; join some of them, or let other nodes offer them`
+    ? `these ${custom.size} services are more than one node can report; join some of them, or let other nodes offer them`
     : undefined
 }
 

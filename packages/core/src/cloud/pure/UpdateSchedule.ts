@@ -80,7 +80,7 @@ export const recordSent = (state: State, info: UpdateInfo): State => ({
 })
 
 /** Records an interrupted broadcast. Delivery is unknown, so the next report includes the collections. */
-export const recordLost = (state: State): State => ({ ...state, sentCollections: undefined })
+export const recordInterrupted = (state: State): State => ({ ...state, sentCollections: undefined })
 
 const urgencyOf = (state: State, signal: Signal): State["urgency"] => {
   switch (signal._tag) {

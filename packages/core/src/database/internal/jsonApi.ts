@@ -9,11 +9,11 @@ import { isFields } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { Consistency, type Found, type Page } from "../Documents.ts"
-import { jsonOf, textOf } from "../../rpc/codec/JsonCodec.ts"
+import { jsonOf, decodeUtf8 } from "../../rpc/codec/JsonCodec.ts"
 
 /** Parses JSON bytes into a database value. */
 const parseValue = (data: Uint8Array): Effect.Effect<Value, string> =>
-  textOf(data).pipe(
+  decodeUtf8(data).pipe(
     Effect.flatMap(jsonOf),
     Effect.flatMap((json) => {
       const parsed = Json.fromJson(json)
@@ -73,7 +73,7 @@ const parseCollection = (text: string) =>
   Effect.map(parseName(text.trim()), (collection) => ({ collection }))
 
 /** Decodes a request whose data is the name of a collection. */
-export const decodeName = (data: Uint8Array) => Effect.flatMap(textOf(data), parseCollection)
+export const decodeName = (data: Uint8Array) => Effect.flatMap(decodeUtf8(data), parseCollection)
 
 const Creation = Schema.Struct({
   name: Schema.String,
@@ -98,7 +98,7 @@ const decodeCreation = Schema.decodeUnknownEffect(Creation, rejectExcess)
 
 /** Decodes `CreateCollection`: a name, or an object with the name and the options. */
 export const decodeCreate = (data: Uint8Array) =>
-  Effect.flatMap(textOf(data), (text) =>
+  Effect.flatMap(decodeUtf8(data), (text) =>
     text.trimStart().startsWith("{")
       ? Effect.flatMap(jsonOf(text), (json) =>
           Effect.mapBoth(decodeCreation(json), {
@@ -148,7 +148,7 @@ export const decodeGet = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, idParam = "", consistency = ""] = params
     const collection = yield* collectionParam(params)
-    const id = idParam === "" ? yield* Effect.flatMap(textOf(data), parseName) : idParam
+    const id = idParam === "" ? yield* Effect.flatMap(decodeUtf8(data), parseName) : idParam
     if (id === "")
       return yield* Effect.fail("the second parameter, or the data, is the id; it is missing")
     if (idParam !== "" && data.length > 0)

@@ -10,7 +10,7 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
-import { CurrentMutations } from "../../log/raft/Mutations.ts"
+import { CurrentInjectedBugs } from "../../log/raft/InjectedBugs.ts"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../Documents.ts"
@@ -47,7 +47,7 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadConsistency, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
   // A deliberate bug that tests can switch on: linearizable reads skip the barrier.
-  const { readLocally } = yield* CurrentMutations
+  const { readLocally } = yield* CurrentInjectedBugs
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let logId: string | undefined

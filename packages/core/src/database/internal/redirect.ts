@@ -3,7 +3,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { ReadError, WatchError } from "../DatabaseError.ts"
 import { redirectMinMs } from "./retryPolicy.ts"
-import { LogMember, noCloud } from "../../log/LogMember.ts"
+import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 
@@ -33,10 +33,10 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
 ) {
   if (reason === "Joining") {
     const member = yield* Effect.serviceOption(LogMember)
-    const unreachableAddresses = member._tag === "Some" ? member.value.missing() : []
+    const unreachableAddresses = member._tag === "Some" ? member.value.unreachableSeeds() : []
     const message =
       unreachableAddresses.length > 0
-        ? noCloud(unreachableAddresses)
+        ? noCloudMessage(unreachableAddresses)
         : "its database replica has not caught up with the log"
     return yield* redirect(message, { started })
   }

@@ -13,17 +13,17 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { pause } from "../../sharedTimer.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import { handOver } from "./leadershipTransfer.ts"
+import { transferLeadership } from "./leadershipTransfer.ts"
 import {
   type Candidate,
   atomicSteps,
-  isWanted,
+  needsMember,
   type Limits,
-  next,
+  nextChange,
   nodeOf,
-  type Situation
+  type ClusterState
 } from "./pure/VoterPolicy.ts"
 
 /** How often the leader checks whether the membership should change. */
@@ -62,7 +62,7 @@ export class Autopilot {
   readonly #rejoins = new Map<string, ReadonlyArray<number>>()
   /** When this leader first saw that a membership change is proposed but not applied. */
   #pendingSinceMs: number | undefined = undefined
-  #leadsSinceMs: number | undefined = undefined
+  #leaderSinceMs: number | undefined = undefined
   #lastTransferMs = -Infinity
   /** Whether the last check found nothing to change, and no learner. */
   #isStable = false
@@ -81,9 +81,9 @@ export class Autopilot {
     // A delayed poll must not re-add a node that left.
     if (this.#leaving.has(id)) return
     const atMs = this.#nowMs()
-    const known = this.#candidates.get(node)
-    const isPresent = known?.id === id && atMs - known.atMs < this.#limits.presentMs
-    if (!isPresent) this.#nodesChanged.openUnsafe()
+    const existing = this.#candidates.get(node)
+    const isResponsive = existing?.id === id && atMs - existing.atMs < this.#limits.presentMs
+    if (!isResponsive) this.#nodesChanged.openUnsafe()
     this.#candidates.set(node, { id, atMs })
   }
 
@@ -104,7 +104,7 @@ export class Autopilot {
   }
 
   /** Whether `node` stops together with this one, which began to leave at `sinceMs`. */
-  stopsToo(node: string, sinceMs: number): boolean {
+  isStoppingToo(node: string, sinceMs: number): boolean {
     const stops = ([id, atMs]: readonly [IncarnationId, number]) =>
       nodeOf(id) === node && atMs > sinceMs - stopTogetherWindowMs
     return Array.from(this.#leaving).some(stops)
@@ -121,11 +121,11 @@ export class Autopilot {
   }
 
   /** Whether `id` is a member or will become one. Undefined on a follower, or if it is too early to tell. */
-  wants(id: IncarnationId): boolean | undefined {
+  needsMember(id: IncarnationId): boolean | undefined {
     const raftNode = this.#raftNode()
-    if (raftNode === undefined || !raftNode.leads) return undefined
-    if (isWanted(this.#situation(raftNode), id)) return true
-    const since = this.#leadsSinceMs
+    if (raftNode === undefined || !raftNode.isLeader) return undefined
+    if (needsMember(this.#clusterState(raftNode), id)) return true
+    const since = this.#leaderSinceMs
     return since !== undefined && this.#nowMs() - since >= candidatesKnownAfterMs
       ? false
       : undefined
@@ -141,10 +141,11 @@ export class Autopilot {
     const raftNode = this.#raftNode()
     const shortSleep = Effect.sleep(reconcileEveryMs)
     if (raftNode === undefined || !raftNode.hasLeader) return shortSleep
-    if (!raftNode.leads) return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
+    if (!raftNode.isLeader)
+      return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
     if (!this.#isStable) return shortSleep
     const nodesChanged = Effect.andThen(this.#nodesChanged.await, shortSleep)
-    return Effect.raceAllFirst([nodesChanged, raftNode.leaderChanged, pause(stableEveryMs)])
+    return Effect.raceAllFirst([nodesChanged, raftNode.leaderChanged, coarseSleep(stableEveryMs)])
   }
 
   #reconcile(): Effect.Effect<void> {
@@ -152,10 +153,10 @@ export class Autopilot {
     const now = this.#nowMs()
     this.#nodesChanged.closeUnsafe()
     this.#isStable = false
-    this.#leadsSinceMs = raftNode?.leads === true ? (this.#leadsSinceMs ?? now) : undefined
+    this.#leaderSinceMs = raftNode?.isLeader === true ? (this.#leaderSinceMs ?? now) : undefined
     this.#prune(now)
     this.#trackMembers(raftNode)
-    if (raftNode === undefined || !raftNode.leads || raftNode.view.transferee !== undefined) {
+    if (raftNode === undefined || !raftNode.isLeader || raftNode.view.transferee !== undefined) {
       this.#pendingSinceMs = undefined
       return Effect.void
     }
@@ -164,7 +165,9 @@ export class Autopilot {
       this.#lastTransferMs = now
       return Effect.andThen(
         Effect.logWarning(`this node transfers leadership of the log: ${stepDownReason}`),
-        Effect.ignore(handOver({ raftNode: this.#raftNode, nowMs: this.#nowMs, autopilot: this }))
+        Effect.ignore(
+          transferLeadership({ raftNode: this.#raftNode, nowMs: this.#nowMs, autopilot: this })
+        )
       )
     }
     const { log, pendingConfIndex } = raftNode.view
@@ -174,12 +177,12 @@ export class Autopilot {
       return Effect.void
     }
     this.#pendingSinceMs = undefined
-    const step = next(this.#situation(raftNode))
+    const step = nextChange(this.#clusterState(raftNode))
     // Keep checking often while there is a learner, to promote it as soon as it has caught up.
     this.#isStable = step === undefined && raftNode.view.configuration.learners.length === 0
     if (step === undefined || (step.kind === "AddLearner" && this.#rejoinsTooOften(step, now)))
       return Effect.void
-    raftNode.change(atomicSteps(this.#situation(raftNode), step))
+    raftNode.proposeConfChange(atomicSteps(this.#clusterState(raftNode), step))
     // A node that is removed but not leaving still counts towards the size of the cloud.
     const lastContactMs = raftNode.lastContactMs.get(step.node)
     if (step.kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(step.node))
@@ -187,7 +190,7 @@ export class Autopilot {
     return Effect.logInfo(`the log's members change: ${describe(step)}`)
   }
 
-  #situation(raftNode: RaftNode): Situation {
+  #clusterState(raftNode: RaftNode): ClusterState {
     const now = this.#nowMs()
     const { configuration, log, progress } = raftNode.view
     return {
@@ -197,8 +200,8 @@ export class Autopilot {
       members: new Map(
         progress.map(({ id, match }) => {
           const silentMs = id === raftNode.id ? 0 : now - (raftNode.lastContactMs.get(id) ?? 0)
-          const missedMs = Math.min(silentMs, now - (this.#memberSinceMs.get(id) ?? now))
-          return [id, { match, silentMs, missedMs }]
+          const observedSilentMs = Math.min(silentMs, now - (this.#memberSinceMs.get(id) ?? now))
+          return [id, { match, silentMs, observedSilentMs }]
         })
       ),
       candidates: Array.from(this.#candidates.values(), ({ atMs, id }): Candidate => ({
@@ -206,7 +209,7 @@ export class Autopilot {
         silentMs: now - atMs
       })),
       leaving: new Set(this.#leaving.keys()),
-      ledMs: now - (this.#leadsSinceMs ?? now),
+      sinceElectionMs: now - (this.#leaderSinceMs ?? now),
       limits: this.#limits
     }
   }
@@ -224,7 +227,7 @@ export class Autopilot {
   }
 
   #trackMembers(raftNode: RaftNode | undefined): void {
-    const members = raftNode?.leads === true ? raftNode.view.progress.map(({ id }) => id) : []
+    const members = raftNode?.isLeader === true ? raftNode.view.progress.map(({ id }) => id) : []
     for (const id of this.#memberSinceMs.keys())
       if (!members.includes(id)) this.#memberSinceMs.delete(id)
     for (const id of members)
@@ -232,8 +235,8 @@ export class Autopilot {
   }
 
   #keepAsCandidate(id: IncarnationId, atMs: number): void {
-    const known = this.#candidates.get(nodeOf(id))
-    if (known === undefined || (known.id === id && known.atMs < atMs))
+    const existing = this.#candidates.get(nodeOf(id))
+    if (existing === undefined || (existing.id === id && existing.atMs < atMs))
       this.#candidates.set(nodeOf(id), { id, atMs })
   }
 

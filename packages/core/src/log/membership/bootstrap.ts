@@ -15,18 +15,18 @@ import { founding, joining, type Restored } from "@distri/raft/Restored"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import { pause } from "../../sharedTimer.ts"
-import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
+import type { JoinResponse, JoinRequest } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId } from "../ReplicatedLog.ts"
 import * as PollPeers from "./pollPeers.ts"
 import type { PollResult } from "./pollPeers.ts"
-import { holds, meshMax } from "./pure/PollTargets.ts"
-import { nodeOf, votersWanted } from "./pure/VoterPolicy.ts"
+import { hasLogData, fullMeshMax } from "./pure/PollTargets.ts"
+import { nodeOf, voterCountFor } from "./pure/VoterPolicy.ts"
 
 /**
- * The poll interval of a node that has yet to join a cloud of up to `meshMax` nodes. All other nodes use
+ * The poll interval of a node that has yet to join a cloud of up to `fullMeshMax` nodes. All other nodes use
  * `pollMs`.
  */
 const eagerPollMs = 150
@@ -37,30 +37,30 @@ const pollMs = 500
  */
 const rejoinMs = 3000
 /** If every address refuses connections for this long, this node considers itself alone. */
-const aloneAfterMs = 2000
+const isolatedAfterMs = 2000
 /** The delay before the first warning about a stalled bootstrap, and between later warnings. */
 const warnEveryMs = 5000
 
 /** The state of the log according to the latest replies of other nodes. */
-export interface PeerView {
+export interface Discovery {
   readonly leader: string | undefined
   /** The ids of the voters and learners. */
   readonly members: ReadonlyArray<string>
   /** Whether this node is a member or will become one. Undefined until the leader has decided. */
-  readonly wanted: boolean | undefined
+  readonly isNeeded: boolean | undefined
   /** The polled addresses that have not replied. */
-  readonly silent: ReadonlyArray<string>
+  readonly unreachable: ReadonlyArray<string>
 }
 
 interface Options {
   readonly cluster: ClusterId
   readonly id: string
-  readonly durability: JoinQuestion["durability"]
+  readonly durability: JoinRequest["durability"]
   readonly votersMax: number
   readonly transport: RaftTransport["Service"]
   readonly raftNode: () => RaftNode | undefined
   /** Assigns this node's storage to `log`, and starts Raft from the state `restored`. */
-  readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void>
+  readonly initialize: (log: LogId, restored: Restored) => Effect.Effect<void>
   /** Abandons the current log. Returns false instead if data of the log has arrived in the meantime. */
   readonly abandon: Effect.Effect<boolean>
   readonly isLeaving: () => boolean
@@ -70,13 +70,13 @@ interface Options {
 export interface Bootstrap {
   /** Polls until interrupted. */
   readonly run: Effect.Effect<never>
-  readonly peerView: () => PeerView
-  /** Whether every known address has refused connections for `aloneAfterMs`. */
-  readonly isAlone: () => boolean
+  readonly discovery: () => Discovery
+  /** Whether every known address has refused connections for `isolatedAfterMs`. */
+  readonly isIsolated: () => boolean
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { begin, raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
+  const { initialize, raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
   const startedMs = nowMs()
@@ -90,7 +90,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   let lastMembers: ReadonlyArray<string> = []
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
-  let peerView: PeerView = toPeerView([], [])
+  let discovery: Discovery = toDiscovery([], [])
   /** The times of the first and the latest consecutive round in which every address refused. */
   let refusedMs: readonly [number, number] | undefined
 
@@ -100,22 +100,22 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       log: raftNode()?.log,
       // After a start, poll all members: any of them may be the next leader and must know that this node is
       // back.
-      leader: isRejoining() ? undefined : peerView.leader,
+      leader: isRejoining() ? undefined : discovery.leader,
       members: membersOf(raftNode())
     })
-    const { replies, isRefused, silent } = result
+    const { replies, isRefused, unreachable } = result
     const current = raftNode()
     const emptyLog = current?.isEmpty === true ? LogId.make(current.log) : undefined
-    const found = current === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
+    const joinableLog = current === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
     const isSuperseded =
-      current !== undefined && !current.isEmpty && majorityMovedOn(current, lastMembers, replies)
+      current?.isEmpty === false && majorityHasOtherLog(current, lastMembers, replies)
     // Once this node has a log, it ignores replies about other logs, unless the cloud was recreated.
-    const followed = isSuperseded ? undefined : (found ?? current?.log)
-    peerView = toPeerView(
-      followed === undefined ? replies : replies.filter(({ log }) => log === followed),
-      silent
+    const followedLog = isSuperseded ? undefined : (joinableLog ?? current?.log)
+    discovery = toDiscovery(
+      followedLog === undefined ? replies : replies.filter(({ log }) => log === followedLog),
+      unreachable
     )
-    if (!isSuperseded && peerView.members.length > 0) lastMembers = peerView.members
+    if (!isSuperseded && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
     refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
@@ -126,42 +126,43 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       const other = replies.find(({ log }) => log !== undefined && log !== current.log)
       if (other !== undefined)
         return yield* warn(isSuperseded ? cloudRecreatedWarning(other) : foreignLogWarning(other))
-      const hasLeader = current.hasLeader || peerView.leader !== undefined
-      return yield* hasLeader ? Effect.void : warn(noLeaderWarning(silent, durability))
+      const hasLeader = current.hasLeader || discovery.leader !== undefined
+      return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
     }
     if (isLeaving()) return undefined
     const mismatch = replies.find((reply) => reply.durability !== durability)
     if (mismatch !== undefined) return yield* warn(durabilityWarning(mismatch, durability))
-    if (found !== undefined) return yield* begin(found, joining)
+    if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
     const isFirst = replies.every((other) => nodeOf(id) < nodeOf(other.id))
     const isNew = replies.every(({ log }) => log === undefined)
-    if (isFirst && isNew && silent.length === 0) return yield* createCloud(options, random, replies)
-    yield* warn(isFirst ? waitingToFoundWarning(silent) : waitingToJoinWarning(silent))
+    if (isFirst && isNew && unreachable.length === 0)
+      return yield* createCloud(options, random, replies)
+    yield* warn(isFirst ? foundingWarning(unreachable) : joiningWarning(unreachable))
   })
 
   const run = Effect.gen(function* () {
     if (isMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
       refusedMs = undefined
       resetWait()
-      return yield* pause(pollMs)
+      return yield* coarseSleep(pollMs)
     }
     yield* round
-    const isEager = raftNode() === undefined && (yield* transport.known).length < meshMax
-    const pauseMs = isEager ? eagerPollMs : pollMs
+    const isEager = raftNode() === undefined && (yield* transport.addresses).length < fullMeshMax
+
     // Jitter keeps nodes that started together from polling in lockstep.
-    yield* Effect.sleep(pauseMs * (0.75 + (yield* Random.next) / 2))
+    yield* Effect.sleep((isEager ? eagerPollMs : pollMs) * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isAlone = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= aloneAfterMs
-  return { run, peerView: () => peerView, isAlone } satisfies Bootstrap
+  const isIsolated = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= isolatedAfterMs
+  return { run, discovery: () => discovery, isIsolated } satisfies Bootstrap
 })
 
 /** Builds the poll request. A leaving node polls too, because it keeps serving for a while. */
 const buildRequest = (
   { cluster, raftNode, durability, id, isLeaving }: Options,
   isRejoining: boolean
-): JoinQuestion => ({
+): JoinRequest => ({
   cluster,
   id,
   durability,
@@ -178,15 +179,15 @@ const isMember = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
 
 const createCloud = Effect.fnUntraced(function* (
-  { begin, cluster, id, votersMax }: Options,
+  { initialize, cluster, id, votersMax }: Options,
   random: typeof SecureRandom.SecureRandom.Service,
-  others: ReadonlyArray<JoinAnswer>
+  others: ReadonlyArray<JoinResponse>
 ) {
   const logId = LogId.make(yield* random.uuidV4())
-  const wanted = votersWanted(others.length + 1, votersMax)
+  const voterCount = voterCountFor(others.length + 1, votersMax)
   const ids = others.map((other) => other.id).toSorted()
-  const voters = [id, ...ids.slice(0, wanted - 1)]
-  yield* begin(logId, founding(withVoters(voters)))
+  const voters = [id, ...ids.slice(0, voterCount - 1)]
+  yield* initialize(logId, founding(withVoters(voters)))
   // Founding a single-node cloud is routine, so it is logged at debug level.
   const log = others.length === 0 ? Effect.logDebug : Effect.logInfo
   yield* log(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
@@ -194,13 +195,15 @@ const createCloud = Effect.fnUntraced(function* (
 
 /** If the replies name several logs, chooses one that has a leader. */
 const logToJoin = (
-  replies: ReadonlyArray<JoinAnswer>,
+  replies: ReadonlyArray<JoinResponse>,
   abandonedLogs: ReadonlySet<LogId>
 ): LogId | undefined => {
   const eligible = replies.filter(({ log }) => log !== undefined && !abandonedLogs.has(log))
-  const held = eligible.filter((reply) => holds(reply, reply.log!))
-  const logs = new Set(held.map(({ log }) => log))
-  return logs.size === 1 ? held[0]!.log : held.find(({ leader }) => leader !== undefined)?.log
+  const withData = eligible.filter((reply) => hasLogData(reply, reply.log!))
+  const logs = new Set(withData.map(({ log }) => log))
+  return logs.size === 1
+    ? withData[0]!.log
+    : withData.find(({ leader }) => leader !== undefined)?.log
 }
 
 /** Returns a throttled logger: at most one warning every `warnEveryMs`, and none in the first interval. */
@@ -214,21 +217,21 @@ const makeWarn = (nowMs: () => number) => {
     })
 }
 
-const waitingToFoundWarning = (silent: ReadonlyArray<string>) =>
-  `this node founds the cloud once all known nodes have answered; ${silent.join(", ")} did not`
+const foundingWarning = (unreachable: ReadonlyArray<string>) =>
+  `this node founds the cloud once all known nodes have answered; ${unreachable.join(", ")} did not`
 
-const waitingToJoinWarning = (silent: ReadonlyArray<string>) =>
-  `this node looks for a cloud to join; ${silent.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${silent.join(", ")} did not reply`}`
+const joiningWarning = (unreachable: ReadonlyArray<string>) =>
+  `this node looks for a cloud to join; ${unreachable.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${unreachable.join(", ")} did not reply`}`
 
-const durabilityWarning = ({ id, durability: theirs }: JoinAnswer, ours: string) =>
+const durabilityWarning = ({ id, durability: theirs }: JoinResponse, ours: string) =>
   `${nodeOf(id)} keeps its log ${describeStorage(theirs)}, and this node ${describeStorage(ours)}; give all nodes of a cloud a folder for data, or none`
 
 const describeStorage = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
 
-const noLeaderWarning = (silent: ReadonlyArray<string>, durability: string) =>
+const noLeaderWarning = (unreachable: ReadonlyArray<string>, durability: string) =>
   `no node leads the log now; ${
-    silent.length > 0
-      ? `${silent.join(", ")} did not reply: start them again`
+    unreachable.length > 0
+      ? `${unreachable.join(", ")} did not reply: start them again`
       : durability === "memory"
         ? "if this lasts, too many voters have lost their in-memory log: restart all nodes to create a new, empty cloud"
         : "if this lasts, too many voters have lost their data folders: restore the folders"
@@ -242,22 +245,22 @@ const restartAdvice =
   "restart this node to follow it, with another folder if it has one (data): data that only this node holds stays in the old folder"
 
 /** For a node that was unreachable while its cloud was recreated, and still follows the old log. */
-const cloudRecreatedWarning = ({ id }: JoinAnswer) =>
+const cloudRecreatedWarning = ({ id }: JoinResponse) =>
   `${nodeOf(id)} has another log than this node: the cloud was recreated; ${restartAdvice}`
 
-const foreignLogWarning = ({ id }: JoinAnswer) =>
+const foreignLogWarning = ({ id }: JoinResponse) =>
   `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${restartAdvice}`
 
-const toPeerView = (
-  replies: ReadonlyArray<JoinAnswer>,
-  silent: ReadonlyArray<string>
-): PeerView => {
+const toDiscovery = (
+  replies: ReadonlyArray<JoinResponse>,
+  unreachable: ReadonlyArray<string>
+): Discovery => {
   // Prefer the leader's reply, then the reply of a node that knows the leader.
   const best =
     replies.find(({ wanted }) => wanted !== undefined) ??
     replies.find(({ leader }) => leader !== undefined) ??
     replies.find(({ members }) => members.length > 0)
-  return { leader: best?.leader, members: best?.members ?? [], wanted: best?.wanted, silent }
+  return { leader: best?.leader, members: best?.members ?? [], isNeeded: best?.wanted, unreachable }
 }
 
 /** How long all nodes must keep reporting that they hold no data of the log. */
@@ -276,12 +279,14 @@ export class AbandonedLogDetector {
 
   /** Records a poll result. `log` is this node's log if it is still empty here, and otherwise undefined. */
   isAbandoned(log: string | undefined, poll: PollResult, nowMs: number): boolean {
-    const { replies, askedMs, silent } = poll
+    const { replies, sentAtMs, unreachable } = poll
     const isGone =
-      log !== undefined && silent.length === 0 && !replies.some((reply) => holds(reply, log))
+      log !== undefined &&
+      unreachable.length === 0 &&
+      !replies.some((reply) => hasLogData(reply, log))
     if (!isGone || log !== this.#log) this.#sinceMs = nowMs
     this.#log = isGone ? log : undefined
-    return isGone && nowMs - this.#sinceMs >= abandonAfterMs && askedMs > this.#sinceMs
+    return isGone && nowMs - this.#sinceMs >= abandonAfterMs && sentAtMs > this.#sinceMs
   }
 }
 
@@ -290,18 +295,18 @@ export class AbandonedLogDetector {
  * tells a recreated cloud from an unrelated one: a non-voter with a different log proves nothing.
  * `lastMembers` stands in for the voters on a replica, which has no configuration of its own.
  */
-export const majorityMovedOn = (
+export const majorityHasOtherLog = (
   { log, view }: Pick<RaftNode, "log" | "view">,
   lastMembers: ReadonlyArray<string>,
-  replies: ReadonlyArray<JoinAnswer>
+  replies: ReadonlyArray<JoinResponse>
 ): boolean => {
   const { voters } = view.configuration
   const nodes = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
-  const elsewhere = new Set(
+  const withOtherLog = new Set(
     replies.flatMap((other) =>
       other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]
     )
   )
-  const staying = nodes.filter((node) => !elsewhere.has(node))
+  const staying = nodes.filter((node) => !withOtherLog.has(node))
   return nodes.length > 0 && staying.length * 2 <= nodes.length
 }

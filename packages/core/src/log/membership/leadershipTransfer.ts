@@ -10,10 +10,10 @@ const pollInterval = Schedule.spaced("20 millis")
 /** How long one voter gets to take over before the next is tried. */
 const transferTimeout = "1500 millis"
 /** A voter that has been silent for this long counts as unresponsive. */
-export const presentMs = 2000
+export const unresponsiveAfterMs = 2000
 
 /** Polls `condition` until it is true. */
-export const until = (condition: () => boolean): Effect.Effect<void> =>
+export const pollUntil = (condition: () => boolean): Effect.Effect<void> =>
   Effect.asVoid(
     Effect.repeat(Effect.sync(condition), { until: (isMet) => isMet, schedule: pollInterval })
   )
@@ -28,34 +28,34 @@ interface Options {
  * Tries each responsive voter until one takes over: the most up-to-date first, and voters that are leaving
  * last. Fails with `NoQuorum` if none does. Does nothing if this node is not the leader.
  */
-export const handOver = ({
+export const transferLeadership = ({
   raftNode,
   nowMs,
   autopilot
 }: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const current = raftNode()
-    if (current === undefined || !current.leads) return Effect.void
+    if (current === undefined || !current.isLeader) return Effect.void
     const { configuration, progress } = current.view
     const now = nowMs()
     // `match` is the highest index that the voter is known to have.
     const successors = progress
       .filter(({ id }) => id !== current.id && configuration.voters.includes(id))
-      .filter(({ id }) => now - (current.lastContactMs.get(id) ?? -Infinity) < presentMs)
+      .filter(({ id }) => now - (current.lastContactMs.get(id) ?? -Infinity) < unresponsiveAfterMs)
       .toSorted(
         (a, b) =>
           Number(autopilot.isLeaving(a.id)) - Number(autopilot.isLeaving(b.id)) || b.match - a.match
       )
     return Effect.andThen(
       Effect.forEach(successors, ({ id }) => transferTo(current, id), { discard: true }),
-      () => (current.leads ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
+      () => (current.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
     )
   })
 
 const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> =>
   Effect.suspend(() => {
-    if (!raftNode.leads) return Effect.void
-    raftNode.input({ _tag: "TransferRequested", to })
-    const isDone = until(() => !raftNode.leads)
+    if (!raftNode.isLeader) return Effect.void
+    raftNode.enqueue({ _tag: "TransferRequested", to })
+    const isDone = pollUntil(() => !raftNode.isLeader)
     return Effect.asVoid(Effect.timeoutOption(isDone, transferTimeout))
   })

@@ -9,13 +9,13 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { members } from "@distri/raft/membership/Configuration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { JoinLog, type JoinQuestion, LeaveLog } from "../LogServices.ts"
+import { JoinLog, type JoinRequest, LeaveLog } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import { callAt, nodeAt, type RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
-import { handOver, presentMs, until } from "./leadershipTransfer.ts"
-import { meshMax } from "./pure/PollTargets.ts"
+import { transferLeadership, unresponsiveAfterMs, pollUntil } from "./leadershipTransfer.ts"
+import { fullMeshMax } from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
 const removeTimeout = "5 seconds"
@@ -25,7 +25,7 @@ const replaceTimeout = "30 seconds"
 
 interface Options {
   readonly cluster: ClusterId
-  readonly durability: JoinQuestion["durability"]
+  readonly durability: JoinRequest["durability"]
   readonly id: IncarnationId
   readonly raftNode: () => RaftNode | undefined
   /** The name of the leader, if known. */
@@ -34,7 +34,7 @@ interface Options {
   readonly transport: RaftTransport["Service"]
   readonly autopilot: Autopilot
   /** Whether every known address refuses connections. */
-  readonly isAlone: () => boolean
+  readonly isIsolated: () => boolean
   /** Sets whether this node's `JoinLog` requests (polls) announce that it is leaving. */
   readonly setLeaving: (isLeaving: boolean) => void
 }
@@ -51,12 +51,12 @@ export const remove = (
 ): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const current = raftNode()
-    if (current === undefined || !current.leads) return unavailable("NoLeader")
+    if (current === undefined || !current.isLeader) return unavailable("NoLeader")
     const { voters } = current.view.configuration
     const ids = () => memberIdsOf(current, nodeName)
     if (voters.length === 1 && ids().includes(voters[0]!)) return unavailable("NoQuorum")
     for (const member of ids()) autopilot.markLeaving(member)
-    return until(() => ids().length === 0 || !current.leads).pipe(
+    return pollUntil(() => ids().length === 0 || !current.isLeader).pipe(
       Effect.timeoutOrElse({ duration: removeTimeout, orElse: () => unavailable("NoQuorum") }),
       Effect.andThen(() => (ids().length === 0 ? Effect.void : unavailable("NoLeader")))
     )
@@ -88,13 +88,13 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
     setLeaving(true)
     if (voters.length === 0) return announceLeaving(options, true)
     const requestRemoval = Effect.andThen(
-      Effect.ignore(handOver(options)),
-      askToLeave(options)
+      Effect.ignore(transferLeadership(options)),
+      sendLeaveRequest(options)
     ).pipe(
       Effect.retry({
         schedule: Schedule.spaced("100 millis"),
         times: 50,
-        while: () => !options.isAlone() && (isSoleVoter || hasStayingNode(options))
+        while: () => !options.isIsolated() && (isSoleVoter || hasStayingNode(options))
       })
     )
     return announceLeaving(options, true).pipe(
@@ -107,11 +107,11 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
 const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
   const current = raftNode()
   const voters = current?.view.configuration.voters ?? []
-  const isPresent = (voter: IncarnationId) =>
-    nowMs() - (current?.lastContactMs.get(voter) ?? -Infinity) < presentMs
+  const isResponsive = (voter: IncarnationId) =>
+    nowMs() - (current?.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
   return (
     autopilot.hasSuccessor ||
-    voters.some((voter) => voter !== id && !autopilot.isLeaving(voter) && isPresent(voter))
+    voters.some((voter) => voter !== id && !autopilot.isLeaving(voter) && isResponsive(voter))
   )
 }
 
@@ -122,7 +122,7 @@ const replaceSoleVoter = (options: Options, sinceMs: number): Effect.Effect<void
     autopilot.markLeaving(id)
     const isMember = () => memberIdsOf(raftNode()!, nodeOf(id)).includes(id)
     return awaitSuccessor(options, sinceMs).pipe(
-      Effect.andThen(until(() => !isMember() || !autopilot.hasSuccessor)),
+      Effect.andThen(pollUntil(() => !isMember() || !autopilot.hasSuccessor)),
       Effect.timeoutOption(replaceTimeout),
       Effect.andThen(Effect.suspend(() => (isMember() ? unavailable("NoQuorum") : Effect.void)))
     )
@@ -134,33 +134,38 @@ const replaceSoleVoter = (options: Options, sinceMs: number): Effect.Effect<void
  * at once.
  */
 const awaitSuccessor = (
-  { durability, isAlone, transport, autopilot }: Options,
+  { durability, isIsolated, transport, autopilot }: Options,
   sinceMs: number
 ): Effect.Effect<void> =>
-  Effect.flatMap(durability === "memory" ? transport.known : Effect.succeed([]), (awaited) => {
-    const allStop = () =>
-      awaited.every((address) => autopilot.stopsToo(nodeAt(transport, address) ?? address, sinceMs))
-    return until(() => autopilot.hasSuccessor || isAlone() || allStop())
-  })
+  Effect.flatMap(
+    durability === "memory" ? transport.addresses : Effect.succeed([]),
+    (addresses) => {
+      const areAllStopping = () =>
+        addresses.every((address) =>
+          autopilot.isStoppingToo(nodeAt(transport, address) ?? address, sinceMs)
+        )
+      return pollUntil(() => autopilot.hasSuccessor || isIsolated() || areAllStopping())
+    }
+  )
 
 /**
  * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
- * re-add a node that left or remove one that stayed. In a cloud of more than `meshMax` nodes, only connected
+ * re-add a node that left or remove one that stayed. In a cloud of more than `fullMeshMax` nodes, only connected
  * nodes are notified, because only they were polled recently.
  */
 const announceLeaving = (
   { cluster, durability, id, transport }: Options,
-  leaves: boolean
+  isLeaving: boolean
 ): Effect.Effect<void> =>
-  Effect.flatMap(transport.known, (addresses) =>
+  Effect.flatMap(transport.addresses, (addresses) =>
     Effect.forEach(
       addresses.filter(
-        (at) =>
-          addresses.length < meshMax ||
-          transport.isConnected?.(nodeAt(transport, at) ?? at) !== false
+        (address) =>
+          addresses.length < fullMeshMax ||
+          transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
       ),
       (address) =>
-        callAt(transport, address)(JoinLog, { cluster, id, durability, leaves }).pipe(
+        callAt(transport, address)(JoinLog, { cluster, id, durability, leaves: isLeaving }).pipe(
           Effect.timeoutOption(notifyTimeout),
           Effect.ignore
         ),
@@ -168,7 +173,7 @@ const announceLeaving = (
     )
   )
 
-const askToLeave = ({
+const sendLeaveRequest = ({
   cluster,
   raftNode,
   id,
@@ -179,15 +184,16 @@ const askToLeave = ({
     const current = raftNode()
     if (current === undefined) return Effect.void
     const node = nodeOf(id)
-    const reported = leader()
+    const reportedLeader = leader()
     // Stale poll replies may still name this node as the leader. In that case, try the first voter.
     const [successor = id] = current.view.configuration.voters
-    const to = reported === undefined || reported === node ? nodeOf(successor) : reported
+    const to =
+      reportedLeader === undefined || reportedLeader === node ? nodeOf(successor) : reportedLeader
     if (to === node) return unavailable("NoLeader")
     return transport
       .call(to)(LeaveLog, { cluster, log: LogId.make(current.log), node })
       .pipe(
-        Effect.catchTag("LinkFailed", () => unavailable("NoLeader")),
+        Effect.catchTag("CallFailed", () => unavailable("NoLeader")),
         Effect.catchTag(["LogRegressed", "WrongCluster"], ({ _tag }) => unavailable(_tag))
       )
   })

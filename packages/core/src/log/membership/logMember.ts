@@ -5,74 +5,78 @@
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
-import type { Received } from "../../rpc/ServerConnection.ts"
+import type { RaftFrameResult } from "../../rpc/ServerConnection.ts"
 import type { LogMember, LogStatus } from "../LogMember.ts"
-import type { JoinAnswer, JoinQuestion } from "../LogServices.ts"
+import type { JoinResponse, JoinRequest } from "../LogServices.ts"
 import * as Frame from "../raft/pure/Frame.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
-import type { PeerView } from "./bootstrap.ts"
-import { handOver, presentMs, until } from "./leadershipTransfer.ts"
+import type { Discovery } from "./bootstrap.ts"
+import { transferLeadership, unresponsiveAfterMs, pollUntil } from "./leadershipTransfer.ts"
 import * as Leave from "./leave.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
 interface Options {
   readonly cluster: ClusterId
   readonly id: IncarnationId
-  readonly durability: JoinAnswer["durability"]
+  readonly durability: JoinResponse["durability"]
   readonly raftNode: () => RaftNode | undefined
   /** The leader and the members, as the other nodes last reported them. */
-  readonly peerView: () => PeerView
+  readonly discovery: () => Discovery
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
   readonly transport: RaftTransport["Service"]
   readonly autopilot: Autopilot
   /** Whether every known address refuses connections. */
-  readonly isAlone: () => boolean
+  readonly isIsolated: () => boolean
   /** Sets whether this node's polls announce that it is leaving. */
   readonly setLeaving: (isLeaving: boolean) => void
 }
 
 export const make = (options: Options): LogMember["Service"] => {
-  const { raftNode, peerView, id, local, nowMs } = options
+  const { raftNode, discovery, id, local, nowMs } = options
   /** Whether this node is a voter, or the leader has replied that it is not needed as a member. */
-  const isSettled = () => {
+  const hasRole = () => {
     const current = raftNode()
     if (current === undefined) return false
     const isVoter = current.view.configuration.voters.includes(id)
-    return isVoter || (!current.hasLeader && peerView().wanted === false)
+    return isVoter || (!current.hasLeader && discovery().isNeeded === false)
   }
   const leaveOptions = { ...options, leader: () => leaderOf(options) }
   return {
     local,
-    status: Effect.sync(() => status(raftNode(), peerView(), id, nowMs())),
-    missing: () => (raftNode() === undefined ? peerView().silent : []),
+    status: Effect.sync(() => status(raftNode(), discovery(), id, nowMs())),
+    unreachableSeeds: () => (raftNode() === undefined ? discovery().unreachable : []),
     receive: (from, bytes) => receive(raftNode(), from, bytes),
     join: (request) => Effect.sync(() => join(options, request)),
-    fetched: (member) => raftNode()?.transfers.fetched(member, nowMs()),
-    alone: until(options.isAlone),
-    settled: until(isSettled),
-    handOver: handOver(leaveOptions),
+    recordSnapshotProgress: (member) => raftNode()?.transfers.recordProgress(member, nowMs()),
+    awaitIsolated: pollUntil(options.isIsolated),
+    awaitRole: pollUntil(hasRole),
+    transferLeadership: transferLeadership(leaveOptions),
     // To remove itself, the leader must first transfer leadership, which `leave` does.
     remove: (node) =>
       node === nodeOf(id) ? Leave.leave(leaveOptions) : Leave.remove(leaveOptions, node),
     leave: Leave.leave(leaveOptions),
-    end: Leave.leaveForShutdown(leaveOptions)
+    leaveForShutdown: Leave.leaveForShutdown(leaveOptions)
   }
 }
 
 const leaderOf = ({
   raftNode,
-  peerView
-}: Pick<Options, "raftNode" | "peerView">): string | undefined => {
+  discovery
+}: Pick<Options, "raftNode" | "discovery">): string | undefined => {
   const current = raftNode()
-  const own = current?.hasLeader === true ? current.view.leader : undefined
-  return own === undefined ? peerView().leader : nodeOf(own)
+  const raftLeader = current?.hasLeader === true ? current.view.leader : undefined
+  return raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
 }
 
-const receive = (raftNode: RaftNode | undefined, from: string, bytes: Uint8Array): Received => {
+const receive = (
+  raftNode: RaftNode | undefined,
+  from: string,
+  bytes: Uint8Array
+): RaftFrameResult => {
   const frame = Frame.decode(bytes)
   if ("issue" in frame) return frame
   // Dropping the frame is safe, because Raft resends.
@@ -83,8 +87,8 @@ const receive = (raftNode: RaftNode | undefined, from: string, bytes: Uint8Array
   return undefined
 }
 
-const join = (options: Options, request: JoinQuestion): JoinAnswer => {
-  const { raftNode, durability, peerView, id, transport, autopilot } = options
+const join = (options: Options, request: JoinRequest): JoinResponse => {
+  const { raftNode, durability, discovery, id, transport, autopilot } = options
   const current = raftNode()
   // Members must share one durability, or an in-memory copy would count in a quorum like one on disk.
   if (request.durability === durability) {
@@ -95,17 +99,17 @@ const join = (options: Options, request: JoinQuestion): JoinAnswer => {
     else if (request.log === undefined || request.log === current?.log)
       autopilot.addCandidate(request.id)
   }
-  transport.heard(nodeOf(request.id))
+  transport.resetBackoff(nodeOf(request.id))
   if (current === undefined) return { id, durability, members: [] }
   const { learners, voters } = current.view.configuration
   const leader = leaderOf(options)
-  const wanted = autopilot.wants(request.id)
+  const wanted = autopilot.needsMember(request.id)
   return {
     id,
     durability,
     log: LogId.make(current.log),
     holds: !current.isEmpty,
-    members: current.hasLeader ? [...voters, ...learners] : peerView().members,
+    members: current.hasLeader ? [...voters, ...learners] : discovery().members,
     ...(leader !== undefined && { leader }),
     ...(wanted !== undefined && { wanted })
   }
@@ -113,7 +117,7 @@ const join = (options: Options, request: JoinQuestion): JoinAnswer => {
 
 const status = (
   raftNode: RaftNode | undefined,
-  peerView: PeerView,
+  discovery: Discovery,
   id: IncarnationId,
   nowMs: number
 ): LogStatus => {
@@ -126,16 +130,16 @@ const status = (
       learners: [],
       commit: 0,
       retainedBytes: 0,
-      survives: -1
+      faultTolerance: -1
     }
   const { configuration, log, role, term } = raftNode.view
   // A replica has no configuration of its own, so it reports the members that the other nodes named.
   const { learners, voters } =
     raftNode.hasLeader || configuration.voters.length > 0
       ? configuration
-      : { voters: peerView.members, learners: [] as ReadonlyArray<string> }
+      : { voters: discovery.members, learners: [] as ReadonlyArray<string> }
   const isResponsive = (voter: IncarnationId) =>
-    voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < presentMs
+    voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
   // A follower receives messages only from the leader, so it assumes that all voters are up.
   const responsiveCount = role === "leader" ? voters.filter(isResponsive).length : voters.length
   return {
@@ -148,13 +152,13 @@ const status = (
             ? "learner"
             : "replica",
     term,
-    leader: leaderOf({ raftNode: () => raftNode, peerView: () => peerView }),
+    leader: leaderOf({ raftNode: () => raftNode, discovery: () => discovery }),
     voters: voters.map(nodeOf),
     learners: learners.map(nodeOf),
-    commit: Math.max(log.commit, raftNode.committed.last),
+    commit: Math.max(log.commit, raftNode.committed.lastIndex),
     retainedBytes: raftNode.committed.retainedBytes,
-    survives:
-      raftNode.hasLeader || peerView.leader !== undefined
+    faultTolerance:
+      raftNode.hasLeader || discovery.leader !== undefined
         ? responsiveCount - (Math.floor(voters.length / 2) + 1)
         : -1
   }

@@ -9,8 +9,8 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
-import { type JoinAnswer, JoinLog, type JoinQuestion } from "../LogServices.ts"
-import { callAt, LinkFailed, nodeAt, type RaftTransport } from "../RaftTransport.ts"
+import { type JoinResponse, JoinLog, type JoinRequest } from "../LogServices.ts"
+import { callAt, CallFailed, nodeAt, type RaftTransport } from "../RaftTransport.ts"
 import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
@@ -24,27 +24,27 @@ const leaderSilenceMaxMs = 1200
 /** The recent replies of the polled nodes. */
 export interface PollResult {
   /** One reply for each other node, even if it has several addresses. */
-  readonly replies: ReadonlyArray<JoinAnswer>
+  readonly replies: ReadonlyArray<JoinResponse>
   /** The addresses without a reply, except those whose node has replied at another address. */
-  readonly silent: ReadonlyArray<string>
+  readonly unreachable: ReadonlyArray<string>
   /** Whether every address refused the connection. A node that only times out may be alive and hold data. */
   readonly isRefused: boolean
   /** When the oldest of the requests behind this result was sent. */
-  readonly askedMs: number
+  readonly sentAtMs: number
 }
 
-/** The result of one request, when it was sent (`askedMs`) and when it ended (`atMs`). */
+/** The result of one request, when it was sent (`sentAtMs`) and when it ended (`atMs`). */
 interface Outcome {
-  readonly reply: Result.Result<JoinAnswer, unknown>
-  readonly askedMs: number
+  readonly reply: Result.Result<JoinResponse, unknown>
+  readonly sentAtMs: number
   readonly atMs: number
 }
 
-type LocalState = Pick<PollTargets.Situation, "id" | "leader" | "log" | "members">
+type LocalState = Pick<PollTargets.PollState, "id" | "leader" | "log" | "members">
 
 export interface PollPeers {
   /** Runs one round. */
-  readonly poll: (own: LocalState) => Effect.Effect<PollResult>
+  readonly poll: (local: LocalState) => Effect.Effect<PollResult>
   /**
    * Resets the time spent without a leader, from which `PollTargets.subset` chooses further addresses to
    * try.
@@ -54,10 +54,10 @@ export interface PollPeers {
 
 export const make = Effect.fnUntraced(function* (
   transport: RaftTransport["Service"],
-  buildRequest: () => JoinQuestion,
+  buildRequest: () => JoinRequest,
   nowMs: () => number
 ) {
-  const ask = yield* makePoller(transport, buildRequest, nowMs)
+  const pollAddresses = yield* makePoller(transport, buildRequest, nowMs)
   let replies: PollResult["replies"] = []
   let log: string | undefined
   let sinceMs = nowMs()
@@ -69,29 +69,34 @@ export const make = Effect.fnUntraced(function* (
     silentMs = 0
   }
 
-  const pollInStages = Effect.fnUntraced(function* (situation: PollTargets.Situation) {
-    const ofLeader = yield* ask(PollTargets.leaderAddresses(situation))
-    if (hasLeader(ofLeader) && nowMs() - ofLeader.lastReplyMs < leaderSilenceMaxMs) return ofLeader
-    const ofSubset = yield* ask(PollTargets.subset(situation))
+  const pollInStages = Effect.fnUntraced(function* (state: PollTargets.PollState) {
+    const leaderResult = yield* pollAddresses(PollTargets.leaderAddresses(state))
+    if (hasLeader(leaderResult) && nowMs() - leaderResult.lastReplyMs < leaderSilenceMaxMs)
+      return leaderResult
+    const subsetResult = yield* pollAddresses(PollTargets.subset(state))
     // While a reply from the subset is outstanding, polling all nodes could not decide anything either.
     if (
-      ofSubset.isReplyOutstanding ||
-      PollTargets.areRepliesSufficient(situation, ofSubset.replies)
+      subsetResult.isReplyOutstanding ||
+      PollTargets.areRepliesSufficient(state, subsetResult.replies)
     )
-      return ofSubset
-    return yield* ask(Array.from(situation.known.keys()))
+      return subsetResult
+    return yield* pollAddresses(Array.from(state.nodeByAddress.keys()))
   })
   const hasLeader = (result: PollResult) =>
     result.replies.some((reply) => PollTargets.isFromLeader(reply, log))
 
-  const poll = Effect.fnUntraced(function* (own: LocalState) {
-    if (own.log !== log) resetWait()
-    log = own.log
-    const known = new Map((yield* transport.known).map((at) => [at, nodeAt(transport, at) ?? at]))
-    const situation = { ...own, replies, known, silentMs, waitedMs: nowMs() - sinceMs }
-    const result = yield* pollInStages(situation)
-    if (!PollTargets.areRepliesSufficient(situation, result.replies))
-      silentMs += nowMs() - roundAtMs
+  const poll = Effect.fnUntraced(function* (local: LocalState) {
+    if (local.log !== log) resetWait()
+    log = local.log
+    const nodeByAddress = new Map(
+      (yield* transport.addresses).map((address) => [
+        address,
+        nodeAt(transport, address) ?? address
+      ])
+    )
+    const state = { ...local, replies, nodeByAddress, silentMs, waitedMs: nowMs() - sinceMs }
+    const result = yield* pollInStages(state)
+    if (!PollTargets.areRepliesSufficient(state, result.replies)) silentMs += nowMs() - roundAtMs
     roundAtMs = nowMs()
     if (hasLeader(result)) resetWait()
     if (result.replies.length > 0) replies = result.replies
@@ -106,7 +111,7 @@ export const make = Effect.fnUntraced(function* (
  */
 const makePoller = Effect.fnUntraced(function* (
   transport: RaftTransport["Service"],
-  buildRequest: () => JoinQuestion,
+  buildRequest: () => JoinRequest,
   nowMs: () => number
 ) {
   const scope = yield* Effect.scope
@@ -114,9 +119,9 @@ const makePoller = Effect.fnUntraced(function* (
   const inFlight = new Set<string>()
   const idle = yield* Latch.make()
 
-  const askOne = (address: string) =>
+  const pollAddress = (address: string) =>
     Effect.suspend(() => {
-      const askedMs = nowMs()
+      const sentAtMs = nowMs()
       inFlight.add(address)
       idle.closeUnsafe()
       return callAt(transport, address)(JoinLog, buildRequest()).pipe(
@@ -124,7 +129,7 @@ const makePoller = Effect.fnUntraced(function* (
         Effect.flatMap((reply) => Effect.fromOption(reply)),
         Effect.result,
         Effect.map((reply) => {
-          outcomes.set(address, { reply, askedMs, atMs: nowMs() })
+          outcomes.set(address, { reply, sentAtMs, atMs: nowMs() })
           inFlight.delete(address)
           if (inFlight.size === 0) idle.openUnsafe()
         })
@@ -135,7 +140,7 @@ const makePoller = Effect.fnUntraced(function* (
     for (const [address, { atMs }] of outcomes)
       if (nowMs() - atMs > replyMaxMs) outcomes.delete(address)
     const idleAddresses = addresses.filter((address) => !inFlight.has(address))
-    yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(askOne(address), scope), {
+    yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(pollAddress(address), scope), {
       discard: true
     })
     if (addresses.length > 0) {
@@ -158,19 +163,19 @@ const makePoller = Effect.fnUntraced(function* (
     byId.delete(buildRequest().id)
     const poll: PollResult = {
       replies: Array.from(byId.values()),
-      silent: addresses.filter(isSilent),
+      unreachable: addresses.filter(isSilent),
       isRefused:
         recent.length === addresses.length && recent.every(({ reply }) => isRefused(reply)),
-      askedMs: Math.min(...recent.map(({ askedMs }) => askedMs))
+      sentAtMs: Math.min(...recent.map(({ sentAtMs }) => sentAtMs))
     }
     const refusing = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
     return {
       ...poll,
       lastReplyMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
-      isReplyOutstanding: poll.silent.some((address) => !refusing.includes(address))
+      isReplyOutstanding: poll.unreachable.some((address) => !refusing.includes(address))
     }
   })
 })
 
-const isRefused = (reply: Result.Result<JoinAnswer, unknown>): boolean =>
-  Result.isFailure(reply) && reply.failure instanceof LinkFailed && reply.failure.refused === true
+const isRefused = (reply: Result.Result<JoinResponse, unknown>): boolean =>
+  Result.isFailure(reply) && reply.failure instanceof CallFailed && reply.failure.refused === true

@@ -21,7 +21,7 @@ import { Overloaded } from "../../rpc/RpcError.ts"
 import { Unavailable } from "../ReplicatedLog.ts"
 import type { LogStorage } from "../storage/LogStorage.ts"
 import { CommittedEntries, ConfigurationHistory } from "./internal/committedEntries.ts"
-import { type Durable, GroupCommit } from "./internal/groupCommit.ts"
+import { type CompletedWrite, GroupCommit } from "./internal/groupCommit.ts"
 import { type LastContact, LeaderMonitor } from "./internal/leaderMonitor.ts"
 import { OutputHandler } from "./internal/outputHandler.ts"
 import type { PeerSenders } from "./internal/peerSenders.ts"
@@ -29,13 +29,13 @@ import { type Proposal, Proposals } from "./internal/proposals.ts"
 import { ReadIndex } from "./internal/readIndex.ts"
 import { Snapshots } from "./internal/snapshots.ts"
 import { OutgoingTransfers } from "./internal/snapshotTransfer.ts"
-import { TurnScheduler } from "./internal/turns.ts"
-import type { Mutations } from "./Mutations.ts"
+import { RaftLoop } from "./internal/raftLoop.ts"
+import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { LogClock } from "./pure/LogClock.ts"
 import { checkHeartbeat } from "./pure/staleFolder.ts"
 
 /** Bounds the length of a turn, so that replies are not delayed for long. */
-const eventsPerTurnMax = 1024
+const eventsPerIterationMax = 1024
 const inboxMax = 4096
 /** While this many writes wait for the disk, entries and snapshots from the leader are dropped. */
 const pendingWritesMax = 1024
@@ -59,9 +59,9 @@ export interface Options {
   readonly retainedMaxBytes: number
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
-  readonly mutations: Mutations
+  readonly injectedBugs: InjectedBugs
   /** Schedules a task to run after the work that is already queued. */
-  readonly soon: (task: () => void) => void
+  readonly defer: (task: () => void) => void
   /** Whether the offered snapshot is stored locally. If it is not, starts the download. */
   readonly checkOrFetchSnapshot: (message: Snap) => boolean
   /** Called when a reader needs compacted entries that no snapshot covers yet. */
@@ -87,7 +87,7 @@ export class RaftNode {
   #inbox: Array<Event> = []
   readonly #snapshots: Snapshots
   #isTickDue = false
-  readonly #turns: TurnScheduler
+  readonly #loop: RaftLoop
   /**
    * Raft's output names a proposal by its token. Membership changes count down from -1, appends up from 1.
    */
@@ -100,9 +100,9 @@ export class RaftNode {
   readonly leaderChanged: Effect.Effect<void>
 
   constructor(options: Options) {
-    const { mutations, id, log, random, restored, soon, storage } = options
+    const { injectedBugs, id, log, random, restored, defer, storage } = options
     this.#options = options
-    this.#turns = new TurnScheduler(() => this.#turn(), soon)
+    this.#loop = new RaftLoop(() => this.#iterate(), defer)
     this.id = id
     this.log = log
     const config = { ...defaults, ...options.raft, id }
@@ -119,11 +119,11 @@ export class RaftNode {
     this.lastContactMs = this.#monitor.lastContactMs
     this.leaderChanged = this.#monitor.change.next
     const slowAfterMs = options.tickMs * config.electionTicks
-    const onDurable = (durable: Durable) => {
+    const onDurable = (durable: CompletedWrite) => {
       this.#output.addDurable(durable)
-      this.#turns.now()
+      this.#loop.runNow()
     }
-    this.disk = new GroupCommit(storage, onDurable, mutations, {
+    this.disk = new GroupCommit(storage, onDurable, injectedBugs, {
       nowMs: options.nowMs,
       slowAfterMs
     })
@@ -132,7 +132,7 @@ export class RaftNode {
       proposalsMaxBytes: config.uncommittedMaxBytes
     })
     // Start at a random token, so that late replies from before a restart match no read.
-    this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, mutations)
+    this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, injectedBugs)
     this.#output = new OutputHandler(this, {
       ...options,
       proposals: this.#proposals,
@@ -144,7 +144,7 @@ export class RaftNode {
     })
   }
 
-  get leads(): boolean {
+  get isLeader(): boolean {
     return this.view.role === "leader"
   }
 
@@ -176,7 +176,7 @@ export class RaftNode {
   }
 
   /** Records that this node has pulled data of this log as a replica, bypassing Raft. */
-  markCopied(): void {
+  markHasReplicaData(): void {
     this.#hasReplicaData = true
   }
 
@@ -187,52 +187,52 @@ export class RaftNode {
 
   /** Waits until a snapshot covers all compacted entries, and requests one if necessary. */
   readonly awaitSnapshot: Effect.Effect<void> = Effect.suspend(() => {
-    const { first } = this.committed
-    if (this.#isClosed || first === 1 || (this.latestSnapshot?.index ?? 0) >= first - 1)
+    const { firstIndex } = this.committed
+    if (this.#isClosed || firstIndex === 1 || (this.latestSnapshot?.index ?? 0) >= firstIndex - 1)
       return Effect.void
     this.#options.onSnapshotNeeded()
     return Effect.andThen(this.committed.changed, this.awaitSnapshot)
   })
 
   /** Compacts applied entries in memory only. Their snapshot is written when a node first needs it. */
-  forget(through: LogIndex): void {
+  compactInMemory(through: LogIndex): void {
     const compaction = this.#snapshots.compactionThrough(through)
-    if (compaction !== undefined) this.input({ _tag: "SnapshotTaken", ...compaction })
+    if (compaction !== undefined) this.enqueue({ _tag: "SnapshotTaken", ...compaction })
   }
 
   /** Records that the storage holds `snapshot` and has compacted the entries before `keepFrom`. */
   recordSnapshot(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     this.#snapshots.recordSnapshot(snapshot)
     this.committed.hasChanges = true
-    this.input({ _tag: "SnapshotTaken", snapshot, keepFrom })
+    this.enqueue({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
 
   /** Runs until interrupted. Dies if a Raft invariant is violated. */
   get run(): Effect.Effect<never> {
-    return this.#turns.run
+    return this.#loop.run
   }
 
   /** Missed ticks are not replayed: after a pause, the node has no recent information. */
   tick(): void {
     this.#isTickDue = true
-    this.#turns.schedule()
+    this.#loop.schedule()
   }
 
   /** Reports that a send to `peer` has failed. */
-  unreachable(peer: IncarnationId): void {
-    this.input({ _tag: "PeerUnreachable", peer })
-    if (this.#monitor.onSendFailed(peer)) this.input({ _tag: "LeaderForgotten" })
+  reportUnreachable(peer: IncarnationId): void {
+    this.enqueue({ _tag: "PeerUnreachable", peer })
+    if (this.#monitor.onSendFailed(peer)) this.enqueue({ _tag: "LeaderForgotten" })
   }
 
   /** Asks the leader to send its commit index now, because a local reader is waiting. */
-  hurry(): void {
-    if (this.#monitor.requestCommitIndex()) this.#turns.schedule()
+  requestCommitIndex(): void {
+    if (this.#monitor.requestCommitIndex()) this.#loop.schedule()
   }
 
-  /** Answers the `hurry` of `node`: sends the commit index that `PeerSenders` was delaying. */
+  /** Answers the `requestCommitIndex` of `node`: sends the commit index that `PeerSenders` was delaying. */
   flushTo(node: string): void {
-    this.#options.senders.release(node)
-    this.#turns.schedule()
+    this.#options.senders.cancelDelay(node)
+    this.#loop.schedule()
   }
 
   /** Queues incoming messages. Drops them under overload, which is safe because Raft resends. */
@@ -251,13 +251,13 @@ export class RaftNode {
       this.#inbox.push({ _tag: "Received", message })
     }
     // A follower defers the turn, so that entries share a disk write. A leader gains nothing by waiting.
-    if (this.leads) this.#turns.now()
-    else this.#turns.schedule()
+    if (this.isLeader) this.#loop.runNow()
+    else this.#loop.schedule()
   }
 
-  input(event: Event): void {
+  enqueue(event: Event): void {
     this.#inbox.push(event)
-    this.#turns.schedule()
+    this.#loop.schedule()
   }
 
   /** Queues a proposal, or returns the reason for rejecting it. Only the leader accepts proposals. */
@@ -269,14 +269,14 @@ export class RaftNode {
   proposeAll(
     proposals: ReadonlyArray<Proposal>
   ): ReadonlyArray<Overloaded | Unavailable | undefined> {
-    const refused = proposals.map((proposal) => this.#admit(proposal))
-    this.#turns.schedule()
-    return refused
+    const errors = proposals.map((proposal) => this.#admit(proposal))
+    this.#loop.schedule()
+    return errors
   }
 
   #admit(proposal: Proposal): Overloaded | Unavailable | undefined {
     if (this.#isClosed) return new Unavailable({ reason: "Stopping" })
-    if (!this.leads || this.view.transferee !== undefined || this.#isOutgoingLeader)
+    if (!this.isLeader || this.view.transferee !== undefined || this.#isOutgoingLeader)
       return new Unavailable({ reason: "NoLeader" })
     if (this.#options.storage.isFull()) return new Unavailable({ reason: "StorageFull" })
     if (this.isFull) return logFullError
@@ -290,14 +290,14 @@ export class RaftNode {
       return () => {}
     }
     const cancel = this.#readIndex.add(this.#options.nowMs(), reply)
-    this.#turns.schedule()
+    this.#loop.schedule()
     return cancel
   }
 
   /** Proposes a membership change. There is no reply: observe `view.configuration` for the result. */
-  change(changes: ReadonlyArray<ConfChangeStep>): void {
+  proposeConfChange(changes: ReadonlyArray<ConfChangeStep>): void {
     this.#changeToken -= 1
-    this.input({
+    this.enqueue({
       _tag: "ConfChangeProposed",
       token: this.#changeToken,
       change: { transition: "Auto", changes },
@@ -314,11 +314,11 @@ export class RaftNode {
     this.committed.wake()
   }
 
-  #turn(): void {
+  #iterate(): void {
     const { nowMs, senders } = this.#options
     const hadTick = this.#isTickDue
-    const events = this.#inbox.splice(0, eventsPerTurnMax)
-    if (this.#inbox.length > 0) this.#turns.schedule()
+    const events = this.#inbox.splice(0, eventsPerIterationMax)
+    if (this.#inbox.length > 0) this.#loop.schedule()
     this.#output.reportDurable()
     for (const event of events) this.#handle(event)
     while (!this.#proposals.isEmpty) this.#proposeQueued()
@@ -335,9 +335,9 @@ export class RaftNode {
   }
 
   readonly #step = (event: Event): void => {
-    const wasLeader = this.leads
+    const wasLeader = this.isLeader
     step(this.#raft, event, this.#options)
-    if (wasLeader && !this.leads) this.#steppedDownMs = this.#options.nowMs()
+    if (wasLeader && !this.isLeader) this.#steppedDownMs = this.#options.nowMs()
   }
 
   #handle(event: Event): void {
@@ -352,7 +352,7 @@ export class RaftNode {
   }
 
   #proposeQueued(): void {
-    const batch = this.#proposals.take(proposedMaxBytes)
+    const batch = this.#proposals.nextBatch(proposedMaxBytes)
     if (batch === undefined) return
     const { data, token } = batch
     this.#step({ _tag: "Proposed", token, entries: data, timeMs: this.#options.clock.next() })
@@ -363,13 +363,13 @@ export class RaftNode {
     const { tickMs, raft } = this.#options
     this.#step({ _tag: "Ticked" })
     this.#monitor.pingIfSilent(nowMs)
-    if (this.#monitor.loss.tick(this.view.role) && !this.hasLeader)
+    if (this.#monitor.failureDetector.tick(this.view.role) && !this.hasLeader)
       this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
     this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
     // After an election timeout, a new leader would have committed or overwritten the pending proposals.
     const graceMs = tickMs * (raft.electionTicks ?? defaults.electionTicks)
-    if (!this.leads && nowMs - this.#steppedDownMs > graceMs) this.#proposals.abandon()
+    if (!this.isLeader && nowMs - this.#steppedDownMs > graceMs) this.#proposals.abandon()
     for (const { index, peer } of this.transfers.expire(nowMs, this.view.progress))
       this.#step({ _tag: "SnapshotFailed", peer, index })
   }
@@ -393,7 +393,7 @@ export class RaftNode {
     if (this.disk.pending >= pendingWritesMax) return true
     const hasEntries = message._tag === "App" && message.entries.length > 0
     const isFull = hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
-    if (isFull) this.#options.soon(this.#options.onFull)
+    if (isFull) this.#options.defer(this.#options.onFull)
     return isFull
   }
 }

@@ -24,7 +24,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
-import { mutateDisk, type Mutations } from "./internal/mutations.ts"
+import { injectDiskBugs, type InjectedBugs } from "./internal/injectedBugs.ts"
 import { openFolder } from "./Recovery.ts"
 import { LogStorage } from "./LogStorage.ts"
 import * as LogWriter from "./LogWriter.ts"
@@ -49,7 +49,7 @@ export interface Options {
    */
   readonly segmentBytes?: number | undefined
   /** Deliberate bugs, for tests only. */
-  readonly mutations?: Mutations | undefined
+  readonly injectedBugs?: InjectedBugs | undefined
 }
 
 /** @category errors */
@@ -78,10 +78,10 @@ export const layer = (
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { directory, mutations = {} } = options
+  const { directory, injectedBugs = {} } = options
   const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
-  const folder = { disk: mutateDisk(yield* Disk, mutations), directory }
-  const { incarnation, recovered, tail } = yield* openFolder(folder, options, mutations)
+  const folder = { disk: injectDiskBugs(yield* Disk, injectedBugs), directory }
+  const { incarnation, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
   const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
   return LogStorage.of({

@@ -42,7 +42,7 @@ export class StorageFailed extends Schema.TaggedError<StorageFailed>()("StorageF
  * @category models
  * @since 0.1.0
  */
-export interface Begun {
+export interface StoredLog {
   readonly log: LogId
   readonly restored: Restored
 }
@@ -73,7 +73,7 @@ export class LogStorage extends Context.Service<
     readonly incarnation: string
 
     /** The contents at the time of opening. Undefined if the storage was empty and belonged to no log. */
-    readonly begun: Begun | undefined
+    readonly begun: StoredLog | undefined
 
     /**
      * Assigns the storage to `log`, and durably stores `restored` as the initial state. Call it once.
@@ -122,3 +122,6 @@ export class LogStorage extends Context.Service<
     }
   }
 >()("@distri/core/log/storage/LogStorage") {}
+
+/** @deprecated Use `StoredLog`. */
+export type Begun = StoredLog

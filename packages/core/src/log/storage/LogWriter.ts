@@ -70,11 +70,11 @@ export const make = Effect.fnUntraced(function* (
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
       runUnlessFailed("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log begins once")
-        const last = (entries[0]?.index ?? snapshot.index + 1) - 1
-        const head: LogState = { log: id, hardState, snapshot, replaced: "", last }
+        const lastIndex = (entries[0]?.index ?? snapshot.index + 1) - 1
+        const head: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
         const first = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
         state = assertConsistent(afterBatch(head, first))
-        return log.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.last))
+        return log.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.lastIndex))
       }),
 
     write: (batches: ReadonlyArray<Batch>) =>

@@ -69,7 +69,7 @@ export const make = Effect.fnUntraced(function* (options: Options = {}) {
 interface MemorySnapshot {
   readonly stored: StoredSnapshot
   /** The data, in the pieces in which it was written. */
-  readonly pieces: ReadonlyArray<Uint8Array>
+  readonly chunks: ReadonlyArray<Uint8Array>
 }
 
 /** Stores snapshots of up to `maxBytes` each, by reference (their name). The reference "" means no data. */
@@ -103,20 +103,20 @@ const makeSnapshots = (maxBytes: number) => {
         yield* verifySnapshot(referenced.stored, expected)
         return referenced.stored
       }
-      const pieces: Array<Uint8Array> = []
+      const chunks: Array<Uint8Array> = []
       const hash = Sha256.make()
       let bytes = 0
-      yield* Stream.runForEach(data, (piece) => {
-        bytes += piece.length
+      yield* Stream.runForEach(data, (chunk) => {
+        bytes += chunk.length
         if (bytes > maxBytes) return Effect.fail(new Unavailable({ reason: "StorageFull" }))
-        hash.update(piece)
-        pieces.push(piece.slice())
+        hash.update(chunk)
+        chunks.push(chunk.slice())
         return Effect.void
       })
       const stored: StoredSnapshot = { reference, bytes, digest: hex(hash.digest()) }
       yield* verifySnapshot(stored, expected)
       // The rest is synchronous, so the snapshot appears atomically (RL11).
-      snapshots.set(reference, { stored, pieces })
+      snapshots.set(reference, { stored, chunks })
       updateRetention(withPending(retention, reference))
       return stored
     }),
@@ -126,19 +126,19 @@ const makeSnapshots = (maxBytes: number) => {
         const found = snapshots.get(reference)
         return found === undefined
           ? Stream.fail(new Unavailable({ reason: "SnapshotGone" }))
-          : Stream.fromIterable(piecesFrom(found.pieces, offset))
+          : Stream.fromIterable(chunksFrom(found.chunks, offset))
       })
   }
 }
 
 /** The pieces without the first `offset` bytes. */
-export function* piecesFrom(
-  pieces: ReadonlyArray<Uint8Array>,
+export function* chunksFrom(
+  chunks: ReadonlyArray<Uint8Array>,
   offset: number
 ): Generator<Uint8Array> {
   let before = 0
-  for (const piece of pieces) {
-    if (before + piece.length > offset) yield piece.subarray(Math.max(0, offset - before))
-    before += piece.length
+  for (const chunk of chunks) {
+    if (before + chunk.length > offset) yield chunk.subarray(Math.max(0, offset - before))
+    before += chunk.length
   }
 }

@@ -10,7 +10,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
-import type { Mutations } from "./internal/mutations.ts"
+import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import {
   isTempFile,
   isSegment,
@@ -23,15 +23,15 @@ import {
   type Folder
 } from "./internal/dataFolder.ts"
 import {
-  finishSettingAside,
+  finishQuarantine,
   createIdentity,
   readIdentity,
-  setAside,
+  quarantine,
   type Owner
 } from "./internal/folderIdentity.ts"
 import { KnownVoters } from "./pure/KnownVoters.ts"
-import { keptSnapshots, type LogState } from "./pure/LogState.ts"
-import { format } from "./pure/FormatMarker.ts"
+import { retainedSnapshots, type LogState } from "./pure/LogState.ts"
+import { formatVersion } from "./pure/FormatMarker.ts"
 import { Replay } from "./pure/Replay.ts"
 import { scanSegment } from "./pure/Record.ts"
 import { decodeSegmentHeader, pageBytes } from "./pure/SegmentHeader.ts"
@@ -40,14 +40,14 @@ import { LogDamaged, NewerFormat } from "./StorageOpenError.ts"
 import { createSegment, type WalTail, type SealedSegment } from "./WriteAheadLog.ts"
 
 /** Corruption that a crash cannot explain (WA6). */
-interface Damage {
+interface Corruption {
   readonly _tag: "Damage"
   readonly file: string
   readonly offset: number
   readonly problem: string
 }
 
-const damage = (file: string, offset: number, problem: string): Damage => ({
+const corruption = (file: string, offset: number, problem: string): Corruption => ({
   _tag: "Damage",
   file,
   offset,
@@ -69,7 +69,7 @@ export interface Recovered {
   readonly state: LogState
   readonly restored: Restored
   /** The sequence number and checksum of the last record. */
-  readonly number: number
+  readonly sequence: number
   readonly checksum: number
   /** All segments except the active one. */
   readonly sealed: ReadonlyArray<SealedSegment>
@@ -86,32 +86,32 @@ export interface OpenedFolder {
 
 /**
  * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, moves
- * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). `mutations` are
+ * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). `injectedBugs` are
  * deliberate bugs, which only tests enable.
  */
 export const openFolder = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
-  mutations: Mutations
+  injectedBugs: InjectedBugs
 ) {
   const scope = yield* Effect.scope
   yield* folder.disk.makeDirectory(folder.directory)
   yield* folder.disk.lock(folder.directory)
   let identity = yield* readIdentity(folder, owner)
-  if (identity !== undefined && identity.settingAside > 0) {
-    identity = yield* finishSettingAside(folder, identity)
+  if (identity !== undefined && identity.quarantineNumber > 0) {
+    identity = yield* finishQuarantine(folder, identity)
   }
   const names = yield* folder.disk.list(folder.directory)
   const hasLogFiles = names.some((name) => isSegment(name) || isSnapshot(name))
-  let recovered: Recovered | Damage | undefined
-  if (identity !== undefined) recovered = yield* replaySegments(folder, names, mutations)
-  else if (hasLogFiles) recovered = damage("identity", 0, "it cannot be read")
+  let recovered: Recovered | Corruption | undefined
+  if (identity !== undefined) recovered = yield* replaySegments(folder, names, injectedBugs)
+  else if (hasLogFiles) recovered = corruption("identity", 0, "it cannot be read")
   if (recovered?._tag === "Damage") {
     yield* failIfSoleVoter(folder, owner, names, recovered)
     yield* Effect.logError(
       `${pathOf(folder, recovered.file)} is damaged at byte ${recovered.offset} (${recovered.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
     )
-    identity = yield* setAside(folder, owner, names)
+    identity = yield* quarantine(folder, owner, names)
     recovered = undefined
   }
   yield* removeLeftovers(folder, yield* folder.disk.list(folder.directory), recovered)
@@ -121,13 +121,13 @@ export const openFolder = Effect.fnUntraced(function* (
   return { incarnation, recovered, tail } satisfies OpenedFolder
 })
 
-const emptyTail: WalTail = { number: 0, checksum: 0, sealed: [], active: undefined }
+const emptyTail: WalTail = { sequence: 0, checksum: 0, sealed: [], active: undefined }
 
 const failIfSoleVoter = Effect.fnUntraced(function* (
   folder: Folder,
   { node }: Owner,
   names: ReadonlyArray<string>,
-  { file, offset, problem }: Damage
+  { file, offset, problem }: Corruption
 ) {
   if (yield* isSoleVoter(folder, names, node)) {
     return yield* new LogDamaged({ file: pathOf(folder, file), offset, problem })
@@ -138,7 +138,7 @@ const failIfSoleVoter = Effect.fnUntraced(function* (
 const replaySegments = Effect.fnUntraced(function* (
   folder: Folder,
   names: ReadonlyArray<string>,
-  mutations: Mutations
+  injectedBugs: InjectedBugs
 ) {
   const replay = new Replay()
   const sealed: Array<SealedSegment> = []
@@ -146,32 +146,34 @@ const replaySegments = Effect.fnUntraced(function* (
   let active: LoadedSegment | undefined
   for (const name of segments) {
     const isLast = name === segments.at(-1)
-    const segment = yield* readSegment(folder, name, replay, isLast, mutations)
+    const segment = yield* readSegment(folder, name, replay, isLast, injectedBugs)
     if (segment._tag === "Damage") return segment
     // A segment is renamed into place before its first record is written, so the last one may be empty.
     if (segment.loaded.end === pageBytes && isLast) continue
-    if (active !== undefined) sealed.push({ name: active.name, last: active.last })
+    if (active !== undefined) sealed.push({ name: active.name, lastIndex: active.lastIndex })
     active = segment.loaded
-    if (segment.stop) break
+    if (segment.isLastReadable) break
   }
   if (active === undefined || replay.state === undefined) {
     // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A node
     // that has lost the record of its votes must not vote again under the same incarnation.
     const snapshot = names.find(isSnapshot)
-    return snapshot === undefined ? undefined : damage(snapshot, 0, "the log segments are missing")
+    return snapshot === undefined
+      ? undefined
+      : corruption(snapshot, 0, "the log segments are missing")
   }
   const restored = replay.finish()
-  if (typeof restored === "string") return damage(active.name, active.end, restored)
+  if (typeof restored === "string") return corruption(active.name, active.end, restored)
   const { reference } = restored.snapshot
   const problem =
-    reference === "" ? undefined : yield* SnapshotFiles.findProblem(folder, restored.snapshot)
-  if (problem !== undefined) return damage(snapshotName(reference), 0, problem)
-  const { state, number, checksum } = replay
+    reference === "" ? undefined : yield* SnapshotFiles.findCorruption(folder, restored.snapshot)
+  if (problem !== undefined) return corruption(snapshotName(reference), 0, problem)
+  const { state, sequence, checksum } = replay
   return {
     _tag: "Recovered",
     state,
     restored,
-    number: number ?? 0,
+    sequence: sequence ?? 0,
     checksum,
     sealed,
     active
@@ -184,17 +186,17 @@ const removeLeftovers = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
   recovered: Recovered | undefined
 ) {
-  const kept =
+  const inUse =
     recovered === undefined
       ? []
       : [
           recovered.active.name,
           ...recovered.sealed.map(({ name }) => name),
-          ...keptSnapshots(recovered.state).map(snapshotName)
+          ...retainedSnapshots(recovered.state).map(snapshotName)
         ]
   for (const name of names) {
     const isLogFile = isTempFile(name) || isSegment(name) || isSnapshot(name)
-    if (isLogFile && !kept.includes(name)) yield* removeFile(folder, name)
+    if (isLogFile && !inUse.includes(name)) yield* removeFile(folder, name)
   }
   yield* folder.disk.syncDirectory(folder.directory)
 })
@@ -203,15 +205,15 @@ const removeLeftovers = Effect.fnUntraced(function* (
 const rewriteActiveSegment = Effect.fnUntraced(function* (
   folder: Folder,
   scope: Scope.Scope,
-  { active, sealed, number, checksum }: Recovered
+  { active, sealed, sequence, checksum }: Recovered
 ) {
-  const { name, salt, bytes, end, last } = active
+  const { name, salt, bytes, end, lastIndex } = active
   const records = bytes.subarray(pageBytes, end)
   const plan = { salt, records, bytes: bytes.length }
   const copy = yield* createSegment(folder, scope, `${name}.part`, plan)
   yield* folder.disk.rename(pathOf(folder, copy.name), pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
-  return { number, checksum, sealed, active: { ...copy, name, end, last } } satisfies WalTail
+  return { sequence, checksum, sealed, active: { ...copy, name, end, lastIndex } } satisfies WalTail
 })
 
 /** Whether `node` may be the only voter, judging by the readable records of its damaged folder. */
@@ -234,35 +236,37 @@ const readSegment = Effect.fnUntraced(function* (
   name: string,
   replay: Replay,
   isLast: boolean,
-  mutations: Mutations
+  injectedBugs: InjectedBugs
 ) {
   const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
   const header = decodeSegmentHeader(bytes)
-  if (header === undefined) return damage(name, 0, "invalid segment header")
+  if (header === undefined) return corruption(name, 0, "invalid segment header")
   if ("newer" in header) return yield* failNewerFormat(folder, name, header.newer)
   // The header has 32 bits for the length, and earlier releases allowed segments of 4 GiB or more.
   if (header.bytes !== bytes.length % 2 ** 32)
-    return damage(name, bytes.length, "the file size differs from the segment header")
-  const { found, ending } = scanSegment(bytes, header.salt, mutations.tornTailAccepted)
+    return corruption(name, bytes.length, "the file size differs from the segment header")
+  const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
   replay.highestIndex = 0
-  for (const record of found) {
-    if (record.header.format > format)
+  for (const record of records) {
+    if (record.header.format > formatVersion)
       return yield* failNewerFormat(folder, name, record.header.format)
-    const matchesFileName = record.at > pageBytes || segmentName(record.header.number) === name
+    const matchesFileName =
+      record.position > pageBytes || segmentName(record.header.sequence) === name
     const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"
-    if (problem !== undefined) return damage(name, record.at, problem)
+    if (problem !== undefined) return corruption(name, record.position, problem)
   }
-  const isEnd = ending._tag === "End" || (ending._tag === "Torn" && isLast)
-  if (!isEnd && mutations.damageSkipped !== true) return damage(name, ending.at, "invalid record")
+  const isEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)
+  if (!isEnd && injectedBugs.damageSkipped !== true)
+    return corruption(name, scanEnd.position, "invalid record")
   const loaded: LoadedSegment = {
     name,
     salt: header.salt,
     bytes,
-    end: ending.at,
-    last: replay.highestIndex
+    end: scanEnd.position,
+    lastIndex: replay.highestIndex
   }
-  return { _tag: "Loaded", loaded, stop: !isEnd } as const
+  return { _tag: "Loaded", loaded, isLastReadable: !isEnd } as const
 })
 
 const failNewerFormat = (folder: Folder, name: string, found: number) =>
-  Effect.fail(new NewerFormat({ file: pathOf(folder, name), found, known: format }))
+  Effect.fail(new NewerFormat({ file: pathOf(folder, name), found, known: formatVersion }))

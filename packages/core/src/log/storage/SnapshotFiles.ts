@@ -21,7 +21,7 @@ import {
   withReferenced,
   type SnapshotRetention
 } from "./pure/SnapshotRetention.ts"
-import { keptSnapshots, type LogState } from "./pure/LogState.ts"
+import { retainedSnapshots, type LogState } from "./pure/LogState.ts"
 import * as Layout from "./pure/SnapshotLayout.ts"
 
 type Snapshots = LogStorage["Service"]["snapshots"]
@@ -37,14 +37,17 @@ export interface SnapshotFiles extends Snapshots {
  * @category constructors
  */
 export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles => {
-  let retention: SnapshotRetention = { referenced: state ? keptSnapshots(state) : [], pending: [] }
+  let retention: SnapshotRetention = {
+    referenced: state ? retainedSnapshots(state) : [],
+    pending: []
+  }
   let tempFileCount = 0
 
   const updateRetention = Effect.fnUntraced(function* (next: SnapshotRetention) {
-    const unwanted = snapshotsToDelete(retention, next)
+    const obsolete = snapshotsToDelete(retention, next)
     retention = next
-    if (unwanted.length === 0) return
-    for (const reference of unwanted) yield* removeFile(folder, snapshotName(reference))
+    if (obsolete.length === 0) return
+    for (const reference of obsolete) yield* removeFile(folder, snapshotName(reference))
     yield* folder.disk.syncDirectory(folder.directory)
   })
 
@@ -79,12 +82,12 @@ export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles
           const file = yield* folder.disk.open(pathOf(folder, snapshotName(reference)), "read")
           const footer = yield* readFooter(file)
           if (footer === undefined) return yield* failCorrupt(reference, "its footer")
-          return readPieces(file, reference, footer.bytes, offset)
+          return readChunks(file, reference, footer.bytes, offset)
         }).pipe(Effect.catchTag("DiskFailed", (error) => failUnreadable(reference, error)))
       ),
 
     retain: (current: LogState) =>
-      Effect.suspend(() => updateRetention(withReferenced(retention, keptSnapshots(current))))
+      Effect.suspend(() => updateRetention(withReferenced(retention, retainedSnapshots(current))))
   }
 }
 
@@ -111,7 +114,7 @@ const verifyExisting = Effect.fnUntraced(function* (
 })
 
 /** Reads a whole snapshot to verify it. Returns a description of the damage, or undefined if it is intact. */
-export const findProblem = (folder: Folder, expected: StoredSnapshot) => {
+export const findCorruption = (folder: Folder, expected: StoredSnapshot) => {
   const path = pathOf(folder, snapshotName(expected.reference))
   return Effect.gen(function* () {
     const file = yield* folder.disk.open(path, "read")
@@ -119,7 +122,7 @@ export const findProblem = (folder: Folder, expected: StoredSnapshot) => {
     if (footer?.bytes !== expected.bytes || footer.digest !== expected.digest) {
       return "the snapshot does not match the size and digest in the log"
     }
-    yield* Stream.runDrain(readPieces(file, expected.reference, expected.bytes, 0))
+    yield* Stream.runDrain(readChunks(file, expected.reference, expected.bytes, 0))
     return undefined
   }).pipe(
     Effect.scoped,
@@ -137,20 +140,20 @@ const readFooter = Effect.fnUntraced(function* (file: DiskFile) {
   return Layout.decodeFooter(yield* file.readAt(at, Layout.footerBytes), size)
 })
 
-const readPieces = (file: DiskFile, reference: string, bytes: number, offset: number) =>
+const readChunks = (file: DiskFile, reference: string, bytes: number, offset: number) =>
   Stream.paginate(
     offset,
     Effect.fnUntraced(function* (from: number) {
       if (from >= bytes) return [[], Option.none<number>()] as const
-      const { number, at, length } = Layout.pieceAt(from, bytes)
-      const piece = yield* Effect.catchTag(file.readAt(at, length), "DiskFailed", (error) =>
+      const { index, position, length } = Layout.chunkAt(from, bytes)
+      const chunk = yield* Effect.catchTag(file.readAt(position, length), "DiskFailed", (error) =>
         failUnreadable(reference, error)
       )
-      if (!Layout.isPieceIntact(piece, number, length)) {
-        return yield* failCorrupt(reference, `piece ${number}`)
+      if (!Layout.isChunkIntact(chunk, index, length)) {
+        return yield* failCorrupt(reference, `piece ${index}`)
       }
-      const begin = number * Layout.pieceBytes
-      return [[piece.subarray(4 + from - begin)], Option.some(begin + length - 4)] as const
+      const begin = index * Layout.chunkBytes
+      return [[chunk.subarray(4 + from - begin)], Option.some(begin + length - 4)] as const
     })
   )
 
@@ -169,61 +172,61 @@ const toRemoveError = (cause: DiskFailed) =>
   new StorageFailed({ what: "a snapshot could not be removed", cause })
 
 /** The writer syncs after this many pieces, because one long sync would delay the syncs of the log. */
-const unsyncedPiecesMax = 32
+const unsyncedChunksMax = 32
 
-/** Writes the temporary file `part`, syncs it, and renames it to `name`. On failure, removes `part`. */
+/** Writes the temporary file `tempName`, syncs it, and renames it to `name`. On failure, removes `tempName`. */
 const writeFile = <E>(
   folder: Folder,
   name: string,
-  part: string,
+  tempName: string,
   data: Stream.Stream<Uint8Array, E>,
   expected: Pick<StoredSnapshot, "bytes" | "digest"> | undefined
 ): Effect.Effect<Layout.Footer, E | Corrupt | Unavailable | StorageFailed> =>
   Effect.gen(function* () {
     const file = yield* Effect.mapError(
-      folder.disk.open(pathOf(folder, part), "create"),
+      folder.disk.open(pathOf(folder, tempName), "create"),
       toWriteError
     )
-    const footer = yield* writePieces(file, data)
+    const footer = yield* writeChunks(file, data)
     yield* verifySnapshot(footer, expected)
     yield* Effect.uninterruptible(
-      Effect.mapError(syncAndRename(folder, file, name, part), toWriteError)
+      Effect.mapError(syncAndRename(folder, file, name, tempName), toWriteError)
     )
     return footer
   }).pipe(
     Effect.scoped,
-    Effect.onError(() => Effect.ignore(removeFile(folder, part)))
+    Effect.onError(() => Effect.ignore(removeFile(folder, tempName)))
   )
 
 const syncAndRename = Effect.fnUntraced(function* (
   folder: Folder,
   file: DiskFile,
   name: string,
-  part: string
+  tempName: string
 ) {
   yield* file.sync
-  yield* folder.disk.rename(pathOf(folder, part), pathOf(folder, name))
+  yield* folder.disk.rename(pathOf(folder, tempName), pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
 })
 
-const writePieces = Effect.fnUntraced(function* <E>(
+const writeChunks = Effect.fnUntraced(function* <E>(
   file: DiskFile,
   data: Stream.Stream<Uint8Array, E>
 ) {
   const hash = Sha256.make()
-  const piece = new Uint8Array(4 + Layout.pieceBytes)
+  const chunk = new Uint8Array(4 + Layout.chunkBytes)
   let filled = 4
-  let number = 0
+  let index = 0
   let at = 0
 
   const flush = Effect.fnUntraced(function* () {
-    const whole = piece.subarray(0, filled)
-    Layout.sealPiece(whole, number)
-    yield* file.writeAt(at, whole)
+    const contents = chunk.subarray(0, filled)
+    Layout.writeChunkChecksum(contents, index)
+    yield* file.writeAt(at, contents)
     at += filled
-    number += 1
+    index += 1
     filled = 4
-    if (number % unsyncedPiecesMax === 0) yield* file.sync
+    if (index % unsyncedChunksMax === 0) yield* file.sync
   }, Effect.mapError(toWriteError))
 
   yield* Stream.runForEach(
@@ -231,16 +234,16 @@ const writePieces = Effect.fnUntraced(function* <E>(
     Effect.fnUntraced(function* (bytes: Uint8Array) {
       hash.update(bytes)
       for (let from = 0; from < bytes.length;) {
-        const length = Math.min(bytes.length - from, piece.length - filled)
-        piece.set(bytes.subarray(from, from + length), filled)
+        const length = Math.min(bytes.length - from, chunk.length - filled)
+        chunk.set(bytes.subarray(from, from + length), filled)
         filled += length
         from += length
-        if (filled === piece.length) yield* flush()
+        if (filled === chunk.length) yield* flush()
       }
     })
   )
   if (filled > 4) yield* flush()
-  const footer = { bytes: at - 4 * number, digest: Layout.hex(hash.digest()) }
+  const footer = { bytes: at - 4 * index, digest: Layout.hex(hash.digest()) }
   yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), toWriteError)
   return footer
 })

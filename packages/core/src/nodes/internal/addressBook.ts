@@ -20,7 +20,7 @@ export interface Entry {
    * When the address was last reported or reached. `Infinity` for permanent addresses, such as the seeds (the
    * initial addresses).
    */
-  usedMs: number
+  lastUsedMs: number
 }
 
 const backoffMinMs = 100
@@ -58,7 +58,7 @@ export class AddressBook {
 
   /** Adds an address that is never forgotten. */
   addPermanent(address: Address): void {
-    this.entry(address, Infinity).usedMs = Infinity
+    this.entry(address, Infinity).lastUsedMs = Infinity
   }
 
   /**
@@ -91,9 +91,9 @@ export class AddressBook {
    */
   pruneUnused(nowMs: number): void {
     if (this.#connections.size === 0) return
-    for (const [address, { dialing, connection, usedMs }] of this.#entries) {
+    for (const [address, { dialing, connection, lastUsedMs }] of this.#entries) {
       const isIdle = connection === undefined && dialing === undefined
-      if (isIdle && nowMs - usedMs > forgetAfterMs) this.#entries.delete(address)
+      if (isIdle && nowMs - lastUsedMs > forgetAfterMs) this.#entries.delete(address)
     }
     for (const [node, advertised] of this.#advertised)
       if (!this.#entries.has(advertised)) this.#advertised.delete(node)
@@ -101,8 +101,8 @@ export class AddressBook {
 
   /** The entry of `address`; a new one when it was not known. */
   entry(address: Address, nowMs: number): Entry {
-    const known = this.#entries.get(address)
-    if (known !== undefined) return known
+    const existing = this.#entries.get(address)
+    if (existing !== undefined) return existing
     const entry: Entry = {
       address,
       node: undefined,
@@ -111,7 +111,7 @@ export class AddressBook {
       failures: 0,
       nextDialMs: 0,
       lastError: undefined,
-      usedMs: nowMs
+      lastUsedMs: nowMs
     }
     this.#entries.set(address, entry)
     return entry
@@ -146,7 +146,7 @@ export class AddressBook {
   }
 
   #touch(entry: Entry, nowMs: number): void {
-    entry.usedMs = Math.max(entry.usedMs, nowMs)
+    entry.lastUsedMs = Math.max(entry.lastUsedMs, nowMs)
   }
 }
 

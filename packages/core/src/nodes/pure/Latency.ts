@@ -14,7 +14,7 @@ const decayMs = 10_000
 /** At high request rates, a sample decays over this many later samples per node instead of over `decayMs`. */
 const decaySamples = 100
 /** The estimate while no node has a sample. */
-const unknownMs = 100
+const defaultMs = 100
 const sortEveryMs = 100
 /** Placement's score multiplies load by latency, so a latency of zero would hide the load. */
 const sampleMinMs = 0.01
@@ -61,22 +61,22 @@ export const recordSample = (
   elapsedMs: number,
   nowMs: number
 ): void => {
-  const tookMs = Math.max(elapsedMs, sampleMinMs)
+  const sampleMs = Math.max(elapsedMs, sampleMinMs)
   const entry = latencies.entries.get(node)
   const atSample = ++latencies.sampleCount
   if (entry === undefined) {
-    latencies.entries.set(node, { valueMs: tookMs, atMs: nowMs, atSample, rank: -1 })
+    latencies.entries.set(node, { valueMs: sampleMs, atMs: nowMs, atSample, rank: -1 })
     return
   }
   const current = estimate(latencies, entry, nowMs)
-  const averageMs = tookMs + (entry.valueMs - tookMs) * remainingWeight(latencies, entry, nowMs)
-  entry.valueMs = tookMs >= current ? tookMs : Math.min(current, averageMs)
+  const averageMs = sampleMs + (entry.valueMs - sampleMs) * remainingWeight(latencies, entry, nowMs)
+  entry.valueMs = sampleMs >= current ? sampleMs : Math.min(current, averageMs)
   entry.atMs = nowMs
   entry.atSample = atSample
 }
 
 /** Drops what is known about `node`. */
-export const forget = (latencies: Latencies, node: string): void => {
+export const remove = (latencies: Latencies, node: string): void => {
   latencies.entries.delete(node)
   latencies.sortedAtMs = Number.NEGATIVE_INFINITY
 }
@@ -94,7 +94,7 @@ const estimate = (latencies: Latencies, entry: Entry | undefined, nowMs: number)
   sortIfStale(latencies, nowMs)
   const othersMedianMs = medianOfOthers(latencies, entry)
   return entry === undefined
-    ? (othersMedianMs ?? unknownMs)
+    ? (othersMedianMs ?? defaultMs)
     : decayTowardsMedian(latencies, entry, othersMedianMs, nowMs)
 }
 

@@ -16,9 +16,9 @@ import { type NodeView, staleAfterMs } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
 /** A load report is stale once it is older than this multiple of the service's mean handler time. */
-const staleAfterMeans = 5
+const staleAfterFactor = 5
 /** A failure counts as at least this slow, or else a node that fails quickly would look fastest. */
-const failureMs = 1_000
+const failurePenaltyMs = 1_000
 const overloadedMaxMs = 30_000
 const pruneEveryMs = 60_000
 const pruneAfterMs = 600_000
@@ -100,7 +100,7 @@ export interface RequestRecords {
  * Like `recordStart`, but returns the records that `recordReply` needs. End with `recordReply` or
  * `recordEnd`.
  */
-export const begin = (
+export const startRequest = (
   state: State,
   node: NodeId,
   service: string,
@@ -121,13 +121,13 @@ export const recordReply = (
   node: NodeId,
   { load, meanMs }: LoadReport,
   nowMs: number,
-  tookMs: number
+  elapsedMs: number
 ): void => {
   nodeLoad.ownInFlight--
   nodeLoad.reportedRequests = load.inFlight + load.queued
   nodeLoad.reportedAtMs = nowMs
   Outlier.recordSuccess(stats.outlier)
-  Latency.recordSample(latencies, node, tookMs, nowMs)
+  Latency.recordSample(latencies, node, elapsedMs, nowMs)
   if (meanMs === 0) return
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
@@ -141,7 +141,7 @@ export const recordStart = (state: State, { node, nowMs, service }: Observation)
   Outlier.recordStart(ensureStats(ensureService(state, service), node).outlier, nowMs)
 }
 
-/** Records that a request ended after `tookMs`. */
+/** Records that a request ended after `elapsedMs`. */
 export const recordEnd = (
   state: State,
   {
@@ -149,10 +149,10 @@ export const recordEnd = (
     nowMs,
     outcome,
     service,
-    tookMs
+    elapsedMs
   }: Observation & {
     readonly outcome: Outcome
-    readonly tookMs: number
+    readonly elapsedMs: number
   }
 ): void => {
   ensureLoad(state, node).ownInFlight--
@@ -161,10 +161,10 @@ export const recordEnd = (
   switch (outcome._tag) {
     case "Answered":
       Outlier.recordSuccess(stats.outlier)
-      return Latency.recordSample(latencies, node, tookMs, nowMs)
+      return Latency.recordSample(latencies, node, elapsedMs, nowMs)
     case "Failed":
       Outlier.recordFailure(stats.outlier, nowMs)
-      return Latency.recordSample(latencies, node, Math.max(tookMs, failureMs), nowMs)
+      return Latency.recordSample(latencies, node, Math.max(elapsedMs, failurePenaltyMs), nowMs)
     case "Overloaded":
       stats.overloadedUntilMs = nowMs + Math.min(outcome.retryAfterMs, overloadedMaxMs)
       return Outlier.recordInconclusive(stats.outlier, nowMs)
@@ -203,7 +203,7 @@ export const reportedRequests = (
   const isReplyNewer = nodeLoad !== undefined && nodeLoad.reportedAtMs >= heardAtMs
   const ageMs = nowMs - (isReplyNewer ? nodeLoad.reportedAtMs : heardAtMs)
   const mean = meanMs(state, view, service)
-  if (ageMs > staleAfterMs || (mean > 0 && ageMs > staleAfterMeans * mean)) return undefined
+  if (ageMs > staleAfterMs || (mean > 0 && ageMs > staleAfterFactor * mean)) return undefined
   return isReplyNewer ? nodeLoad.reportedRequests : info.load.inFlight + info.load.queued
 }
 
@@ -212,7 +212,7 @@ export const meanMs = (state: State, { heardAtMs, info }: NodeView, service: str
   const stats = state.services.get(service)?.nodes.get(info.node)
   return stats !== undefined && stats.meanAtMs >= heardAtMs
     ? stats.meanMs
-    : (offered(info.services, service)?.meanMs ?? 0)
+    : (findService(info.services, service)?.meanMs ?? 0)
 }
 
 /** The expected latency of the service at the node, in ms. Meaningful only for comparing nodes. */
@@ -225,7 +225,7 @@ export const statsOf = (state: State, node: NodeId, service: string): ServiceSta
   state.services.get(service)?.nodes.get(node)
 
 /** The service of this name, if it is among `services`. Indexed once for each report. */
-export const offered = (
+export const findService = (
   services: ReadonlyArray<ServiceInfo>,
   name: string
 ): ServiceInfo | undefined => {
@@ -248,7 +248,7 @@ export const prune = (state: State, nowMs: number): void => {
     state.loads.delete(node)
     for (const [service, { latencies, nodes }] of state.services) {
       nodes.delete(node)
-      Latency.forget(latencies, node)
+      Latency.remove(latencies, node)
       if (nodes.size === 0) state.services.delete(service)
     }
   }

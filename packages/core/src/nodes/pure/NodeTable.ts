@@ -61,10 +61,10 @@ export type Event =
       readonly nowMs: number
     }
   | { readonly _tag: "ConnectionBroke"; readonly node: NodeId; readonly nowMs: number }
-  /** `heard`: the time of each node's latest heartbeat since the previous tick. */
+  /** `heartbeats`: the time of each node's latest heartbeat since the previous tick. */
   | {
       readonly _tag: "Ticked"
-      readonly heard?: ReadonlyMap<NodeId, number>
+      readonly heartbeats?: ReadonlyMap<NodeId, number>
       readonly nowMs: number
     }
 
@@ -78,7 +78,7 @@ interface Entry extends NodeView {
   /** The seq of the report that brought `collections`; -1 before the first. */
   readonly collectionsSeq: number
   /** When this process's connection to the node last broke. The node is not `up` until `heardAtMs` is later. */
-  readonly brokeAtMs: number
+  readonly disconnectedAtMs: number
 }
 
 /** @category models */
@@ -91,17 +91,17 @@ export interface State {
 export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map() }
 
 /**
- * The next time at which a status changes or a node is removed, unless a message arrives first. `heard`: the
+ * The next time at which a status changes or a node is removed, unless a message arrives first. `heartbeats`: the
  * heartbeat times since the last tick.
  */
-export const dueAtMs = ({ nodes }: State, heard: ReadonlyMap<NodeId, number>): number => {
+export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number>): number => {
   let dueMs = Infinity
-  for (const [node, { brokeAtMs, heardAtMs: reportedAtMs, status }] of nodes) {
-    const heardAtMs = Math.max(reportedAtMs, heard.get(node) ?? reportedAtMs)
+  for (const [node, { disconnectedAtMs, heardAtMs: reportedAtMs, status }] of nodes) {
+    const heardAtMs = Math.max(reportedAtMs, heartbeats.get(node) ?? reportedAtMs)
     const nextMs =
       status === "down"
         ? forgetAfterMs
-        : status === "suspect" || brokeAtMs >= heardAtMs
+        : status === "suspect" || disconnectedAtMs >= heardAtMs
           ? downAfterMs
           : suspectAfterMs
     dueMs = Math.min(dueMs, heardAtMs + nextMs)
@@ -125,7 +125,7 @@ const apply = (state: State, event: Event): State => {
     case "ConnectionBroke": {
       const entry = state.nodes.get(event.node)
       if (entry === undefined) return { ...state, nowMs: event.nowMs }
-      return withEntry(state, event.nowMs, { ...entry, brokeAtMs: event.nowMs })
+      return withEntry(state, event.nowMs, { ...entry, disconnectedAtMs: event.nowMs })
     }
     case "Ticked":
       return onTicked(state, event)
@@ -148,17 +148,17 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   // If a clock was set back, the running process has the lower incarnation. Other nodes forward reports of
   // both incarnations, so the winner must not depend on arrival order, or the two would alternate forever.
   const isLater = info.incarnation > previous.info.incarnation
-  const [higherHeardMs, lowerHeardMs] = isLater
+  const [higherSeenAtMs, lowerSeenAtMs] = isLater
     ? [heardAtMs, previous.heardAtMs]
     : [previous.heardAtMs, heardAtMs]
-  const isHigherStale = nowMs - higherHeardMs >= staleAfterMs && lowerHeardMs > higherHeardMs
+  const isHigherStale = nowMs - higherSeenAtMs >= staleAfterMs && lowerSeenAtMs > higherSeenAtMs
   if (isLater === isHigherStale) return { ...state, nowMs }
-  return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.brokeAtMs))
+  return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.disconnectedAtMs))
 }
 
-const makeEntry = (info: UpdateInfo, heardAtMs: number, brokeAtMs: number): Entry =>
+const makeEntry = (info: UpdateInfo, heardAtMs: number, disconnectedAtMs: number): Entry =>
   withCollections(
-    { info, heardAtMs, brokeAtMs, collections: [], collectionsSeq: -1, status: "up" },
+    { info, heardAtMs, disconnectedAtMs, collections: [], collectionsSeq: -1, status: "up" },
     info
   )
 
@@ -167,10 +167,13 @@ const withCollections = (entry: Entry, info: UpdateInfo): Entry =>
     ? entry
     : { ...entry, collections: info.collections, collectionsSeq: info.seq }
 
-const onTicked = (state: State, { heard, nowMs }: Extract<Event, { _tag: "Ticked" }>): State => {
+const onTicked = (
+  state: State,
+  { heartbeats, nowMs }: Extract<Event, { _tag: "Ticked" }>
+): State => {
   const nodes = new Map<NodeId, Entry>()
   for (const [node, before] of state.nodes) {
-    const heardAtMs = heard?.get(node) ?? -Infinity
+    const heardAtMs = heartbeats?.get(node) ?? -Infinity
     const entry = heardAtMs > before.heardAtMs ? { ...before, heardAtMs } : before
     if (nowMs - entry.heardAtMs < forgetAfterMs) nodes.set(node, withStatus(entry, nowMs))
   }
@@ -191,7 +194,7 @@ const withStatus = (entry: Entry, nowMs: number): Entry => {
 const statusOf = (entry: Entry, nowMs: number): Status => {
   const silentMs = nowMs - entry.heardAtMs
   if (silentMs >= downAfterMs) return "down"
-  return silentMs >= suspectAfterMs || entry.brokeAtMs >= entry.heardAtMs ? "suspect" : "up"
+  return silentMs >= suspectAfterMs || entry.disconnectedAtMs >= entry.heardAtMs ? "suspect" : "up"
 }
 
 const changedBetween = (before: State, after: State): ReadonlyArray<NodeId> => {

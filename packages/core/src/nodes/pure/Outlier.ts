@@ -14,55 +14,55 @@ const ejectionMaxMs = 30_000
 
 /** @category models */
 export interface Outlier {
-  failuresInARow: number
+  consecutiveFailures: number
   /** The number of ejections since the node's last successful request. 0: the node is healthy. */
   ejections: number
   /** When the ejection ends, or when a trial without a result times out. */
-  untilMs: number
-  onTrial: boolean
+  ejectedUntilMs: number
+  isHalfOpen: boolean
 }
 
 /** @category constructors */
 export const make = (): Outlier => ({
-  failuresInARow: 0,
+  consecutiveFailures: 0,
   ejections: 0,
-  untilMs: 0,
-  onTrial: false
+  ejectedUntilMs: 0,
+  isHalfOpen: false
 })
 
 export const isEjected = (outlier: Outlier, nowMs: number): boolean =>
-  outlier.ejections > 0 && nowMs < outlier.untilMs
+  outlier.ejections > 0 && nowMs < outlier.ejectedUntilMs
 
 /** Whether the ejection has ended, so that the next request is a trial. */
 export const isDueForTrial = (outlier: Outlier, nowMs: number): boolean =>
-  outlier.ejections > 0 && nowMs >= outlier.untilMs
+  outlier.ejections > 0 && nowMs >= outlier.ejectedUntilMs
 
 export const recordStart = (outlier: Outlier, nowMs: number): void => {
   if (!isDueForTrial(outlier, nowMs)) return
-  outlier.onTrial = true
-  outlier.untilMs = nowMs + ejectionMaxMs
+  outlier.isHalfOpen = true
+  outlier.ejectedUntilMs = nowMs + ejectionMaxMs
 }
 
 export const recordSuccess = (outlier: Outlier): void => {
-  outlier.failuresInARow = 0
+  outlier.consecutiveFailures = 0
   outlier.ejections = 0
-  outlier.onTrial = false
+  outlier.isHalfOpen = false
 }
 
 /** Failures of requests sent before an ejection do not extend it: they belong to the same incident. */
 export const recordFailure = (outlier: Outlier, nowMs: number): void => {
-  outlier.failuresInARow++
-  if (outlier.failuresInARow < failuresMax) return
-  if (outlier.ejections > 0 && !outlier.onTrial && isEjected(outlier, nowMs)) return
-  outlier.untilMs =
+  outlier.consecutiveFailures++
+  if (outlier.consecutiveFailures < failuresMax) return
+  if (outlier.ejections > 0 && !outlier.isHalfOpen && isEjected(outlier, nowMs)) return
+  outlier.ejectedUntilMs =
     nowMs + Math.min(ejectionMaxMs, ejectionMs * 2 ** Math.min(outlier.ejections, 10))
   outlier.ejections++
-  outlier.onTrial = false
+  outlier.isHalfOpen = false
 }
 
 /** The request was rejected or cancelled. If the node was on trial, the next request is a new trial. */
 export const recordInconclusive = (outlier: Outlier, nowMs: number): void => {
-  if (!outlier.onTrial) return
-  outlier.onTrial = false
-  outlier.untilMs = nowMs
+  if (!outlier.isHalfOpen) return
+  outlier.isHalfOpen = false
+  outlier.ejectedUntilMs = nowMs
 }

@@ -21,7 +21,7 @@ import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-export { recordReply, begin, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
+export { recordReply, startRequest, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
 export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
 
 /** For a service faster than this, a probe costs more time than it saves. */
@@ -32,7 +32,7 @@ const probeMaxMs = 20
 export type Pair = readonly [NodeView, NodeView]
 
 /** Why a node was skipped. @category models */
-export interface Tried {
+export interface SkippedNode {
   readonly node: NodeId
   readonly why: string
 }
@@ -49,7 +49,7 @@ export type Choice =
   | { readonly _tag: "Probe"; readonly nodes: Pair; readonly waitMs: number }
   | {
       readonly _tag: "None"
-      readonly tried: ReadonlyArray<Tried>
+      readonly tried: ReadonlyArray<SkippedNode>
       readonly retryAfterMs: number | undefined
     }
 
@@ -74,8 +74,8 @@ export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice =
   if (usable.length === 0) return explainNoChoice(state, request)
   if (usable.length === 1) return { _tag: "Chosen", node: usable[0]!.info.node }
 
-  const { due, eligible } = withoutOutliers(state, request, usable)
-  if (due !== undefined) return { _tag: "Chosen", node: due.info.node }
+  const { trialNode, eligible } = withoutOutliers(state, request, usable)
+  if (trialNode !== undefined) return { _tag: "Chosen", node: trialNode.info.node }
   if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
   const a = drawByCapacity(eligible, random)
   const nodes: Pair = [a, drawByCapacity(eligible, random, a)]
@@ -97,14 +97,14 @@ export const chooseAfterProbe = (
   state: NodeStats.State,
   { nodes: [a, b], nowMs, random, service }: Request & { readonly nodes: Pair }
 ): NodeId => {
-  const workA = NodeStats.reportedRequests(state, a, service, nowMs)
-  const workB = NodeStats.reportedRequests(state, b, service, nowMs)
-  const bothReported = workA !== undefined && workB !== undefined
-  const score = ({ info: { capacity, node } }: NodeView, work: number) =>
+  const loadA = NodeStats.reportedRequests(state, a, service, nowMs)
+  const loadB = NodeStats.reportedRequests(state, b, service, nowMs)
+  const bothReported = loadA !== undefined && loadB !== undefined
+  const score = ({ info: { capacity, node } }: NodeView, load: number) =>
     (NodeStats.latencyMs(state, node, service, nowMs) *
-      (work + NodeStats.ownInFlight(state, node) + 1)) /
+      (load + NodeStats.ownInFlight(state, node) + 1)) /
     capacity
-  const difference = score(a, bothReported ? workA : 0) - score(b, bothReported ? workB : 0)
+  const difference = score(a, bothReported ? loadA : 0) - score(b, bothReported ? loadB : 0)
   return difference < 0 || (difference === 0 && random() < 0.5) ? a.info.node : b.info.node
 }
 
@@ -136,25 +136,25 @@ const skipReason = (
   if (exclude.has(info.node)) return "excluded"
   if (info.state !== "ready") return "state"
   if (status === "down") return "down"
-  if (NodeStats.offered(info.services, service) === undefined) return "service"
+  if (NodeStats.findService(info.services, service) === undefined) return "service"
   const stats = NodeStats.statsOf(state, info.node, service)
   return stats !== undefined && nowMs < stats.overloadedUntilMs ? "full" : undefined
 }
 
 /**
- * Leaves out nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `due`: a node
+ * Leaves out nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `trialNode`: a node
  * whose ejection has ended, and which gets this request as a test.
  */
 const withoutOutliers = (
   state: NodeStats.State,
   { nowMs, service }: Request,
   usable: ReadonlyArray<NodeView>
-): { readonly eligible: ReadonlyArray<NodeView>; readonly due: NodeView | undefined } => {
+): { readonly eligible: ReadonlyArray<NodeView>; readonly trialNode: NodeView | undefined } => {
   const outlierOf = (view: NodeView) => NodeStats.statsOf(state, view.info.node, service)?.outlier
   const isFailing = (view: NodeView) => (outlierOf(view)?.ejections ?? 0) > 0
-  if (!usable.some(isFailing)) return { due: undefined, eligible: usable }
+  if (!usable.some(isFailing)) return { trialNode: undefined, eligible: usable }
   const failing = usable.filter(isFailing)
-  const untilMs = (view: NodeView) => outlierOf(view)!.untilMs
+  const untilMs = (view: NodeView) => outlierOf(view)!.ejectedUntilMs
   const ejected = new Set(
     failing
       .filter((view) => Outlier.isEjected(outlierOf(view)!, nowMs))
@@ -162,7 +162,7 @@ const withoutOutliers = (
       .slice(0, Math.floor(usable.length / 2))
   )
   return {
-    due: failing.find((view) => Outlier.isDueForTrial(outlierOf(view)!, nowMs)),
+    trialNode: failing.find((view) => Outlier.isDueForTrial(outlierOf(view)!, nowMs)),
     eligible: usable.filter((view) => !ejected.has(view))
   }
 }

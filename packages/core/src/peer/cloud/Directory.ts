@@ -148,7 +148,7 @@ export class Directory extends Context.Service<
     Effect.gen(function* () {
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
-      const creationFiber = yield* Collections.offer(Object.values(collections))
+      const creationFiber = yield* Collections.ensure(Object.values(collections))
       // A grant, a name or a key that does not decode must not look absent.
       const clients = Record.map(collections, (collection: Collection.Any) =>
         Collection.over(documents, collection, { onUndecodable: "fail" })

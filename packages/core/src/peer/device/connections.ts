@@ -82,9 +82,9 @@ const connect = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => released.open)
   const use = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
     const name = rawConnection.proof?._tag === "Client" ? rawConnection.proof.name : peer
-    const connection = yield* ClientConnection.toPeer(rawConnection, name, replyMaxBytes)
+    const connection = yield* ClientConnection.openToPeer(rawConnection, name, replyMaxBytes)
     if (yield* Deferred.succeed(firstConnection, { name, path, connection }))
-      yield* Effect.race(connection.lost, released.await)
+      yield* Effect.race(connection.closed, released.await)
   }, Effect.scoped)
 
   const tried = new Map<string, string>()
@@ -127,16 +127,16 @@ const sendNegotiatingEncoding = (
   rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "onOpen">
 ) =>
   Effect.gen(function* () {
-    const { encode, countsTowardLimits, learn } = ServiceCodec.of(service)
+    const { encode, countsTowardLimits, renegotiate } = ServiceCodec.of(service)
     while (true) {
       const form = yield* encode(payload, connection)
-      const reply = yield* ClientConnection.ask(connection, {
+      const reply = yield* ClientConnection.sendRequest(connection, {
         ...form,
         ...rest,
         countsTowardLimits
       })
       if (reply.head.refusal === undefined) return { form, reply }
-      if (!learn(connection, form, reply)) return yield* reply.head.refusal
+      if (!renegotiate(connection, form, reply)) return yield* reply.head.refusal
     }
   })
 
@@ -177,7 +177,7 @@ export const makeCallMethods = (connections: Connections) => {
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
     // `flow` is set if the service streams its input or output.
-    if (ServiceCodec.of(args[1]).flow !== undefined) return yield* upload(...args)
+    if (ServiceCodec.of(args[1]).streamKind !== undefined) return yield* upload(...args)
     const { form, reply } = yield* Effect.scoped(sendWithReconnect(connections, args))
     return yield* form.codecs.decode(reply)
   })

@@ -159,8 +159,8 @@ export const joinRelay = Effect.fnUntraced(function* (
   session: string
 ) {
   const connection = yield* nodeTransport.dial(relay)
-  const { rest } = yield* Handshake.exchange(connection, { relay: session })
-  const [reply, carrier] = yield* readTextFrame(unread(connection, rest))
+  const { earlyFrames } = yield* Handshake.exchange(connection, { relay: session })
+  const [reply, carrier] = yield* readTextFrame(unread(connection, earlyFrames))
   return reply === paired ? carrier : yield* new DialFailed({ address: relay, reason: reply })
 })
 

@@ -82,7 +82,7 @@ export const start = Effect.fnUntraced(function* (
   }, Effect.scoped)
 
   yield* server.open
-  const idle = Effect.timeoutOption(server.idle, drainTimeout)
+  const idle = Effect.timeoutOption(server.awaitIdle, drainTimeout)
   yield* Effect.addFinalizer(() => Effect.all([server.drain, idle, server.stop]))
   yield* Lists.streamChanges((after) => call(FollowCalls, { after })).pipe(
     eachItem,
@@ -103,13 +103,13 @@ const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Servi
     node: NodeId.make(name),
     cluster: cloud,
     server,
-    counted: identity,
+    trackClient: identity,
     announce: () => Effect.never,
     // Only nodes send these messages, and a node cannot authenticate as a peer.
-    onLog: constUndefined,
+    onRaftFrame: constUndefined,
     onReport: constUndefined,
-    onAlive: constUndefined,
-    onEnd: constUndefined
+    onHeartbeat: constUndefined,
+    onClose: constUndefined
   }
   // All connections of one peer get the same connection number, so that they share one `requestsMax`.
   const peers = new Map<

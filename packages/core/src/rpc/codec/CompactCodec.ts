@@ -14,7 +14,7 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import { Reader, Writer } from "./compactBytes.ts"
 import * as CompactLayout from "./compactLayout.ts"
 import type { Layout } from "./layouts.ts"
-import { interpreted, type ObjectCode, objectCode } from "./objectCode.ts"
+import { interpreted, type StructLayoutFactory, structLayout } from "./structLayout.ts"
 
 /**
  * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
@@ -43,7 +43,7 @@ const { toCodecDirect } = SchemaBinary as unknown as {
  * @category constructors
  * @since 0.1.0
  */
-export const general = (schema: Schema.Top): Codec => {
+export const schemaBinary = (schema: Schema.Top): Codec => {
   const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as UntypedCodec<Uint8Array>
   return { encode: Schema.encodeEffect(codec), decode: Schema.decodeEffect(codec) }
 }
@@ -58,20 +58,23 @@ export const general = (schema: Schema.Top): Codec => {
  * @category constructors
  * @since 0.1.0
  */
-export const compact = (schema: Schema.Top): Codec | undefined => compactWith(schema, objectCode)
+export const compact = (schema: Schema.Top): Codec | undefined => compactWith(schema, structLayout)
 
 /** @internal */
-export const compactWith = (schema: Schema.Top, objectCode: ObjectCode): Codec | undefined => {
+export const compactWith = (
+  schema: Schema.Top,
+  structLayout: StructLayoutFactory
+): Codec | undefined => {
   const encoded = Schema.toEncoded(schema).ast
-  const layout = CompactLayout.make(encoded, { objectCode: interpreted, checks: "ignored" })
+  const layout = CompactLayout.make(encoded, { structLayout: interpreted, checks: "ignored" })
   if (layout === undefined) return undefined
   // Made on first use: a node has codecs for hundreds of schemas, and generating code for all would slow its
   // startup.
   let codec: Codec | undefined
   const make = () => {
-    const checkingLayout = CompactLayout.make(schema.ast, { objectCode, checks: "included" })
+    const checkingLayout = CompactLayout.make(schema.ast, { structLayout, checks: "included" })
     if (checkingLayout !== undefined) return onePassCodec(schema, layout, checkingLayout)
-    return twoPassCodec(schema, CompactLayout.make(encoded, { objectCode, checks: "ignored" })!)
+    return twoPassCodec(schema, CompactLayout.make(encoded, { structLayout, checks: "ignored" })!)
   }
   return {
     encode: (value) => (codec ??= make()).encode(value),
@@ -115,7 +118,7 @@ const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undef
   idleWriter = undefined
   try {
     layout.write(writer, value)
-    return Exit.succeed(writer.take()) as Exit.Success<Uint8Array>
+    return Exit.succeed(writer.finish()) as Exit.Success<Uint8Array>
   } catch {
     writer.reset()
     return undefined

@@ -39,11 +39,15 @@ export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> =
     ...toCaller.comparePart("error").map(capAtSome)
   ]
   return [
-    ...sent.map(({ read, written, ...mismatch }) => ({ ...mismatch, caller: written, node: read })),
-    ...received.map(({ read, written, ...mismatch }) => ({
+    ...sent.map(({ readerType, writerType, ...mismatch }) => ({
       ...mismatch,
-      caller: read,
-      node: written
+      caller: writerType,
+      node: readerType
+    })),
+    ...received.map(({ readerType, writerType, ...mismatch }) => ({
+      ...mismatch,
+      caller: readerType,
+      node: writerType
     }))
   ]
 }
@@ -62,10 +66,10 @@ export const schemaMismatch = (
     ...(started && { started })
   })
 
-/** A `Difference` by role: `written` describes the writer's type, and `read` the reader's. */
+/** A `Difference` by role: `writerType` describes the writer's type, and `readerType` the reader's. */
 interface Mismatch extends Pick<Difference, "path" | "severity"> {
-  readonly written: string
-  readonly read: string
+  readonly writerType: string
+  readonly readerType: string
 }
 type Mismatches = ReadonlyArray<Mismatch>
 
@@ -95,12 +99,12 @@ class Comparison {
     return prefixPaths(name, this.#compareTypes(this.#writer[name], this.#reader[name]))
   }
 
-  #compareTypes(written: number, read: number): Mismatches {
-    const pair = `${written} ${read}`
+  #compareTypes(writerType: number, readerType: number): Mismatches {
+    const pair = `${writerType} ${readerType}`
     if (!this.#cache.has(pair)) {
       // This placeholder ends the recursion for a type that contains itself.
       this.#cache.set(pair, [])
-      const mismatches = this.#compareUnions(written, read).toSorted(
+      const mismatches = this.#compareUnions(writerType, readerType).toSorted(
         (one, other) => rank(other) - rank(one)
       )
       this.#cache.set(pair, mismatches.slice(0, mismatchesMax))
@@ -109,98 +113,122 @@ class Comparison {
   }
 
   /** Compares each member of the writer's union with the best matching member of the reader's union. */
-  #compareUnions(written: number, read: number): Mismatches {
+  #compareUnions(writerType: number, readerType: number): Mismatches {
     const descriptions = {
-      written: describe(this.#writer, written),
-      read: describe(this.#reader, read)
+      writerType: describe(this.#writer, writerType),
+      readerType: describe(this.#reader, readerType)
     }
-    const here = { all: mismatchAt("all", descriptions), some: mismatchAt("some", descriptions) }
-    const readers = membersOf(this.#reader, read)
-    const perMember = membersOf(this.#writer, written).map(
+    const atThisPath = {
+      all: mismatchAt("all", descriptions),
+      some: mismatchAt("some", descriptions)
+    }
+    const readers = membersOf(this.#reader, readerType)
+    const perMember = membersOf(this.#writer, writerType).map(
       (member) =>
         readers
-          .map((reader) => this.#compareMembers(member, reader, here))
+          .map((reader) => this.#compareMembers(member, reader, atThisPath))
           .toSorted((one, other) => worstRank(one) - worstRank(other))
-          .find((mismatches) => mismatches[0] !== here.all) ?? [here.all]
+          .find((mismatches) => mismatches[0] !== atThisPath.all) ?? [atThisPath.all]
     )
     const mismatches = perMember.flat()
     if (perMember.every(alwaysFails)) return [...new Set(mismatches)]
     return [
       ...new Set(
-        mismatches.map((mismatch) => (mismatch === here.all ? here.some : capAtSome(mismatch)))
+        mismatches.map((mismatch) =>
+          mismatch === atThisPath.all ? atThisPath.some : capAtSome(mismatch)
+        )
       )
     ]
   }
 
-  /** `here` holds the mismatch to report, by severity, if the two types themselves differ. */
-  #compareMembers(written: Type, read: Type, here: Record<"all" | "some", Mismatch>): Mismatches {
-    if (read.kind === "void") return []
-    if (read.kind === "unknown") return keptAsJson.includes(written.kind) ? [] : [here.some]
-    if (written.kind === "unknown") return [here.some]
-    if ((written.kind === "void" ? "undefined" : written.kind) !== read.kind) return [here.all]
-    if (read.literal !== undefined && written.literal !== read.literal)
-      return [written.literal === undefined ? here.some : here.all]
-    if (this.#hasOtherTag(written, read)) return [here.all]
-    const { checks = [] } = read
-    const passes = checks.every((check) =>
-      written.checks?.some((writerCheck) => implies(writerCheck, check))
+  /** `atThisPath` holds the mismatch to report, by severity, if the two types themselves differ. */
+  #compareMembers(
+    writerType: Type,
+    readerType: Type,
+    atThisPath: Record<"all" | "some", Mismatch>
+  ): Mismatches {
+    if (readerType.kind === "void") return []
+    if (readerType.kind === "unknown")
+      return jsonKinds.includes(writerType.kind) ? [] : [atThisPath.some]
+    if (writerType.kind === "unknown") return [atThisPath.some]
+    if ((writerType.kind === "void" ? "undefined" : writerType.kind) !== readerType.kind)
+      return [atThisPath.all]
+    if (readerType.literal !== undefined && writerType.literal !== readerType.literal)
+      return [writerType.literal === undefined ? atThisPath.some : atThisPath.all]
+    if (this.#hasOtherTag(writerType, readerType)) return [atThisPath.all]
+    const { checks = [] } = readerType
+    const areChecksImplied = checks.every((check) =>
+      writerType.checks?.some((writerCheck) => implies(writerCheck, check))
     )
-    const isParsable = read.decoded === undefined || written.decoded !== undefined
+    const isParsable = readerType.decoded === undefined || writerType.decoded !== undefined
     const compareIfBothHave = (part: "decoded" | "keys") =>
-      written[part] === undefined || read[part] === undefined
+      writerType[part] === undefined || readerType[part] === undefined
         ? []
-        : this.#compareTypes(written[part], read[part]).map(capAtSome)
+        : this.#compareTypes(writerType[part], readerType[part]).map(capAtSome)
     return [
-      ...(passes && isParsable ? [] : [here.some]),
+      ...(areChecksImplied && isParsable ? [] : [atThisPath.some]),
       ...compareIfBothHave("decoded"),
       ...prefixPaths("[key]", compareIfBothHave("keys")),
-      ...this.#compareChildren(written, read)
+      ...this.#compareChildren(writerType, readerType)
     ]
   }
 
-  #hasOtherTag(written: Type, read: Type): boolean {
-    const theirs = new Map(tagsOf(this.#reader, read))
-    return tagsOf(this.#writer, written).some(([name, tag]) => (theirs.get(name) ?? tag) !== tag)
+  #hasOtherTag(writerType: Type, readerType: Type): boolean {
+    const readerTags = new Map(tagsOf(this.#reader, readerType))
+    return tagsOf(this.#writer, writerType).some(
+      ([name, tag]) => (readerTags.get(name) ?? tag) !== tag
+    )
   }
 
-  #compareChildren(written: Type, read: Type): Mismatches {
-    const [writes, reads] = [fieldsOf(written), fieldsOf(read)]
-    const [writtenRest, readRest] = [restOf(written), restOf(read)]
-    const isObject = read.kind === "object"
-    const mismatches = Array.from(new Set([...writes.keys(), ...reads.keys()]), (name) => {
-      const inner = this.#compareField(
-        writes.get(name) ?? writtenRest,
-        reads.get(name) ?? readRest,
-        isObject
-      )
-      if (isObject) return prefixPaths(`.${name}`, inner)
-      // A declaration, such as an `Option`, may be empty, and an empty one decodes whatever its type parameter.
-      return read.kind === "array" ? prefixPaths(`[${name}]`, inner) : inner.map(capAtSome)
-    })
+  #compareChildren(writerType: Type, readerType: Type): Mismatches {
+    const [writerFields, readerFields] = [fieldsOf(writerType), fieldsOf(readerType)]
+    const [writerRest, readerRest] = [restOf(writerType), restOf(readerType)]
+    const isObject = readerType.kind === "object"
+    const mismatches = Array.from(
+      new Set([...writerFields.keys(), ...readerFields.keys()]),
+      (name) => {
+        const inner = this.#compareField(
+          writerFields.get(name) ?? writerRest,
+          readerFields.get(name) ?? readerRest,
+          isObject
+        )
+        if (isObject) return prefixPaths(`.${name}`, inner)
+        // A declaration, such as an `Option`, may be empty, and an empty one decodes whatever its type parameter.
+        return readerType.kind === "array" ? prefixPaths(`[${name}]`, inner) : inner.map(capAtSome)
+      }
+    )
     return [
       ...mismatches.flat(),
-      ...prefixPaths("[]", this.#compareField(writtenRest, readRest, isObject))
+      ...prefixPaths("[]", this.#compareField(writerRest, readerRest, isObject))
     ]
   }
 
-  #compareField(written: Field | undefined, read: Field | undefined, mayDrop: boolean): Mismatches {
-    const here = (severity: Severity) =>
+  #compareField(
+    writerType: Field | undefined,
+    readerType: Field | undefined,
+    mayDrop: boolean
+  ): Mismatches {
+    const atThisPath = (severity: Severity) =>
       mismatchAt(severity, {
-        written: describeField(this.#writer, written),
-        read: describeField(this.#reader, read)
+        writerType: describeField(this.#writer, writerType),
+        readerType: describeField(this.#reader, readerType)
       })
-    if (written === undefined) return read?.isOptional === false ? [here("all")] : []
-    if (read === undefined) return [here(mayDrop ? "ignored" : written.isOptional ? "some" : "all")]
-    const mismatches = this.#compareTypes(written.type, read.type)
-    if (!written.isOptional) return mismatches
-    if (read.isOptional) return mismatches.map(capAtSome)
+    if (writerType === undefined) return readerType?.isOptional === false ? [atThisPath("all")] : []
+    if (readerType === undefined)
+      return [atThisPath(mayDrop ? "ignored" : writerType.isOptional ? "some" : "all")]
+    const mismatches = this.#compareTypes(writerType.type, readerType.type)
+    if (!writerType.isOptional) return mismatches
+    if (readerType.isOptional) return mismatches.map(capAtSome)
     return alwaysFails(mismatches)
       ? mismatches
-      : [here("some"), ...mismatches.filter(({ path }) => path !== "")]
+      : [atThisPath("some"), ...mismatches.filter(({ path }) => path !== "")]
   }
 }
 
-const mismatchAt = (severity: Severity, sides: Pick<Mismatch, "read" | "written">): Mismatch => ({
+const mismatchAt = (
+  severity: Severity,
+  sides: Pick<Mismatch, "readerType" | "writerType">
+): Mismatch => ({
   path: "",
   severity,
   ...sides
@@ -232,7 +260,7 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
 }
 
 /** The kinds that arrive unchanged if the reader's type is `unknown`. */
-const keptAsJson = ["unknown", "string", "number", "boolean", "null"]
+const jsonKinds = ["unknown", "string", "number", "boolean", "null"]
 
 const implies = (writerCheck: Check, readerCheck: Check): boolean =>
   writerCheck.id === readerCheck.id &&

@@ -20,8 +20,8 @@ const cache = new WeakMap<Any, string>()
  * @since 0.1.0
  */
 export const of = (service: Any): string => {
-  const known = cache.get(service)
-  if (known !== undefined) return known
+  const cached = cache.get(service)
+  if (cached !== undefined) return cached
   const { error, input, output, payload, success } = Parts.of(service)
   const fingerprint = hashToHex(payload, input) + hashToHex(success, output) + hashToHex(error)
   cache.set(service, fingerprint)

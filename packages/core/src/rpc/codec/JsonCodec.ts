@@ -29,7 +29,7 @@ export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("Invali
  * @category models
  * @since 0.1.0
  */
-export interface Of<Payload, Success> {
+export interface BytesCodec<Payload, Success> {
   /** Fails with a message that explains what is wrong with `data` or `params`. */
   readonly decode: (
     data: Uint8Array,
@@ -40,7 +40,7 @@ export interface Of<Payload, Success> {
 
 /** @category models */
 // eslint-disable-next-line typescript/no-explicit-any -- erased on purpose: the server holds services of every type
-export type ServiceBytes = Of<any, any>
+export type AnyBytesCodec = BytesCodec<any, any>
 
 /**
  * The default codec: raw bytes for a `Uint8Array` schema, no bytes for `Void`, and JSON otherwise.
@@ -48,7 +48,7 @@ export type ServiceBytes = Of<any, any>
  * @category constructors
  * @since 0.1.0
  */
-export const fromSchemas = (payload: Schema.Top, success: Schema.Top): ServiceBytes => ({
+export const fromSchemas = (payload: Schema.Top, success: Schema.Top): AnyBytesCodec => ({
   decode: makeDecoder(payload),
   encode: makeEncoder(success)
 })
@@ -56,13 +56,13 @@ export const fromSchemas = (payload: Schema.Top, success: Schema.Top): ServiceBy
 const isBytes = (schema: Schema.Top) => schema.ast === Schema.Uint8Array.ast
 const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
 
-const makeDecoder = (schema: Schema.Top): ServiceBytes["decode"] => {
+const makeDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
   if (isBytes(schema)) return (data) => Effect.succeed(data)
   if (isVoid(schema)) return () => Effect.void
   return makeJsonDecoder(schema)
 }
 
-const makeEncoder = (schema: Schema.Top): ServiceBytes["encode"] => {
+const makeEncoder = (schema: Schema.Top): AnyBytesCodec["encode"] => {
   if (isBytes(schema)) return (bytes) => Effect.succeed(bytes)
   if (isVoid(schema)) return () => Effect.succeed(new Uint8Array())
   const encode = Schema.encodeEffect(
@@ -78,7 +78,7 @@ const makeEncoder = (schema: Schema.Top): ServiceBytes["encode"] => {
 // Without `fatal`, invalid UTF-8 would be replaced silently.
 const utf8 = new TextDecoder("utf-8", { fatal: true })
 
-export const textOf = (data: Uint8Array): Effect.Effect<string, string> =>
+export const decodeUtf8 = (data: Uint8Array): Effect.Effect<string, string> =>
   Effect.try({
     try: () => utf8.decode(data),
     catch: () =>
@@ -120,7 +120,7 @@ const makeJsonDecoder = (schema: Schema.Top) => {
   const decode = Schema.decodeEffect(codec)
   const encode = Schema.encodeEffect(codec)
   return Effect.fnUntraced(function* (data: Uint8Array) {
-    const text = yield* textOf(data)
+    const text = yield* decodeUtf8(data)
     const json = yield* parse(text)
     const rounding = yield* findRoundingIssue(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>

@@ -19,39 +19,44 @@ export interface Parts {
   /** An item of the input stream. */
   readonly input?: Schema.Top
   /** The payload field that holds the input stream. Absent if the stream is the whole payload. */
-  readonly field?: string
+  readonly inputField?: string
   /** An item of the output stream. */
   readonly output?: Schema.Top
   /** `undefined` for a service without streams. */
-  readonly flow: Flow | undefined
+  readonly streamKind: StreamKind | undefined
 }
 
 /** The directions in which a call streams. These strings are part of the protocol. @category models */
-export type Flow = "a stream in" | "a stream out" | "a stream in and out"
+export type StreamKind = "a stream in" | "a stream out" | "a stream in and out"
 
 /** @category constructors */
-export const flowOf = (hasInput: boolean, hasOutput: boolean): Flow | undefined => {
+export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind | undefined => {
   if (hasInput) return hasOutput ? "a stream in and out" : "a stream in"
   return hasOutput ? "a stream out" : undefined
 }
 
 /** Describes a flow in error messages and in a `Shape`. @category getters */
-export const describeFlow = (flow: string | undefined): string => flow ?? "no stream"
+export const describeStreamKind = (streamKind: string | undefined): string =>
+  streamKind ?? "no stream"
 
 /** @category getters */
 export const of = memoize((service: Rpc.AnyWithProps): Parts => {
   const parts = { ...requestParts(service.payloadSchema), ...replyParts(service) }
-  return { ...parts, flow: flowOf("input" in parts, "output" in parts) }
+  return { ...parts, streamKind: streamKindOf("input" in parts, "output" in parts) }
 })
 
-const requestParts = (payload: Schema.Top): Pick<Parts, "field" | "input" | "payload"> => {
+const requestParts = (payload: Schema.Top): Pick<Parts, "inputField" | "input" | "payload"> => {
   if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
   const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }
   // The stream cannot be split off a class or a struct with checks: validating those needs every field.
   if (payload.ast._tag !== "Objects" || payload.ast.checks !== undefined) return { payload }
-  for (const [field, schema] of Object.entries(fields))
+  for (const [inputField, schema] of Object.entries(fields))
     if (RpcSchema.isStreamSchema(schema))
-      return { payload: Schema.Struct(Struct.omit(fields, [field])), input: schema.success, field }
+      return {
+        payload: Schema.Struct(Struct.omit(fields, [inputField])),
+        input: schema.success,
+        inputField
+      }
   return { payload }
 }
 

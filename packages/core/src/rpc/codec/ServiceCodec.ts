@@ -12,8 +12,8 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ClientConnection, Reply } from "../ClientConnection.ts"
 import type { Decoder, Encoder } from "../Duplex.ts"
-import { bodiesOf, isSuccessExit, type TypedMode, type DecodeError } from "./bodies.ts"
-import { checkOf, nothingLost } from "./jsonLoss.ts"
+import { codecsByMode, isSuccessExit, type TypedMode, type DecodeError } from "./bodies.ts"
+import { lossCheckOf, noLossCheck } from "./jsonLoss.ts"
 import { mismatchOf } from "./ValueMismatch.ts"
 import type { Target } from "../Wire.ts"
 import type { Repeat } from "../Access.ts"
@@ -43,47 +43,47 @@ export interface Codecs {
 }
 
 /** The client's codec for one service. */
-export interface Typed {
+export interface ServiceCodec {
   readonly repeat: Repeat
   /** Whether a call counts toward the node's per-connection limits. */
   readonly countsTowardLimits: boolean
-  readonly flow: Parts.Flow | undefined
+  readonly streamKind: Parts.StreamKind | undefined
   /** Encodes the payload as the node at `connection` accepts it. The default is the compact encoding. */
   readonly encode: (
     payload: unknown,
     connection?: ClientConnection
   ) => Effect.Effect<EncodedRequest, CodecError>
-  readonly takesCompact: (connection: ClientConnection) => boolean
+  readonly acceptsCompact: (connection: ClientConnection) => boolean
   /** Records the node's shape from a `VersionMismatch` reply. Returns true if the request must be re-encoded. */
-  readonly learn: (
+  readonly renegotiate: (
     connection: ClientConnection,
     rejectedRequest: EncodedRequest,
     reply: Reply
   ) => boolean
 }
 
-const cache = new WeakMap<Service.Any, Typed>()
+const cache = new WeakMap<Service.Any, ServiceCodec>()
 
 /** Returns the cached codec of a service. */
-export const of = (service: Service.Any): Typed => {
-  const known = cache.get(service)
-  if (known !== undefined) return known
+export const of = (service: Service.Any): ServiceCodec => {
+  const cached = cache.get(service)
+  if (cached !== undefined) return cached
   if (!Schema.isSchema(service?.payloadSchema))
     throw new TypeError(
       `call takes a service, as in class Shout extends Service.make("Shout", { ... }) {}; to call a service by name, send the request with sendData`
     )
   const { always, repeat, waits } = Service.optionsOf(service)
-  const { flow } = Parts.of(service)
+  const { streamKind } = Parts.of(service)
   /** Connections to nodes whose schemas differ. The value is set if a difference rules out every call. */
   const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
   const encoders: Partial<Record<TypedMode, ReturnType<typeof makeEncoder>>> = {}
   const modeFor = (connection: ClientConnection) =>
     connection.protocol === 1 ? "typed" : mismatched.has(connection) ? "tolerant" : "compact"
-  const codec: Typed = {
+  const codec: ServiceCodec = {
     repeat,
-    flow,
-    countsTowardLimits: !always && !waits && flow === undefined,
-    takesCompact: (connection) => modeFor(connection) === "compact",
+    streamKind,
+    countsTowardLimits: !always && !waits && streamKind === undefined,
+    acceptsCompact: (connection) => modeFor(connection) === "compact",
     encode: (payload, connection) => {
       const incompatibility = connection && mismatched.get(connection)
       if (incompatibility !== undefined)
@@ -91,7 +91,7 @@ export const of = (service: Service.Any): Typed => {
       const mode = connection === undefined ? "compact" : modeFor(connection)
       return (encoders[mode] ??= makeEncoder(service, mode))(payload)
     },
-    learn: (connection, { target }, { body, head }) => {
+    renegotiate: (connection, { target }, { body, head }) => {
       // A node of an earlier release sends no shape, and does not know the tolerant encoding.
       const hasShape = head.refusal?._tag === "VersionMismatch" && body.length > 0
       if (!hasShape || target.mode !== "compact") return false
@@ -109,21 +109,22 @@ const shapeBytesMax = 128 * 1024
 
 const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
   (shape.length > shapeBytesMax ? Option.none() : Shape.decode(shape)).pipe(
-    Option.flatMap((theirs) => Option.liftThrowable(compare)(Shape.of(service), theirs)),
+    Option.flatMap((nodeShape) => Option.liftThrowable(compare)(Shape.of(service), nodeShape)),
     Option.flatMapNullishOr((all) => all.find(({ severity }) => severity === "all"))
   )
 
 /** A reply can fail to decode even with equal fingerprints (schema hashes), because they omit schema checks. */
 const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
-  const { path, read: caller } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
-  const node = error._tag === "ValueMismatch" ? error.written : "another value"
+  const { path, readerType: caller } =
+    error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
+  const node = error._tag === "ValueMismatch" ? error.writerType : "another value"
   return schemaMismatch(_tag, { path, caller, node }, true)
 }
 
 const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   const parts = Parts.of(service)
-  const { failure, input, output, payload, success } = bodiesOf[mode](service)
-  const fingerprint = mode === "tolerant" ? parts.flow : Fingerprint.of(service)
+  const { failure, input, output, payload, success } = codecsByMode[mode](service)
+  const fingerprint = mode === "tolerant" ? parts.streamKind : Fingerprint.of(service)
   const target: Target = { service: service._tag, mode, ...(fingerprint && { fingerprint }) }
   const toInvalidPayload = ({ message: issue }: DecodeError) =>
     new InvalidPayload({ service: service._tag, issue })
@@ -136,10 +137,10 @@ const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   /** Wraps `encode` to reject values that would lose data in JSON. */
   const withLossCheck = <A>(
     encode: (value: A) => Effect.Effect<Uint8Array, DecodeError>,
-    of: Schema.Top
+    schema: Schema.Top
   ) => {
-    const check = checkOf(of)
-    return check === nothingLost
+    const check = lossCheckOf(schema)
+    return check === noLossCheck
       ? (value: A) => orInvalidPayload(encode(value))
       : (value: A) => orInvalidPayload(Effect.flatMapEager(check(value), () => encode(value)))
   }

@@ -67,18 +67,18 @@ export type Shape = typeof Shape.Type
 
 /** @category getters */
 export const of = memoize((service: Rpc.AnyWithProps): Shape => {
-  const { error, flow, input = Schema.Never, output, payload, success } = Parts.of(service)
+  const { error, streamKind, input = Schema.Never, output, payload, success } = Parts.of(service)
   const types: Array<Type> = []
-  const known = new Map<SchemaAST.AST, number>()
+  const indexes = new Map<SchemaAST.AST, number>()
   const indexOf = (ast: SchemaAST.AST): number => {
-    if (known.has(ast)) return known.get(ast)!
-    const index = known.size
-    known.set(ast, index)
+    if (indexes.has(ast)) return indexes.get(ast)!
+    const index = indexes.size
+    indexes.set(ast, index)
     types[index] = typeOf(ast, indexOf)
     return index
   }
   return {
-    flow: Parts.describeFlow(flow),
+    flow: Parts.describeStreamKind(streamKind),
     payload: indexOf(payload.ast),
     input: indexOf(input.ast),
     result: indexOf((output ?? success).ast),

@@ -13,7 +13,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { declarationName } from "./Shape.ts"
-import { type Codec, general } from "./CompactCodec.ts"
+import { type Codec, schemaBinary } from "./CompactCodec.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 
@@ -39,7 +39,7 @@ export const tolerant = (
   schema: Schema.Top,
   part: string
 ): Codec<Schema.SchemaError | ValueMismatch> => {
-  const valueCodec = general(Value)
+  const valueCodec = schemaBinary(Value)
   const valueSchema = asValue(schema.ast)
   const [toValue, fromValue] = [Schema.encodeEffect(valueSchema), Schema.decodeEffect(valueSchema)]
   return {

@@ -5,15 +5,15 @@ import type * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 
 /**
- * The reader's schema rejects the value at `path`. `written` describes the value, and `read` the expected
+ * The reader's schema rejects the value at `path`. `writerType` describes the value, and `readerType` the expected
  * type.
  *
  * @category errors
  */
 export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
   readonly path: string
-  readonly written: string
-  readonly read: string
+  readonly writerType: string
+  readonly readerType: string
 }> {}
 
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
@@ -34,24 +34,25 @@ export const mismatchOf = (
     received
   )
   const steps = keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`))
-  const read = message
+  const readerType = message
     .replace(/^Missing key$/, "a required field")
     .replace(/^Expected never$/, "nothing")
     .replace(/^Expected /, "")
     .replaceAll(/readonly "(\w+)"|, \.\.\./g, "$1")
   return new ValueMismatch({
     path: part + steps.join(""),
-    written: describeValue(value, read),
-    read
+    writerType: describeValue(value, readerType),
+    readerType
   })
 }
 
 /** A string may be a secret, so it is quoted only if the reader expects one of a few literals. */
-const describeValue = (value: unknown, read: string): string => {
+const describeValue = (value: unknown, readerType: string): string => {
   if (value === undefined) return "nothing"
-  if (typeof value === "string") return read.startsWith('"') ? JSON.stringify(value) : "string"
+  if (typeof value === "string")
+    return readerType.startsWith('"') ? JSON.stringify(value) : "string"
   if (typeof value !== "object" || value === null) return String(value)
-  const tag = /^\{ (\w+):/.exec(read)?.[1] ?? "_tag"
+  const tag = /^\{ (\w+):/.exec(readerType)?.[1] ?? "_tag"
   if (Predicate.hasProperty(value, tag) && typeof value[tag] === "string")
     return `{ ${tag}: ${JSON.stringify(value[tag])} }`
   return Object.prototype.toString.call(value).slice("[object ".length, -1)

@@ -8,8 +8,8 @@ import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as Parts from "./Parts.ts"
 import type * as Service from "../Service.ts"
-import { type Codec, compact, general } from "./CompactCodec.ts"
-import { type Decoder, type Encoder, singly } from "../Duplex.ts"
+import { type Codec, compact, schemaBinary } from "./CompactCodec.ts"
+import { type Decoder, type Encoder, unbatched } from "../Duplex.ts"
 import { batchItemsMax } from "../pure/Window.ts"
 import type { ValueMismatch } from "./ValueMismatch.ts"
 import { tolerant } from "./TolerantCodec.ts"
@@ -20,7 +20,7 @@ type ItemCodec = Encoder<Schema.SchemaError> & Decoder<DecodeError>
 /**
  * The codecs of one service. `input` and `output` are for the items of its streams, which travel in batches.
  */
-export interface Bodies {
+export interface BodyCodecs {
   readonly payload: Codec<DecodeError>
   readonly success: Codec<DecodeError>
   readonly failure: Codec<DecodeError>
@@ -36,8 +36,8 @@ export type TypedMode = "typed" | "compact" | "tolerant"
 
 type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
 
-const makeBodiesOf = (codec: CodecOf, items: (item: Schema.Top, part: string) => ItemCodec) =>
-  memoize((service: Service.Any): Bodies => {
+const memoizeCodecs = (codec: CodecOf, items: (item: Schema.Top, part: string) => ItemCodec) =>
+  memoize((service: Service.Any): BodyCodecs => {
     const { error, input, output, payload, success } = Parts.of(service)
     return {
       payload: codec(payload, "payload"),
@@ -49,16 +49,16 @@ const makeBodiesOf = (codec: CodecOf, items: (item: Schema.Top, part: string) =>
   })
 
 const withBatchedItems = (codec: CodecOf) =>
-  makeBodiesOf(
+  memoizeCodecs(
     codec,
     (item, part) => ({ ...codec(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
   )
 
-export const bodiesOf: Record<TypedMode, (service: Service.Any) => Bodies> = {
-  typed: withBatchedItems(general),
-  compact: withBatchedItems((schema) => compact(schema) ?? general(schema)),
+export const codecsByMode: Record<TypedMode, (service: Service.Any) => BodyCodecs> = {
+  typed: withBatchedItems(schemaBinary),
+  compact: withBatchedItems((schema) => compact(schema) ?? schemaBinary(schema)),
   // One item per batch, so that the reader gets every item before the first one that its schema rejects.
-  tolerant: makeBodiesOf(tolerant, (item, part) => singly(tolerant(item, part)))
+  tolerant: memoizeCodecs(tolerant, (item, part) => unbatched(tolerant(item, part)))
 }
 
 /** Whether the effect has succeeded already, so that it needs no fiber. */

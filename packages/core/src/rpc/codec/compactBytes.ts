@@ -71,15 +71,15 @@ export class Writer {
   #bytes = new Uint8Array(0)
   #view = new DataView(this.#bytes.buffer)
   #start = 0
-  #at = 0
-  /** The current block of characters, and the full blocks. `take` writes them after the values. */
+  #position = 0
+  /** The current block of characters, and the full blocks. `finish` writes them after the values. */
   #block = ""
   #blocks: Array<string> = []
 
   byte(value: number): void {
-    const at = this.#reserve(1)
-    this.#bytes[at] = value
-    this.#at = at + 1
+    const position = this.#reserve(1)
+    this.#bytes[position] = value
+    this.#position = position + 1
   }
 
   boolean(value: boolean): void {
@@ -87,29 +87,29 @@ export class Writer {
   }
 
   number(value: number): void {
-    const at = this.#reserve(9)
+    const position = this.#reserve(9)
     const integer = value | 0
     if (integer !== value || (integer === 0 && Object.is(value, -0))) {
-      this.#bytes[at] = floatTag
-      this.#view.setFloat64(at + 1, value)
-      this.#at = at + 9
+      this.#bytes[position] = floatTag
+      this.#view.setFloat64(position + 1, value)
+      this.#position = position + 9
     } else if (integer >= 0 && integer < uint16Tag) {
-      this.#bytes[at] = integer
-      this.#at = at + 1
+      this.#bytes[position] = integer
+      this.#position = position + 1
     } else if (integer >= 0 && integer <= 0xffff) {
-      this.#bytes[at] = uint16Tag
-      this.#view.setUint16(at + 1, integer)
-      this.#at = at + 3
+      this.#bytes[position] = uint16Tag
+      this.#view.setUint16(position + 1, integer)
+      this.#position = position + 3
     } else {
-      this.#bytes[at] = int32Tag
-      this.#view.setInt32(at + 1, integer)
-      this.#at = at + 5
+      this.#bytes[position] = int32Tag
+      this.#view.setInt32(position + 1, integer)
+      this.#position = position + 5
     }
   }
 
   text(value: string): void {
     this.number(value.length)
-    // An empty string must not start a block: `take` writes no blocks at all if the current one is empty.
+    // An empty string must not start a block: `finish` writes no blocks at all if the current one is empty.
     if (value.length === 0) return
     const blockLength = this.#block.length
     if (
@@ -123,23 +123,23 @@ export class Writer {
 
   binary(value: Uint8Array): void {
     this.number(value.length)
-    const at = this.#reserve(value.length)
-    this.#bytes.set(value, at)
-    this.#at = at + value.length
+    const position = this.#reserve(value.length)
+    this.#bytes.set(value, position)
+    this.#position = position + value.length
   }
 
-  /** Returns what was written since the last `take`. */
-  take(): Uint8Array {
+  /** Returns what was written since the last `finish`. */
+  finish(): Uint8Array {
     if (this.#block.length > 0) this.#writeBlocks()
-    const message = new Uint8Array(this.#bytes.buffer, this.#start, this.#at - this.#start)
+    const message = new Uint8Array(this.#bytes.buffer, this.#start, this.#position - this.#start)
     if (this.#bytes.length > slabBytes) this.#replaceBuffer(new Uint8Array(0))
-    this.#start = this.#at
+    this.#start = this.#position
     return message
   }
 
-  /** Discards what was written since the last `take`. */
+  /** Discards what was written since the last `finish`. */
   reset(): void {
-    this.#at = this.#start
+    this.#position = this.#start
     this.#block = ""
     this.#blocks = []
   }
@@ -156,21 +156,21 @@ export class Writer {
     const { length } = block
     if (length > inPlaceLengthMax) {
       const encoded = encoder.encode(block)
-      const at = this.#reserve(encoded.length + 5)
-      this.#bytes.set(encoded, at)
-      return this.#endBlock(at, encoded.length)
+      const position = this.#reserve(encoded.length + 5)
+      this.#bytes.set(encoded, position)
+      return this.#endBlock(position, encoded.length)
     }
-    const at = this.#reserve(3 * length + 5)
+    const position = this.#reserve(3 * length + 5)
     const bytes = this.#bytes
     let i = length <= loopWriteLengthMax ? 0 : length + 1
     for (; i < length; i++) {
       const code = block.charCodeAt(i)
       if (code > 127) break
-      bytes[at + i] = code
+      bytes[position + i] = code
     }
     this.#endBlock(
-      at,
-      i === length ? length : encoder.encodeInto(block, bytes.subarray(at)).written
+      position,
+      i === length ? length : encoder.encodeInto(block, bytes.subarray(position)).written
     )
   }
 
@@ -178,55 +178,58 @@ export class Writer {
     const to = from + length
     if (length < uint16Tag) {
       this.#bytes[to] = length
-      this.#at = to + 1
+      this.#position = to + 1
     } else if (length <= 0xffff) {
       this.#view.setUint16(to, length)
       this.#bytes[to + 2] = uint16Tag
-      this.#at = to + 3
+      this.#position = to + 3
     } else {
       this.#view.setUint32(to, length)
       this.#bytes[to + 4] = int32Tag
-      this.#at = to + 5
+      this.#position = to + 5
     }
   }
 
   #reserve(bytes: number): number {
-    if (this.#at + bytes > this.#bytes.length) this.#grow(bytes)
-    return this.#at
+    if (this.#position + bytes > this.#bytes.length) this.#grow(bytes)
+    return this.#position
   }
 
   #grow(bytes: number): void {
-    const written = this.#bytes.subarray(this.#start, this.#at)
+    const written = this.#bytes.subarray(this.#start, this.#position)
     const needed = written.length + bytes
     const larger = new Uint8Array(
       needed <= slabBytes ? slabBytes : Math.max(2 * written.length, needed + slabBytes)
     )
     larger.set(written)
     this.#replaceBuffer(larger)
-    this.#at = written.length
+    this.#position = written.length
   }
 
   #replaceBuffer(bytes: Uint8Array<ArrayBuffer>): void {
     this.#bytes = bytes
     this.#view = new DataView(bytes.buffer)
     this.#start = 0
-    this.#at = 0
+    this.#position = 0
   }
 }
 
 /** Scratch space for floats. Creating a `DataView` per message would cost more than copying the bytes. */
 const float = new DataView(new ArrayBuffer(8))
 
-const integerAt = (bytes: Uint8Array, at: number): number =>
-  (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
+const int32At = (bytes: Uint8Array, position: number): number =>
+  (bytes[position]! << 24) |
+  (bytes[position + 1]! << 16) |
+  (bytes[position + 2]! << 8) |
+  bytes[position + 3]!
 
 export class Reader {
   readonly #bytes: Uint8Array
-  #at = 0
+  #position = 0
   /** The end of the unread bytes. Moves backward as blocks are read. */
   #end: number
   #block = ""
-  #blockAt = 0
+  #blockPosition = 0
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
@@ -247,33 +250,33 @@ export class Reader {
     if (first < uint16Tag) return first
     const bytes = this.#bytes
     if (first === uint16Tag) {
-      const at = this.#advance(2)
-      return (bytes[at]! << 8) | bytes[at + 1]!
+      const position = this.#advance(2)
+      return (bytes[position]! << 8) | bytes[position + 1]!
     }
-    if (first === int32Tag) return integerAt(bytes, this.#advance(4))
-    const at = this.#advance(8)
-    float.setInt32(0, integerAt(bytes, at))
-    float.setInt32(4, integerAt(bytes, at + 4))
+    if (first === int32Tag) return int32At(bytes, this.#advance(4))
+    const position = this.#advance(8)
+    float.setInt32(0, int32At(bytes, position))
+    float.setInt32(4, int32At(bytes, position + 4))
     return float.getFloat64(0)
   }
 
   /** Reads a count of bytes, or of items of at least one byte. Fails if the message is too short for them. */
   count(): number {
     const count = this.number()
-    return count >>> 0 === count && count <= this.#end - this.#at ? count : fail()
+    return count >>> 0 === count && count <= this.#end - this.#position ? count : fail()
   }
 
   text(): string {
     const length = this.number()
     if (length === 0) return ""
-    if (this.#blockAt === this.#block.length) {
-      this.#block = this.#takeBlock()
-      this.#blockAt = 0
+    if (this.#blockPosition === this.#block.length) {
+      this.#block = this.#readBlock()
+      this.#blockPosition = 0
     }
-    const from = this.#blockAt
+    const from = this.#blockPosition
     const to = from + length
     if (length >>> 0 !== length || to > this.#block.length) fail()
-    this.#blockAt = to
+    this.#blockPosition = to
     return this.#block.slice(from, to)
   }
 
@@ -286,10 +289,10 @@ export class Reader {
 
   /** Fails if bytes are left. */
   end(): void {
-    if (this.#at !== this.#end || this.#blockAt !== this.#block.length) fail()
+    if (this.#position !== this.#end || this.#blockPosition !== this.#block.length) fail()
   }
 
-  #takeBlock(): string {
+  #readBlock(): string {
     const to = this.#locateBlock()
     const from = this.#end
     const bytes = this.#bytes
@@ -306,25 +309,25 @@ export class Reader {
   #locateBlock(): number {
     const bytes = this.#bytes
     const last = this.#end - 1
-    const tag = last < this.#at ? fail() : bytes[last]!
+    const tag = last < this.#position ? fail() : bytes[last]!
     const to = last - (tag < uint16Tag ? 0 : tag === uint16Tag ? 2 : 4)
-    if (to < this.#at) return fail()
+    if (to < this.#position) return fail()
     const length =
       tag < uint16Tag
         ? tag
         : tag === uint16Tag
           ? (bytes[to]! << 8) | bytes[to + 1]!
-          : integerAt(bytes, to) >>> 0
-    if (length > to - this.#at) return fail()
+          : int32At(bytes, to) >>> 0
+    if (length > to - this.#position) return fail()
     this.#end = to - length
     return to
   }
 
   #advance(bytes: number): number {
-    const at = this.#at
-    if (bytes > this.#end - at) return fail()
-    this.#at = at + bytes
-    return at
+    const position = this.#position
+    if (bytes > this.#end - position) return fail()
+    this.#position = position + bytes
+    return position
   }
 }
 

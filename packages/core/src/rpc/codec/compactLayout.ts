@@ -8,12 +8,12 @@
 import * as SchemaAST from "effect/SchemaAST"
 import * as Layouts from "./layouts.ts"
 import type { Layout } from "./layouts.ts"
-import type { ObjectCode } from "./objectCode.ts"
+import type { StructLayoutFactory } from "./structLayout.ts"
 import * as UnionSelector from "./unionSelector.ts"
 
 export interface Options {
   /** Builds the layout of a struct. */
-  readonly objectCode: ObjectCode
+  readonly structLayout: StructLayoutFactory
   /**
    * - `ignored`: the layout skips checks. For encoded values that were already validated.
    * - `included`: the layout also runs the schema's checks. Not supported if the schema transforms values.
@@ -45,7 +45,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
     case "Boolean":
       return Layouts.boolean
     case "Void":
-      return Layouts.nothing
+      return Layouts.voidLayout
     case "Null":
       return Layouts.constant(null)
     case "Undefined":
@@ -105,7 +105,7 @@ const structOf = ({ propertySignatures }: SchemaAST.Objects, options: Options) =
       layout: layouts[i]!
     })
   }
-  return options.objectCode(properties)
+  return options.structLayout(properties)
 }
 
 const isOptional = (ast: SchemaAST.AST): boolean => ast.context?.isOptional === true

@@ -12,10 +12,10 @@ const valuesPerStep = 20_000
 /** Describes the position and cause of the first syntax error in `text`. */
 export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
-  const { at, expected = "JSON" } = (yield* scan(text, () => false)) ?? { at: 0 }
-  const lines = text.slice(0, at).split(/\r\n?|\n/)
-  const place = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
-  return `the data is not JSON: at ${place}, expected ${expected}, found ${excerpt(text, at)}`
+  const { at: position, expected = "JSON" } = (yield* scan(text, () => false)) ?? { at: 0 }
+  const lines = text.slice(0, position).split(/\r\n?|\n/)
+  const location = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
+  return `the data is not JSON: at ${location}, expected ${expected}, found ${excerpt(text, position)}`
 }
 
 /** The numbers in `json` with a magnitude of 2^53 or more, where doubles cannot represent every integer. */
@@ -38,16 +38,16 @@ export function* roundingIssue(
   large: ReadonlySet<number>
 ): Steps<string | undefined> {
   if (large.size === 0) return undefined
-  const stop = yield* scan(text, (literal) => large.has(Number(literal)) && isRounded(literal))
-  if (stop === undefined) return undefined
-  const literal = text.slice(stop.at, endOf(number, text, stop.at))
-  const segments = stop.path.map((segment) =>
+  const result = yield* scan(text, (literal) => large.has(Number(literal)) && isRounded(literal))
+  if (result === undefined) return undefined
+  const literal = text.slice(result.at, endOf(number, text, result.at))
+  const segments = result.path.map((segment) =>
     typeof segment === "number" ? `[${segment}]` : `.${segment}`
   )
   const path =
     segments.length === 0 ? "" : `${truncate(segments.join("").replace(/^\./, ""), 200)}: `
-  const short = truncate(literal, 48)
-  return `${path}${short} would become ${Number(literal)}, since whole numbers are exact only up to 2^53; write it as text: "${short}"`
+  const excerpted = truncate(literal, 48)
+  return `${path}${excerpted} would become ${Number(literal)}, since whole numbers are exact only up to 2^53; write it as text: "${excerpted}"`
 }
 
 /**
@@ -58,23 +58,23 @@ const isRounded = (literal: string): boolean => {
   const [mantissa = "", exponent = "0"] = literal.split(/e/i)
   const decimals = mantissa.split(".")[1]?.length ?? 0
   if (Number(exponent) > decimals) return false
-  const written = mantissa.replace(/^[-0.]+|\./g, "")
-  const read = Number(literal)
+  const sourceDigits = mantissa.replace(/^[-0.]+|\./g, "")
+  const parsedDigits = Number(literal)
     .toExponential()
     .replace(/e.*|[-.]/g, "")
-  return written !== read.padEnd(written.length, "0")
+  return sourceDigits !== parsedDigits.padEnd(sourceDigits.length, "0")
 }
 
 const truncate = (text: string, max: number) =>
   text.length > max ? `${Array.from(text.slice(0, max)).slice(0, -1).join("")}...` : text
 
-/** Quotes the input at `at` for an error message. An invisible character is shown as its code point. */
-const excerpt = (text: string, at: number): string => {
-  if (at >= text.length) return "the end of the data"
-  const end = endOf(/[^\p{C}\p{Z}][^\p{C}]{0,19}/uy, text, at)
-  if (end > at) return `\`${text.slice(at, end)}\``
-  if (text[at] === "\n" || text[at] === "\r") return "a line break"
-  return `the character U+${text.codePointAt(at)!.toString(16).toUpperCase().padStart(4, "0")}`
+/** Quotes the input at `position` for an error message. An invisible character is shown as its code point. */
+const excerpt = (text: string, position: number): string => {
+  if (position >= text.length) return "the end of the data"
+  const end = endOf(/[^\p{C}\p{Z}][^\p{C}]{0,19}/uy, text, position)
+  if (end > position) return `\`${text.slice(position, end)}\``
+  if (text[position] === "\n" || text[position] === "\r") return "a line break"
+  return `the character U+${text.codePointAt(position)!.toString(16).toUpperCase().padStart(4, "0")}`
 }
 
 const space = /[ \t\n\r]+/y
@@ -82,47 +82,52 @@ const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const keyword = /true|false|null/y
 const stringSegment = /[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}/y
 
-/** Returns the end of the match that starts at `at`, or `at` if there is no match. */
-const endOf = (token: RegExp, text: string, at: number): number => {
-  token.lastIndex = at
-  return token.test(text) ? token.lastIndex : at
+/** Returns the end of the match that starts at `position`, or `position` if there is no match. */
+const endOf = (token: RegExp, text: string, position: number): number => {
+  token.lastIndex = position
+  return token.test(text) ? token.lastIndex : position
 }
 
 /** Where `scan` stopped. */
-interface Stop {
+interface ScanResult {
   readonly at: number
-  /** The property names and array indexes that lead to `at`. */
+  /** The property names and array indexes that lead to `position`. */
   readonly path: ReadonlyArray<string | number>
-  /** The valid syntax at `at`. Absent if the scan stopped at a number instead of a syntax error. */
+  /** The valid syntax at `position`. Absent if the scan stopped at a number instead of a syntax error. */
   readonly expected?: string
 }
 
 /**
- * Scans to the first syntax error or the first number for which `isWanted` returns true. Iterative, so any
+ * Scans to the first syntax error or the first number for which `shouldStopAt` returns true. Iterative, so any
  * depth is safe.
  */
-function* scan(text: string, isWanted: (literal: string) => boolean): Steps<Stop | undefined> {
+function* scan(
+  text: string,
+  shouldStopAt: (literal: string) => boolean
+): Steps<ScanResult | undefined> {
   const path: Array<string | number> = []
-  let at = 0
-  const syntaxError = (expected: string): Stop => ({ at, path, expected })
-  const skip = (token: RegExp) => at < (at = endOf(token, text, at))
+  let position = 0
+  const syntaxError = (expected: string): ScanResult => ({ at: position, path, expected })
+  const skip = (token: RegExp) => position < (position = endOf(token, text, position))
   const consume = (char: string) => {
-    if (text.charCodeAt(at) <= 32) skip(space)
-    const isNext = text[at] === char
-    if (isNext) at++
+    if (text.charCodeAt(position) <= 32) skip(space)
+    const isNext = text[position] === char
+    if (isNext) position++
     return isNext
   }
   const scanRestOfString = () => {
     while (skip(stringSegment));
-    if (text[at] === '"') return void at++
-    return syntaxError(text[at] === "\\" ? "an escape such as \\\\ or \\n" : "a closing quote")
+    if (text[position] === '"') return void position++
+    return syntaxError(
+      text[position] === "\\" ? "an escape such as \\\\ or \\n" : "a closing quote"
+    )
   }
   const scanName = () => {
     if (!consume('"')) return syntaxError("a field name in double quotes")
-    const from = at
-    const stop = scanRestOfString()
-    path.push(text.slice(from, at - 1))
-    return stop ?? (consume(":") ? undefined : syntaxError("a colon"))
+    const from = position
+    const result = scanRestOfString()
+    path.push(text.slice(from, position - 1))
+    return result ?? (consume(":") ? undefined : syntaxError("a colon"))
   }
   /** Consumes closing brackets, and advances to the next member. */
   const scanAfterValue = () => {
@@ -133,20 +138,21 @@ function* scan(text: string, isWanted: (literal: string) => boolean): Steps<Stop
       if (!consume(close)) return syntaxError(`a comma or ${close}`)
     }
     skip(space)
-    return at < text.length ? syntaxError("the end, since a call takes one value") : undefined
+    return position < text.length ? syntaxError("the end, since a call takes one value") : undefined
   }
-  const scanValue = (): Stop | undefined => {
+  const scanValue = (): ScanResult | undefined => {
     if (consume("{")) return consume("}") ? scanAfterValue() : scanName()
     if (consume("[")) return consume("]") ? scanAfterValue() : void path.push(0)
     if (consume('"')) return scanRestOfString() ?? scanAfterValue()
-    const from = at
-    if (skip(number)) return isWanted(text.slice(from, at)) ? { at: from, path } : scanAfterValue()
+    const from = position
+    if (skip(number))
+      return shouldStopAt(text.slice(from, position)) ? { at: from, path } : scanAfterValue()
     return skip(keyword) ? scanAfterValue() : syntaxError("a value")
   }
-  let stop = scanValue()
-  for (let values = 1; stop === undefined && path.length > 0; values++) {
+  let result = scanValue()
+  for (let values = 1; result === undefined && path.length > 0; values++) {
     if (values % valuesPerStep === 0) yield
-    stop = scanValue()
+    result = scanValue()
   }
-  return stop
+  return result
 }

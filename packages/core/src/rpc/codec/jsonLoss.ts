@@ -15,15 +15,15 @@ import { isSuccessExit } from "./bodies.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 
 /** Fails with the path of the data that would be lost, and suggests what to send instead. */
-export type Check = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>
+export type LossCheck = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>
 
 /** The check for a schema without untyped parts. */
-export const nothingLost: Check = () => Exit.void
+export const noLossCheck: LossCheck = () => Exit.void
 
-export const checkOf = (schema: Schema.Top): Check => {
+export const lossCheckOf = (schema: Schema.Top): LossCheck => {
   const encoded = Schema.toEncoded(schema)
   // A shortcut: `CompactCodec` supports only schemas without untyped parts.
-  if (compact(schema) !== undefined || !hasUntypedPart(encoded)) return nothingLost
+  if (compact(schema) !== undefined || !hasUntypedPart(encoded)) return noLossCheck
   const encode = Schema.encodeUnknownEffect(schema as unknown as Schema.Codec<unknown>)
   const check = Schema.decodeUnknownEffect(
     Schema.make<Schema.Codec<unknown>>(withLossChecks(encoded.ast))

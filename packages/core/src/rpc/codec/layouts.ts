@@ -37,7 +37,7 @@ export const binary: Layout = {
 }
 
 /** `Schema.Void` accepts every value, and encodes it as `undefined`. */
-export const nothing: Layout = { write: () => {}, read: () => undefined, isEmpty: true }
+export const voidLayout: Layout = { write: () => {}, read: () => undefined, isEmpty: true }
 
 /**
  * Always fails, so that `CompactCodec` falls back to Effect's Schema codec to convert the value. Used for the
@@ -112,8 +112,8 @@ export const record = ({ read, write }: Layout): Layout => ({
       const value = read(reader)
       // An assignment to `__proto__` would set the prototype.
       if (key === "__proto__") {
-        const own = { value, configurable: true, enumerable: true, writable: true }
-        Object.defineProperty(values, key, own)
+        const descriptor = { value, configurable: true, enumerable: true, writable: true }
+        Object.defineProperty(values, key, descriptor)
       } else values[key] = value
     }
     // Fewer keys than announced means a duplicate key.

@@ -2,8 +2,8 @@
  * Hand-written encoding of the fields of a head, the metadata of a request or reply (`Head.ts`). Each RPC
  * encodes two heads and decodes two, which would take half of the RPC's time with a schema codec.
  *
- * A number is an f64. A string is its byte length (u16be) followed by UTF-8. `put` functions write to
- * `buffer` and return the end offset. `take` functions read from the range passed to `open`. Both use
+ * A number is an f64. A string is its byte length (u16be) followed by UTF-8. `writeBytes` functions write to
+ * `buffer` and return the end offset. `read` functions read from the range passed to `setInput`. Both use
  * module-level state, so they are not re-entrant.
  */
 
@@ -15,44 +15,44 @@ const decoder = new TextDecoder()
 /** The shared output buffer. Large enough for the frame prefix (`Wire.ts`) and the largest head. */
 export const buffer = new Uint8Array(0x10000 + 0x20000)
 
-export const putNumber = (at: number, value: number): number => {
+export const writeNumber = (position: number, value: number): number => {
   floatScratch[0] = value
-  buffer[at] = floatBytes[0]!
-  buffer[at + 1] = floatBytes[1]!
-  buffer[at + 2] = floatBytes[2]!
-  buffer[at + 3] = floatBytes[3]!
-  buffer[at + 4] = floatBytes[4]!
-  buffer[at + 5] = floatBytes[5]!
-  buffer[at + 6] = floatBytes[6]!
-  buffer[at + 7] = floatBytes[7]!
-  return at + 8
+  buffer[position] = floatBytes[0]!
+  buffer[position + 1] = floatBytes[1]!
+  buffer[position + 2] = floatBytes[2]!
+  buffer[position + 3] = floatBytes[3]!
+  buffer[position + 4] = floatBytes[4]!
+  buffer[position + 5] = floatBytes[5]!
+  buffer[position + 6] = floatBytes[6]!
+  buffer[position + 7] = floatBytes[7]!
+  return position + 8
 }
 
 /** Up to these lengths, a loop is faster than a native call. */
 const loopTextLengthMax = 64
 const loopCopyBytesMax = 160
 
-export const putText = (at: number, text: string): number => {
+export const writeText = (position: number, text: string): number => {
   const { length } = text
   if (length <= loopTextLengthMax) {
     let i = 0
     for (; i < length; i++) {
       const code = text.charCodeAt(i)
       if (code > 127) break
-      buffer[at + 2 + i] = code
+      buffer[position + 2 + i] = code
     }
     if (i === length) {
-      buffer[at] = 0
-      buffer[at + 1] = length
-      return at + 2 + length
+      buffer[position] = 0
+      buffer[position + 1] = length
+      return position + 2 + length
     }
   }
   const bytes = encoder.encode(text)
   const written = bytes.length
-  buffer.set(bytes, at + 2)
-  buffer[at] = written >>> 8
-  buffer[at + 1] = written
-  return at + 2 + written
+  buffer.set(bytes, position + 2)
+  buffer[position] = written >>> 8
+  buffer[position + 1] = written
+  return position + 2 + written
 }
 
 /** Thrown when a head is truncated or invalid. Pass the caught value to `issueOf`. */
@@ -73,90 +73,91 @@ export const issueOf = (error: unknown): string => {
   throw error
 }
 
-/** The input. The unread range is `at` to `end`. */
+/** The input. The unread range is `position` to `end`. */
 let bytes: Uint8Array = buffer
-let at = 0
+let position = 0
 let end = 0
 
-export const open = (from: Uint8Array, start: number, stop: number): void => {
+export const setInput = (from: Uint8Array, start: number, stop: number): void => {
   bytes = from
-  at = start
+  position = start
   end = stop
 }
 
-export const takeByte = (): number =>
-  at < end ? bytes[at++]! : throwMalformed("head is truncated")
+export const readByte = (): number =>
+  position < end ? bytes[position++]! : throwMalformed("head is truncated")
 
-export const takeLength = (): number => {
-  if (at + 2 > end) throwMalformed("head is truncated")
-  const length = (bytes[at]! << 8) | bytes[at + 1]!
-  at += 2
+export const readLength = (): number => {
+  if (position + 2 > end) throwMalformed("head is truncated")
+  const length = (bytes[position]! << 8) | bytes[position + 1]!
+  position += 2
   return length
 }
 
 /** Reads the next length without advancing. */
 export const peekLength = (): number => {
-  if (at + 2 > end) throwMalformed("head is truncated")
-  return (bytes[at]! << 8) | bytes[at + 1]!
+  if (position + 2 > end) throwMalformed("head is truncated")
+  return (bytes[position]! << 8) | bytes[position + 1]!
 }
 
 const noBytes = new Uint8Array()
 
 /** The unread bytes, as a view. */
-export const rest = (): Uint8Array => bytes.subarray(at, end)
+export const remaining = (): Uint8Array => bytes.subarray(position, end)
 
 /** Reads length-prefixed bytes, as a view. */
-export const takePrefixed = (): Uint8Array => {
-  const length = takeLength()
+export const readPrefixed = (): Uint8Array => {
+  const length = readLength()
   if (length === 0) return noBytes
-  if (at + length > end) throwMalformed("head is truncated")
-  at += length
-  return bytes.subarray(at - length, at)
+  if (position + length > end) throwMalformed("head is truncated")
+  position += length
+  return bytes.subarray(position - length, position)
 }
 
-export const put = (at: number, piece: Uint8Array): number => {
-  buffer.set(piece, at)
-  return at + piece.length
+export const writeBytes = (position: number, source: Uint8Array): number => {
+  buffer.set(source, position)
+  return position + source.length
 }
 
-export const putLength = (at: number, length: number): number => {
-  buffer[at] = length >>> 8
-  buffer[at + 1] = length
-  return at + 2
+export const writeLength = (position: number, length: number): number => {
+  buffer[position] = length >>> 8
+  buffer[position + 1] = length
+  return position + 2
 }
 
 /** Writes length-prefixed bytes. */
-export const putPrefixed = (at: number, piece: Uint8Array): number => {
-  const { length } = piece
-  putLength(at, length)
-  if (length <= loopCopyBytesMax) for (let i = 0; i < length; i++) buffer[at + 2 + i] = piece[i]!
-  else buffer.set(piece, at + 2)
-  return at + 2 + length
+export const writePrefixed = (position: number, source: Uint8Array): number => {
+  const { length } = source
+  writeLength(position, length)
+  if (length <= loopCopyBytesMax)
+    for (let i = 0; i < length; i++) buffer[position + 2 + i] = source[i]!
+  else buffer.set(source, position + 2)
+  return position + 2 + length
 }
 
 const numberMax = Number.MAX_SAFE_INTEGER
 
 /** Reads a number, which must be between 0 and `Number.MAX_SAFE_INTEGER`. */
-export const takeNumber = (): number => {
-  if (at + 8 > end) throwMalformed("head is truncated")
-  floatBytes[0] = bytes[at]!
-  floatBytes[1] = bytes[at + 1]!
-  floatBytes[2] = bytes[at + 2]!
-  floatBytes[3] = bytes[at + 3]!
-  floatBytes[4] = bytes[at + 4]!
-  floatBytes[5] = bytes[at + 5]!
-  floatBytes[6] = bytes[at + 6]!
-  floatBytes[7] = bytes[at + 7]!
-  at += 8
+export const readNumber = (): number => {
+  if (position + 8 > end) throwMalformed("head is truncated")
+  floatBytes[0] = bytes[position]!
+  floatBytes[1] = bytes[position + 1]!
+  floatBytes[2] = bytes[position + 2]!
+  floatBytes[3] = bytes[position + 3]!
+  floatBytes[4] = bytes[position + 4]!
+  floatBytes[5] = bytes[position + 5]!
+  floatBytes[6] = bytes[position + 6]!
+  floatBytes[7] = bytes[position + 7]!
+  position += 8
   const value = floatScratch[0]!
   return value >= 0 && value <= numberMax ? value : throwMalformed("a number is out of range")
 }
 
-export const takeText = (maxLength: number): string => {
-  const length = takeLength()
-  if (at + length > end) throwMalformed("head is truncated")
-  const text = length === 0 ? "" : decoder.decode(bytes.subarray(at, at + length))
-  at += length
+export const readText = (maxLength: number): string => {
+  const length = readLength()
+  if (position + length > end) throwMalformed("head is truncated")
+  const text = length === 0 ? "" : decoder.decode(bytes.subarray(position, position + length))
+  position += length
   return text.length <= maxLength ? text : throwMalformed("a string is too long")
 }
 
@@ -175,8 +176,8 @@ export class DecodeCache<A> {
   }
 
   /** Decodes the next `length` bytes, or returns their cached value. */
-  take(length: number): A {
-    const start = at
+  read(length: number): A {
+    const start = position
     if (start + length > end) throwMalformed("head is truncated")
     let hash = length
     // Sample the whole range, because the cached service names often share a prefix.
@@ -184,14 +185,14 @@ export class DecodeCache<A> {
     const slot = hash & 63
     const cached = this.#cached[slot]
     if (cached !== undefined && inputEquals(cached.bytes, start, length)) {
-      at = start + length
+      position = start + length
       return cached.value
     }
     const outerEnd = end
     end = start + length
     const value = this.#read()
     this.#cached[slot] = { bytes: bytes.slice(start, start + length), value }
-    at = start + length
+    position = start + length
     end = outerEnd
     return value
   }

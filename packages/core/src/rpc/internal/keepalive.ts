@@ -7,7 +7,7 @@
  * pause of the local process every node appears silent, until the buffered frames have been read.
  */
 import * as Effect from "effect/Effect"
-import { until } from "../../sharedTimer.ts"
+import { coarseSleepUntil } from "../../sharedTimer.ts"
 import type { ClientConnection } from "../ClientConnection.ts"
 import type { PendingRequests } from "./pendingRequests.ts"
 
@@ -30,7 +30,9 @@ export const closeWhenSilent = (
     const ping = Effect.ignore(connection.probe(""))
     let lastSentMs = nowMs()
     while (true) {
-      yield* until(() => Math.min(lastReceivedMs() + pingAfterMs, lastSentMs + keepaliveEveryMs))
+      yield* coarseSleepUntil(() =>
+        Math.min(lastReceivedMs() + pingAfterMs, lastSentMs + keepaliveEveryMs)
+      )
       if (nowMs() - lastReceivedMs() >= silentMaxMs) {
         yield* Effect.timeoutOption(ping, "1 second")
         if (nowMs() - lastReceivedMs() >= silentMaxMs) return yield* close
@@ -43,7 +45,9 @@ export const closeWhenSilent = (
       }
       yield* Effect.forkChild(ping)
       const pingedMs = nowMs()
-      yield* until(() => (lastReceivedMs() > pingedMs ? pingedMs : lastReceivedMs() + silentMaxMs))
+      yield* coarseSleepUntil(() =>
+        lastReceivedMs() > pingedMs ? pingedMs : lastReceivedMs() + silentMaxMs
+      )
     }
   })
 

@@ -28,14 +28,14 @@ interface Entry {
   isUploading?: true
   hasProceed?: true
   stream?: OpenStream
-  reply: { readonly head: Wire.ReplyHead; readonly assembly: Wire.Assembly } | undefined
+  reply: { readonly head: Wire.ReplyHead; readonly assembler: Wire.BodyAssembler } | undefined
 }
 
 /** The asynchronous work that remains after handling a frame, if any. */
 type FollowUp = Effect.Effect<void, Wire.MalformedFrame> | undefined
 
 export interface Options {
-  readonly heads: Wire.Heads
+  readonly headCodec: Wire.HeadCodec
   readonly limits: ConnectionLimits
   /** Default: no limit. */
   readonly replyMaxBytes?: number
@@ -46,13 +46,13 @@ export interface Options {
   /** Called when the node starts the handler of a streaming call. */
   readonly open: (id: number) => OpenStream
   /** Called with each UpdateInfo that the node sends or forwards. */
-  readonly onNode: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
+  readonly onReport: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
   /** Called for each heartbeat of the node. */
-  readonly onAlive: () => Effect.Effect<void> | undefined
+  readonly onHeartbeat: () => Effect.Effect<void> | undefined
   /** Builds the error for a request without a reply. `started`: whether the request was sent. */
-  readonly lost: (started: boolean) => RequestLost
+  readonly lostError: (started: boolean) => RequestLost
   /** Defers `callback` until the current synchronous work has finished. */
-  readonly later: (callback: () => void) => void
+  readonly defer: (callback: () => void) => void
 }
 
 export class PendingRequests {
@@ -108,7 +108,7 @@ export class PendingRequests {
   }
 
   /** Removes a cancelled request. Returns true if the request was sent and is still unanswered. */
-  forget(id: number): boolean {
+  cancel(id: number): boolean {
     const entry = this.#entries.get(id)
     if (entry === undefined) return false
     this.#remove(id, entry)
@@ -116,7 +116,7 @@ export class PendingRequests {
       this.#isFlushScheduled = true
       // Deferred: when many requests are cancelled together, each would otherwise send a queued request that
       // is about to be cancelled too.
-      this.#options.later(() => {
+      this.#options.defer(() => {
         this.#isFlushScheduled = false
         this.#flushQueue()
       })
@@ -124,18 +124,18 @@ export class PendingRequests {
     return entry.isSent
   }
 
-  forgetProbe(id: number): void {
+  cancelProbe(id: number): void {
     this.#probes.delete(id)
   }
 
   /** Returns the buffer for the transport to read the next reply chunk into. */
   bufferForChunk(id: number, bytes: number): Uint8Array | undefined {
-    return this.#entries.get(id)?.reply?.assembly.bufferForChunk(bytes)
+    return this.#entries.get(id)?.reply?.assembler.bufferForChunk(bytes)
   }
 
   /** Handles one frame. Fails if the frame is malformed, or of a kind that nodes do not send. */
-  take(frame: Uint8Array): FollowUp {
-    const decoded = Wire.decode(this.#options.heads, frame)
+  handleFrame(frame: Uint8Array): FollowUp {
+    const decoded = Wire.decode(this.#options.headCodec, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
     switch (message._tag) {
@@ -162,9 +162,9 @@ export class PendingRequests {
         return
       }
       case "Node":
-        return this.#options.onNode(message.info, message.ageMs)
+        return this.#options.onReport(message.info, message.ageMs)
       case "Alive":
-        return this.#options.onAlive()
+        return this.#options.onHeartbeat()
       default:
         return failMalformed(`a node sent ${message._tag}`)
     }
@@ -174,7 +174,7 @@ export class PendingRequests {
   failRetryable(): void {
     for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)
-        request.failed(this.#options.lost(isSent))
+        request.onLost(this.#options.lostError(isSent))
     }
   }
 
@@ -182,10 +182,10 @@ export class PendingRequests {
     const entries = this.#entries.takeAll()
     this.#queue.clear()
     for (const probe of this.#probes.takeAll())
-      Deferred.doneUnsafe(probe, Exit.fail(this.#options.lost(true)))
+      Deferred.doneUnsafe(probe, Exit.fail(this.#options.lostError(true)))
     for (const { isSent, request, stream } of entries) {
-      if (stream === undefined) request.failed(this.#options.lost(isSent))
-      else Deferred.doneUnsafe(stream.last, Exit.succeed(undefined))
+      if (stream === undefined) request.onLost(this.#options.lostError(isSent))
+      else Deferred.doneUnsafe(stream.finalReply, Exit.succeed(undefined))
     }
   }
 
@@ -194,12 +194,12 @@ export class PendingRequests {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     const { request } = entry
-    const opens = request.onOpen !== undefined && entry.stream === undefined
+    const isOpening = request.onOpen !== undefined && entry.stream === undefined
     if (head.refusal === undefined) {
-      if (opens !== (head.outcome === "open")) return failMalformed("a reply out of order")
-      if (opens) {
+      if (isOpening !== (head.outcome === "open")) return failMalformed("a reply out of order")
+      if (isOpening) {
         request.onOpen((entry.stream = this.#options.open(id)))
-        return void request.answered({ head, body })
+        return void request.onReply({ head, body })
       }
     }
     if (body.length === head.size) {
@@ -208,7 +208,7 @@ export class PendingRequests {
     }
     if (head.size > (this.#options.replyMaxBytes ?? Infinity))
       return failMalformed(`a reply of ${head.size} bytes`)
-    entry.reply = { head, assembly: new Wire.Assembly(head.size) }
+    entry.reply = { head, assembler: new Wire.BodyAssembler(head.size) }
     return body.length === 0 ? undefined : this.#onChunk(id, body)
   }
 
@@ -216,8 +216,8 @@ export class PendingRequests {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     if (entry.reply === undefined) return failMalformed("a chunk before its reply")
-    const { assembly, head } = entry.reply
-    const body = assembly.add(part)
+    const { assembler, head } = entry.reply
+    const body = assembler.add(part)
     if (body === "Incomplete") return
     if (body === "WrongSize") return failMalformed("chunk has the wrong size")
     this.#complete(id, entry, { head, body })
@@ -226,8 +226,9 @@ export class PendingRequests {
   #complete(id: number, entry: Entry, reply: Reply): void {
     this.#remove(id, entry)
     if (this.#queue.size > 0) this.#flushQueue()
-    entry.request.answered(reply)
-    if (entry.stream !== undefined) Deferred.doneUnsafe(entry.stream.last, Exit.succeed(reply))
+    entry.request.onReply(reply)
+    if (entry.stream !== undefined)
+      Deferred.doneUnsafe(entry.stream.finalReply, Exit.succeed(reply))
   }
 
   #hasCapacity({ bytes }: Entry): boolean {

@@ -1,7 +1,7 @@
 /**
  * Takes a request from its arrival to its reply.
  *
- * `makeArrive` checks the service name, the caller and the fingerprint (a hash of the service's schemas),
+ * `makeAdmit` checks the service name, the caller and the fingerprint (a hash of the service's schemas),
  * then asks `Admission` (admission control) whether there is capacity. `RequestTable` holds the accepted
  * requests and executes the commands of `Admission`: it starts the handler, sends the reply, and only then
  * releases the request's memory.
@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { type Callers, type Principal, denialReason } from "../Access.ts"
-import type { Answer, Endpoint } from "../Endpoint.ts"
+import type { Response, Endpoint } from "../Endpoint.ts"
 import * as Histogram from "../pure/Histogram.ts"
 import {
   BodyTooLarge,
@@ -25,18 +25,21 @@ import {
   VersionMismatch
 } from "../RpcError.ts"
 import type { LoadHead, RequestHead, Target } from "../Wire.ts"
-import { keysOf } from "../RequestContext.ts"
-import type { Streams } from "./streamHandler.ts"
+import { scopeIdempotencyKey } from "../RequestContext.ts"
+import type { ServerStream } from "./streamHandler.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
-import { describeFlow } from "../codec/Parts.ts"
+import { describeStreamKind } from "../codec/Parts.ts"
 import * as Admission from "../pure/Admission.ts"
 import { callersOf } from "../Service.ts"
 
 /** Sends a reply synchronously, or returns an effect that sends it and fails if the connection is lost. */
-export type Respond = (answer: Answer, load: LoadHead) => Effect.Effect<void, unknown> | undefined
+export type Respond = (
+  response: Response,
+  load: LoadHead
+) => Effect.Effect<void, unknown> | undefined
 
 /** Sends the first reply of a streaming call, which tells the caller that the handler is starting. */
-export type Open = (load: LoadHead) => Streams["open"]
+export type OpenStream = (load: LoadHead) => ServerStream["open"]
 
 /** A request that `Admission` has accepted. */
 export interface AcceptedRequest {
@@ -44,7 +47,7 @@ export interface AcceptedRequest {
   readonly caller: Caller
   readonly head: RequestHead
   readonly respond: Respond
-  readonly open: Open | undefined
+  readonly open: OpenStream | undefined
   readonly deadlineMs: number
 }
 
@@ -54,25 +57,25 @@ interface Entry extends AcceptedRequest {
   interruption: Admission.Interruption | undefined
 }
 
-export interface Environment {
+export interface Options {
   readonly node: string
   readonly state: Admission.State
   readonly nowMs: () => number
   readonly load: (service: string) => LoadHead
   /** Handler times, by service. */
-  readonly times: ReadonlyMap<string, Histogram.Histogram>
+  readonly latencies: ReadonlyMap<string, Histogram.Histogram>
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
 export class RequestTable {
-  readonly #environment: Environment
+  readonly #options: Options
   readonly #entries = new Map<number, Entry>()
   readonly #commands: Array<Admission.Command> = []
   readonly #draining = Latch.makeUnsafe(false)
   #isExecuting = false
 
-  constructor(environment: Environment) {
-    this.#environment = environment
+  constructor(options: Options) {
+    this.#options = options
   }
 
   add(id: number, request: AcceptedRequest): void {
@@ -85,12 +88,12 @@ export class RequestTable {
     if (entry === undefined) return
     entry.body = body
     this.execute(
-      Admission.completeUpload(this.#environment.state, id, receivedMs ?? this.#environment.nowMs())
+      Admission.completeUpload(this.#options.state, id, receivedMs ?? this.#options.nowMs())
     )
   }
 
   cancel(id: number): void {
-    const commands = Admission.cancel(this.#environment.state, id)
+    const commands = Admission.cancel(this.#options.state, id)
     this.execute(commands)
     // A request that is running, or about to start, is removed when its handler ends.
     if (commands.length === 0 && this.#entries.get(id)?.fiber === undefined)
@@ -115,7 +118,7 @@ export class RequestTable {
   }
 
   drain(): void {
-    this.execute(Admission.drain(this.#environment.state))
+    this.execute(Admission.drain(this.#options.state))
     this.#draining.openUnsafe()
   }
 
@@ -128,14 +131,14 @@ export class RequestTable {
   #executeOne(command: Admission.Command): void {
     const entry = this.#entries.get(command.id)
     if (entry === undefined) return
-    const { fork, load, node } = this.#environment
+    const { fork, load, node } = this.#options
     switch (command._tag) {
       case "Start": {
         this.#startHandler(command.id, entry)
         return
       }
       case "Interrupt": {
-        entry.interruption = command.why
+        entry.interruption = command.reason
         entry.fiber?.interruptUnsafe()
         return
       }
@@ -146,8 +149,8 @@ export class RequestTable {
       case "Answer": {
         this.#entries.delete(command.id)
         const refusal =
-          command.why === "Draining" ? new Draining({ node }) : deadlineError(entry.head, false)
-        const sendReply = entry.respond(refusalAnswer(refusal), load(entry.endpoint.name))
+          command.reason === "Draining" ? new Draining({ node }) : deadlineError(entry.head, false)
+        const sendReply = entry.respond(errorResponse(refusal), load(entry.endpoint.name))
         if (sendReply !== undefined) fork(Effect.ignore(sendReply))
         return
       }
@@ -157,43 +160,48 @@ export class RequestTable {
   #startHandler(id: number, entry: Entry): void {
     const { caller, deadlineMs, endpoint, head } = entry
     const { idempotencyKey, log, seen } = head
-    const startedMs = Admission.startedMs(this.#environment.state, id)
-    const request = { ...keysOf(caller, idempotencyKey), seen, log, deadlineMs }
-    const onEnd = (answer: Answer | undefined) => {
+    const startedMs = Admission.startedMs(this.#options.state, id)
+    const request = { ...scopeIdempotencyKey(caller, idempotencyKey), seen, log, deadlineMs }
+    const onEnd = (response: Response | undefined) => {
       try {
-        this.#onHandlerEnd(id, entry, startedMs, answer && this.#shedIfNoMemory(id, entry, answer))
+        this.#onHandlerEnd(
+          id,
+          entry,
+          startedMs,
+          response && this.#shedIfNoMemory(id, entry, response)
+        )
       } catch (defect) {
         // An invariant was violated. `fork` passes the defect to `Halt`, which stops the node.
-        this.#environment.fork(Effect.die(defect))
+        this.#options.fork(Effect.die(defect))
       }
     }
-    const streams = endpoint.flow && this.#streamsOf(entry)
-    entry.fiber = endpoint.start(head.target, entry.body, request, caller.identity, onEnd, streams)
+    const stream = endpoint.streamKind && this.#streamOf(entry)
+    entry.fiber = endpoint.start(head.target, entry.body, request, caller.identity, onEnd, stream)
   }
 
-  #streamsOf({ endpoint, open }: Entry): Streams {
-    const { load, node } = this.#environment
+  #streamOf({ endpoint, open }: Entry): ServerStream {
+    const { load, node } = this.#options
     return {
       open: Effect.suspend(() => open!(load(endpoint.name))),
       draining: Effect.map(this.#draining.await, () => new Draining({ node }))
     }
   }
 
-  #onHandlerEnd(id: number, entry: Entry, startedMs: number, answer: Answer | undefined): void {
-    const { load, nowMs, state, times } = this.#environment
+  #onHandlerEnd(id: number, entry: Entry, startedMs: number, response: Response | undefined): void {
+    const { load, nowMs, state, latencies } = this.#options
     const { endpoint } = entry
     entry.body = noBytes
     const endedMs = nowMs()
-    const ok = answer !== undefined && !isDefect(answer)
-    if (ok && !endpoint.options.waits && !endpoint.flow)
-      Histogram.record(times.get(endpoint.name)!, endedMs - startedMs)
-    const replyBytes = answer?.body?.length ?? 0
+    const ok = response !== undefined && !isDefect(response)
+    if (ok && !endpoint.options.waits && !endpoint.streamKind)
+      Histogram.record(latencies.get(endpoint.name)!, endedMs - startedMs)
+    const replyBytes = response?.body?.length ?? 0
     this.execute(Admission.finish(state, id, ok, endedMs, replyBytes))
-    const finalAnswer = this.#finalAnswer(id, entry, answer)
+    const finalResponse = this.#finalResponse(id, entry, response)
     const sendReply =
-      finalAnswer === undefined ? undefined : entry.respond(finalAnswer, load(endpoint.name))
+      finalResponse === undefined ? undefined : entry.respond(finalResponse, load(endpoint.name))
     if (sendReply === undefined) return this.#release(id)
-    this.#environment.fork(
+    this.#options.fork(
       Effect.ensuring(
         Effect.ignore(sendReply),
         Effect.sync(() => this.#release(id))
@@ -205,33 +213,33 @@ export class RequestTable {
    * If memory is short, drops the result of a database read. A read has no side effects, so the client can
    * retry.
    */
-  #shedIfNoMemory(id: number, { endpoint: { options } }: Entry, answer: Answer): Answer {
+  #shedIfNoMemory(id: number, { endpoint: { options } }: Entry, response: Response): Response {
     const isRead = options.access === "database" && options.repeat === "read"
-    return !isRead || Admission.hasMemoryForReply(this.#environment.state, id)
-      ? answer
-      : refusalAnswer(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
+    return !isRead || Admission.hasMemoryForReply(this.#options.state, id)
+      ? response
+      : errorResponse(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
   }
 
   #release(id: number): void {
     this.#entries.delete(id)
-    Admission.release(this.#environment.state, id)
+    Admission.release(this.#options.state, id)
   }
 
   /**
    * Chooses the reply to send. Returns `undefined` if the caller cancelled, or the connection is about to
    * close.
    */
-  #finalAnswer(
+  #finalResponse(
     id: number,
     { endpoint, head, interruption }: Entry,
-    answer: Answer | undefined
-  ): Answer | undefined {
+    response: Response | undefined
+  ): Response | undefined {
     if (interruption === "cancelled") return undefined
-    if (answer !== undefined) return answer
-    if (interruption === "deadline") return refusalAnswer(deadlineError(head, true))
-    if (interruption === "stopped" && !endpoint.flow) return undefined
-    const { fork, node } = this.#environment
-    if (interruption !== undefined) return refusalAnswer(new Draining({ node }))
+    if (response !== undefined) return response
+    if (interruption === "deadline") return errorResponse(deadlineError(head, true))
+    if (interruption === "stopped" && !endpoint.streamKind) return undefined
+    const { fork, node } = this.#options
+    if (interruption !== undefined) return errorResponse(new Draining({ node }))
     // The handler interrupted itself. Report that like any other defect.
     const { service } = head.target
     const reference = `interrupted-${id}`
@@ -240,7 +248,7 @@ export class RequestTable {
         `${service} failed (${reference}): its handler was interrupted from inside. It waited for a fiber that was interrupted, or ran Effect.interrupt itself; with Fiber.await it can see how the fiber ended`
       )
     )
-    return refusalAnswer(new ServiceFailed({ service, node, reference }))
+    return errorResponse(new ServiceFailed({ service, node, reference }))
   }
 }
 
@@ -254,10 +262,10 @@ const deadlineError = ({ idempotencyKey, target }: RequestHead, started: boolean
 
 const noBytes = new Uint8Array()
 
-const refusalAnswer = (refusal: RpcError): Answer => ({ outcome: "refused", refusal })
+const errorResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
 
-const isDefect = (answer: Answer) =>
-  answer.outcome === "refused" && answer.refusal._tag === "ServiceFailed"
+const isDefect = (response: Response) =>
+  response.outcome === "refused" && response.refusal._tag === "ServiceFailed"
 
 export interface Caller extends Principal {
   /** Identifies the connection, for the per-connection limits. */
@@ -270,11 +278,11 @@ export interface Caller extends Principal {
  * Submits a request's head, the metadata before its body. Returns the id of the accepted request, or the
  * error.
  */
-export type Arrive = (
+export type Admit = (
   caller: Caller,
   head: RequestHead,
   respond: Respond,
-  open?: Open
+  open?: OpenStream
 ) =>
   | { readonly id: number; readonly arrivedMs?: number }
   | { readonly refusal: RpcError; readonly body?: Uint8Array }
@@ -287,7 +295,7 @@ const offeredMax = 50
 /** The reason in `NotAuthorized` is truncated to this length. */
 const reasonMaxLength = 2000
 
-export const makeArrive = (options: {
+export const makeAdmit = (options: {
   readonly node: string
   readonly state: Admission.State
   readonly endpoints: ReadonlyMap<string, Endpoint>
@@ -296,12 +304,12 @@ export const makeArrive = (options: {
   readonly onRuleDefect: (service: string, defect: unknown) => void
   readonly table: RequestTable
   readonly nowMs: () => number
-  readonly pressure: () => { readonly heapRatio: number; readonly eventLoopP99Ms: number }
+  readonly processLoad: () => { readonly heapRatio: number; readonly eventLoopP99Ms: number }
 }): {
-  readonly arrive: Arrive
+  readonly admit: Admit
   readonly mayCall: (service: string, caller: Principal) => boolean
 } => {
-  const { onRuleDefect, callers, endpoints, node, nowMs, pressure, state, table } = options
+  const { onRuleDefect, callers, endpoints, node, nowMs, processLoad, state, table } = options
   let lastId = 0
   const refuse = (refusal: RpcError) => {
     Admission.recordRefusal(state, refusal._tag)
@@ -319,8 +327,8 @@ export const makeArrive = (options: {
     const endpoint = endpoints.get(service)
     return endpoint !== undefined && denialReasonFor(endpoint, caller) === undefined
   }
-  const arrive: Arrive = (caller, head, respond, open) => {
-    const { fingerprint: theirs, mode, service } = head.target
+  const admit: Admit = (caller, head, respond, open) => {
+    const { fingerprint: callerFingerprint, mode, service } = head.target
     const endpoint = endpoints.get(service)
     if (endpoint === undefined) {
       const names = advertisedEndpoints(endpoints)
@@ -332,42 +340,42 @@ export const makeArrive = (options: {
     const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
     // A caller that does not rely on equal schemas sends its `flow` (which directions stream) instead.
-    if (theirs !== endpoint.fingerprint && theirs !== endpoint.flow) {
+    if (callerFingerprint !== endpoint.fingerprint && callerFingerprint !== endpoint.streamKind) {
       const refused = refuse(mismatchError(endpoint, head.target))
       return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused
     }
     const id = ++lastId
     const arrivedMs = nowMs()
     // A stream has no deadline: its caller limits the time between items.
-    const remainingMs = endpoint.flow ? Infinity : Math.min(head.remainingMs, remainingMaxMs)
-    const decision = Admission.arrive(state, {
+    const remainingMs = endpoint.streamKind ? Infinity : Math.min(head.remainingMs, remainingMaxMs)
+    const decision = Admission.admit(state, {
       id,
       connection: caller.connection,
       service,
       bytes: head.size,
-      trusted: caller.identity._tag === "Node",
+      isFromNode: caller.identity._tag === "Node",
       remainingMs,
       nowMs: arrivedMs,
-      ...pressure()
+      ...processLoad()
     })
     if (decision._tag !== "Accepted") return { refusal: toRpcError(decision, head, node, state) }
     const deadlineMs = arrivedMs + remainingMs
     table.add(id, { endpoint, caller, head, respond, open, deadlineMs })
     return { id, arrivedMs }
   }
-  return { arrive, mayCall }
+  return { admit, mayCall }
 }
 
 const mismatchError = (
-  { fingerprint: ours, flow, name }: Endpoint,
+  { fingerprint: ours, streamKind, name }: Endpoint,
   { fingerprint, mode }: Target
 ) =>
   mode === "typed" || mode === "compact"
     ? new VersionMismatch({ what: `the schema of ${name}`, ours, theirs: fingerprint ?? "none" })
     : schemaMismatch(name, {
         path: "the kind",
-        caller: describeFlow(fingerprint),
-        node: describeFlow(flow)
+        caller: describeStreamKind(fingerprint),
+        node: describeStreamKind(streamKind)
       })
 
 /** The services that are advertised: all except those restricted to nodes. */
@@ -381,7 +389,7 @@ const toRpcError = (
   state: Admission.State
 ): RpcError => {
   if (decision._tag === "Overloaded") return new Overloaded(decision)
-  switch (decision.why) {
+  switch (decision.reason) {
     case "Draining":
       return new Draining({ node })
     case "NotReady":

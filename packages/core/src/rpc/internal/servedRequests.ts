@@ -5,8 +5,8 @@
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
-import type { Answer } from "../Endpoint.ts"
-import type { Caller, Open, Respond, Server } from "../Server.ts"
+import type { Response } from "../Endpoint.ts"
+import type { Caller, OpenStream, Respond, Server } from "../Server.ts"
 import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
 import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
@@ -14,14 +14,14 @@ import * as Wire from "../Wire.ts"
 
 interface Upload {
   readonly id: number
-  readonly assembly: Wire.Assembly
+  readonly assembler: Wire.BodyAssembler
 }
 
 /** The asynchronous work that remains after handling a frame, if any. */
 export type FollowUp = Effect.Effect<void, Wire.MalformedFrame | ConnectionLost> | undefined
 
 /** Callbacks for the frames that only nodes may send. */
-interface NodeCallbacks extends Pick<ServerContext, "onAlive" | "onLog"> {
+interface NodeCallbacks extends Pick<ServerContext, "onHeartbeat" | "onRaftFrame"> {
   readonly onReport: (from: NodeId, report: UpdateInfo) => FollowUp
 }
 
@@ -31,7 +31,7 @@ interface NodeCallbacks extends Pick<ServerContext, "onAlive" | "onLog"> {
  */
 export class ServedRequests {
   readonly #connection: Connection
-  readonly #heads: Wire.Heads
+  readonly #headCodec: Wire.HeadCodec
   readonly #server: Server["Service"]
   readonly #caller: Caller
   readonly #nodeCallbacks: NodeCallbacks
@@ -43,20 +43,20 @@ export class ServedRequests {
 
   constructor(
     connection: Connection,
-    heads: Wire.Heads,
+    headCodec: Wire.HeadCodec,
     server: Server["Service"],
     caller: Caller,
     nodeCallbacks: NodeCallbacks
   ) {
     this.#connection = connection
-    this.#heads = heads
+    this.#headCodec = headCodec
     this.#server = server
     this.#caller = caller
     this.#nodeCallbacks = nodeCallbacks
   }
 
   handleFrame(frame: Uint8Array): FollowUp {
-    const decoded = Wire.decode(this.#heads, frame)
+    const decoded = Wire.decode(this.#headCodec, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
     switch (message._tag) {
@@ -97,14 +97,14 @@ export class ServedRequests {
   #onLog(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
     if (identity._tag !== "Node") return failMalformed("a client sent Log")
-    const issue = this.#nodeCallbacks.onLog(identity.node as NodeId, messages)
+    const issue = this.#nodeCallbacks.onRaftFrame(identity.node as NodeId, messages)
     return issue === undefined ? undefined : failMalformed(issue.issue)
   }
 
   #onAlive(): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
-      ? this.#nodeCallbacks.onAlive(identity.node as NodeId)
+      ? this.#nodeCallbacks.onHeartbeat(identity.node as NodeId)
       : failMalformed("a client sent Alive")
   }
 
@@ -132,19 +132,19 @@ export class ServedRequests {
 
   #onRequest(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
     if (this.#ids.has(wireId)) return failMalformed("duplicate request id")
-    const inline = head.size <= Wire.inlineMaxBytes
-    if (body.length !== (inline ? head.size : 0))
+    const isInline = head.size <= Wire.inlineMaxBytes
+    if (body.length !== (isInline ? head.size : 0))
       return failMalformed("body size does not match the head")
     let id = 0
-    const respond: Respond = (answer, load) => {
+    const respond: Respond = (response, load) => {
       // After an interrupt, the caller may have reused `wireId` for another request.
-      if (this.#ids.get(wireId) === id) this.#forget(wireId)
-      return this.#replyNow(wireId, answer, load)
+      if (this.#ids.get(wireId) === id) this.#remove(wireId)
+      return this.#replyNow(wireId, response, load)
         ? undefined
-        : this.#replyWithTimeout(wireId, answer, load, id)
+        : this.#replyWithTimeout(wireId, response, load, id)
     }
-    const open: Open = (load) => this.#openStream(wireId, id, load)
-    const admission = this.#server.arrive(this.#caller, head, respond, open)
+    const open: OpenStream = (load) => this.#openStream(wireId, id, load)
+    const admission = this.#server.admit(this.#caller, head, respond, open)
     if ("refusal" in admission) {
       const { refusal } = admission
       const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
@@ -154,8 +154,8 @@ export class ServedRequests {
     }
     id = admission.id
     this.#ids.set(wireId, id)
-    if (!inline) {
-      this.#uploads.set(wireId, { id: admission.id, assembly: new Wire.Assembly(head.size) })
+    if (!isInline) {
+      this.#uploads.set(wireId, { id: admission.id, assembler: new Wire.BodyAssembler(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))
     }
     this.#server.start(admission.id, body, admission.arrivedMs)
@@ -163,15 +163,15 @@ export class ServedRequests {
 
   /** Returns the buffer for the transport to read the next request chunk into. */
   bufferForChunk(wireId: number, bytes: number): Uint8Array | undefined {
-    return this.#uploads.get(wireId)?.assembly.bufferForChunk(bytes)
+    return this.#uploads.get(wireId)?.assembler.bufferForChunk(bytes)
   }
 
   #onChunk(wireId: number, part: Uint8Array): FollowUp {
     const upload = this.#uploads.get(wireId)
     // The rest of a body whose request was already answered.
     if (upload === undefined) return
-    const body = upload.assembly.add(part)
-    if (body === "Incomplete") return this.#server.progress(upload.id) as undefined
+    const body = upload.assembler.add(part)
+    if (body === "Incomplete") return this.#server.recordProgress(upload.id) as undefined
     if (body === "WrongSize") return failMalformed("chunk has the wrong size")
     this.#uploads.delete(wireId)
     this.#server.start(upload.id, body)
@@ -179,11 +179,11 @@ export class ServedRequests {
 
   #onInterrupt(wireId: number): void {
     const id = this.#ids.get(wireId)
-    this.#forget(wireId)
+    this.#remove(wireId)
     if (id !== undefined) this.#cancelled.push(id)
   }
 
-  #forget(wireId: number): void {
+  #remove(wireId: number): void {
     this.#ids.delete(wireId)
     this.#uploads.delete(wireId)
     this.#streams.delete(wireId)
@@ -192,7 +192,7 @@ export class ServedRequests {
   #openStream<E>(wireId: number, id: number, load: Wire.LoadHead): Effect.Effect<Duplex<E>> {
     const duplex = new Duplex<E>(this.#connection, wireId)
     if (this.#ids.get(wireId) === id) this.#streams.set(wireId, duplex)
-    const reply = Wire.encodeReply(this.#heads, wireId, { outcome: "open", size: 0, load })
+    const reply = Wire.encodeReply(this.#headCodec, wireId, { outcome: "open", size: 0, load })
     return Effect.as(Effect.ignore(this.#connection.send(reply)), duplex)
   }
 
@@ -200,23 +200,23 @@ export class ServedRequests {
    * Fast path: buffers a small reply synchronously. Returns false if `#replyWithTimeout` must send it
    * instead.
    */
-  #replyNow(wireId: number, answer: Answer, load: Wire.LoadHead): boolean {
+  #replyNow(wireId: number, response: Response, load: Wire.LoadHead): boolean {
     const { offer } = this.#connection
-    if (offer === undefined || answer.outcome === "refused") return false
-    const { body, outcome } = answer
+    if (offer === undefined || response.outcome === "refused") return false
+    const { body, outcome } = response
     if (body.length > Wire.inlineMaxBytes) return false
-    const length = Wire.writeReply(this.#heads, wireId, { outcome, size: body.length, load })
+    const length = Wire.writeReply(this.#headCodec, wireId, { outcome, size: body.length, load })
     return offer(Wire.headBuffer, length, body)
   }
 
   /** Closes the connection after `replyTimeout`. `id` is 0 if the server rejected the request on arrival. */
   #replyWithTimeout(
     wireId: number,
-    answer: Answer,
+    response: Response,
     load: Wire.LoadHead,
     id = 0
   ): Effect.Effect<void, ConnectionLost> {
-    return Effect.timeoutOrElse(this.#sendReply(wireId, answer, load, id), {
+    return Effect.timeoutOrElse(this.#sendReply(wireId, response, load, id), {
       duration: replyTimeout,
       orElse: () => this.#connection.close
     })
@@ -224,16 +224,16 @@ export class ServedRequests {
 
   #sendReply(
     wireId: number,
-    answer: Answer,
+    response: Response,
     load: Wire.LoadHead,
     id: number
   ): Effect.Effect<void, ConnectionLost> {
     const send: Connection["send"] = (...parts) =>
-      Effect.map(this.#connection.send(...parts), () => this.#server.progress(id))
-    const { body = new Uint8Array(), ...outcome } = answer
-    const head = Wire.encodeReply(this.#heads, wireId, { ...outcome, size: body.length, load })
+      Effect.map(this.#connection.send(...parts), () => this.#server.recordProgress(id))
+    const { body = new Uint8Array(), ...outcome } = response
+    const head = Wire.encodeReply(this.#headCodec, wireId, { ...outcome, size: body.length, load })
     if (body.length <= Wire.inlineMaxBytes) return send(head, body)
-    const bytesWithReply = this.#heads.hasFirstChunkInReply ? Wire.chunkBytes : 0
+    const bytesWithReply = this.#headCodec.hasFirstChunkInReply ? Wire.chunkBytes : 0
     return Effect.andThen(
       send(head, body.subarray(0, bytesWithReply)),
       Effect.forEach(

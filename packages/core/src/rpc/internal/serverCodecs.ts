@@ -5,8 +5,8 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
-import { type Decoder, type Encoder, singly } from "../Duplex.ts"
-import { bodiesOf, isSuccessExit, type TypedMode, type DecodeError } from "../codec/bodies.ts"
+import { type Decoder, type Encoder, unbatched } from "../Duplex.ts"
+import { codecsByMode, isSuccessExit, type TypedMode, type DecodeError } from "../codec/bodies.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as Parts from "../codec/Parts.ts"
@@ -18,19 +18,19 @@ export interface BodyCodec {
   readonly decode: (
     body: Uint8Array,
     params: ReadonlyArray<string>
-  ) => Effect.Effect<unknown, Refused>
+  ) => Effect.Effect<unknown, RpcFailure>
   readonly success: (value: unknown) => Effect.Effect<Uint8Array, unknown>
   readonly failure: (error: unknown) => Effect.Effect<Uint8Array, unknown>
   /** `input` and `output` handle the items of the service's streams, if it has any. */
-  readonly input: Decoder<Refused> | undefined
+  readonly input: Decoder<RpcFailure> | undefined
   readonly output: Encoder<unknown> | undefined
 }
 
 /** Wraps an `RpcError` to distinguish it from the handler's own typed errors. */
-export class Refused {
-  readonly refusal: RpcError
-  constructor(refusal: RpcError) {
-    this.refusal = refusal
+export class RpcFailure {
+  readonly error: RpcError
+  constructor(error: RpcError) {
+    this.error = error
   }
 }
 
@@ -65,10 +65,10 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
 }
 
 const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
-  new Refused(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
+  new RpcFailure(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
 
 const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
-  const { failure, input, output, payload, success } = bodiesOf[mode](service)
+  const { failure, input, output, payload, success } = codecsByMode[mode](service)
   const withRpcErrors =
     <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, DecodeError>, started: boolean) =>
     (bytes: Uint8Array) => {
@@ -76,8 +76,8 @@ const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
       if (isSuccessExit(decoded)) return decoded
       return Effect.mapError(decoded, (error) => {
         if (error._tag !== "ValueMismatch") return invalidPayload(service, error.message)
-        const { path, read: node, written: caller } = error
-        return new Refused(schemaMismatch(service._tag, { path, caller, node }, started))
+        const { path, readerType: node, writerType: caller } = error
+        return new RpcFailure(schemaMismatch(service._tag, { path, caller, node }, started))
       })
     }
   return {
@@ -98,7 +98,7 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
   const toJson = Schema.encodeUnknownEffect(
     Schema.fromJsonString(Schema.toCodecJson(error)) as unknown as Schema.Codec<unknown, string>
   )
-  const codecOf = ({ decode, encode }: JsonCodec.ServiceBytes) => ({
+  const codecOf = ({ decode, encode }: JsonCodec.AnyBytesCodec) => ({
     decode: (body: Uint8Array, params: ReadonlyArray<string> = []) =>
       Effect.mapError(decode(body, params), (issue) => invalidPayload(service, issue)),
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
@@ -112,8 +112,8 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
       : serviceCodec.decode,
     success: output ? nonStreamCodec.encode : serviceCodec.encode,
     failure: (error) => Effect.map(toJson(error), utf8),
-    input: input && singly(serviceCodec),
-    output: output && singly(serviceCodec)
+    input: input && unbatched(serviceCodec),
+    output: output && unbatched(serviceCodec)
   }
 }
 

@@ -7,12 +7,12 @@ import type { Duplex, Encoder } from "../Duplex.ts"
 import * as Parts from "../codec/Parts.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
-import { type BodyCodec, Refused } from "./serverCodecs.ts"
+import { type BodyCodec, RpcFailure } from "./serverCodecs.ts"
 
 /** The node's end of a streaming call. */
-export interface Streams {
+export interface ServerStream {
   /** Tells the caller that the handler is starting, and returns the channel for the stream's items. */
-  readonly open: Effect.Effect<Duplex<Refused>>
+  readonly open: Effect.Effect<Duplex<RpcFailure>>
   /** Waits until the node begins to drain. */
   readonly draining: Effect.Effect<Draining>
 }
@@ -22,7 +22,7 @@ const drainGracePeriod = "1 second"
 
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
-  { draining, open }: Streams,
+  { draining, open }: ServerStream,
   {
     input,
     output
@@ -32,30 +32,30 @@ export const run = Effect.fnUntraced(function* (
 ) {
   const duplex = yield* open
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
-  const inputFailure = yield* Deferred.make<never, Refused>()
-  const abort = (refused: Refused) =>
-    Effect.andThen(Deferred.fail(inputFailure, refused), Effect.never)
+  const inputFailure = yield* Deferred.make<never, RpcFailure>()
+  const abort = (failure: RpcFailure) =>
+    Effect.andThen(Deferred.fail(inputFailure, failure), Effect.never)
   const incoming =
-    input && duplex.read(input, 1).pipe(Stream.catch((why) => Stream.fromEffect(abort(why))))
-  const { field } = Parts.of(service)
+    input && duplex.read(input, 1).pipe(Stream.catch((error) => Stream.fromEffect(abort(error))))
+  const { inputField } = Parts.of(service)
   const payload =
-    field === undefined
+    inputField === undefined
       ? (incoming ?? payloadWithoutStream)
-      : { ...(payloadWithoutStream as {}), [field]: incoming }
+      : { ...(payloadWithoutStream as {}), [inputField]: incoming }
 
   const runHandler = Effect.gen(function* () {
     const result = yield* handle(payload)
     if (output === undefined) return result
-    return yield* duplex.write(streamOf(service, result), output, (error) => new Refused(error))
+    return yield* duplex.write(streamOf(service, result), output, (error) => new RpcFailure(error))
   })
   const failAfterDrain = Effect.gen(function* () {
-    const refused = new Refused(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
+    const failure = new RpcFailure(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (input !== undefined) {
       // Fail at the handler's next pull, so that the caller learns how many items were processed.
-      duplex.abort(Effect.fail(refused))
+      duplex.abort(Effect.fail(failure))
       yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }
-    return yield* Effect.fail(refused)
+    return yield* Effect.fail(failure)
   })
   return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(inputFailure)])
 })

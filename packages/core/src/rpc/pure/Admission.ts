@@ -8,7 +8,7 @@
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a lane with its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
  * Stats live here because this state machine checks that they add up (CL21). `AdmissionState.ts` defines
- * lanes, tickets, accounts, and `always` and `counted` services.
+ * lanes, tickets, accounts, and `always` and `isSheddable` services.
  *
  * **Gotchas**
  *
@@ -17,15 +17,15 @@
 import { invariant } from "../../invariant.ts"
 import type { Overloaded, RpcError } from "../RpcError.ts"
 import {
-  accountOf,
-  updateAccount,
+  usageOf,
+  updateUsage,
   canStart,
   checkInvariants,
-  type Lane,
+  type Bulkhead,
   findStalledTransfers,
   type State,
   hasMemoryForBody,
-  type Ticket
+  type AdmittedRequest
 } from "./AdmissionState.ts"
 
 export * from "./AdmissionState.ts"
@@ -36,16 +36,20 @@ export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"
 export type Command =
   | { readonly _tag: "Start"; readonly id: number }
   /** Interrupt the handler, then call `finish`. */
-  | { readonly _tag: "Interrupt"; readonly id: number; readonly why: Interruption }
+  | { readonly _tag: "Interrupt"; readonly id: number; readonly reason: Interruption }
   /** Close this request's connection, to free the memory of all its requests. */
   | { readonly _tag: "Disconnect"; readonly id: number }
-  /** Reply with the error `why` to a request that has not started. */
-  | { readonly _tag: "Answer"; readonly id: number; readonly why: "Draining" | "DeadlineExceeded" }
+  /** Reply with the error `reason` to a request that has not started. */
+  | {
+      readonly _tag: "Answer"
+      readonly id: number
+      readonly reason: "Draining" | "DeadlineExceeded"
+    }
 
 /** Counts a request that was refused before it came to a lane: unknown service, not authorized. */
-export const recordRefusal = (state: State, why: RpcError["_tag"]): void => {
+export const recordRefusal = (state: State, reason: RpcError["_tag"]): void => {
   state.counters.received++
-  countRefusal(state, why)
+  countRefusal(state, reason)
   checkInvariants(state)
 }
 
@@ -54,67 +58,67 @@ export const recordRefusal = (state: State, why: RpcError["_tag"]): void => {
  * body; the request can start after `completeUpload`. A rejected request reserves nothing and runs no handler
  * (CL9).
  */
-export const arrive = (state: State, arrival: Arrival): Decision => {
-  const lane = state.lanes.get(arrival.service)
-  invariant(lane !== undefined, "CL1: a request comes only to a service that this node offers")
-  invariant(!state.tickets.has(arrival.id), "CL8: a request's id is used once")
-  const decision = decide(state, lane, arrival)
-  if (lane.counted) state.counters.received++
+export const admit = (state: State, arrival: Arrival): Decision => {
+  const bulkhead = state.bulkheads.get(arrival.service)
+  invariant(bulkhead !== undefined, "CL1: a request comes only to a service that this node offers")
+  invariant(!state.requests.has(arrival.id), "CL8: a request's id is used once")
+  const decision = decide(state, bulkhead, arrival)
+  if (bulkhead.isSheddable) state.counters.received++
   if (decision._tag !== "Accepted") {
     state.isMemoryShort ||= decision._tag === "Overloaded" && decision.reason === "memory"
-    if (lane.counted) {
-      countRefusal(state, decision._tag === "Overloaded" ? "Overloaded" : decision.why)
+    if (bulkhead.isSheddable) {
+      countRefusal(state, decision._tag === "Overloaded" ? "Overloaded" : decision.reason)
     }
     checkInvariants(state)
     return decision
   }
-  if (lane.counted) {
+  if (bulkhead.isSheddable) {
     state.counters.accepted++
     state.queued++
     state.heldBytes += arrival.bytes
   }
   const deadlineMs = arrival.nowMs + arrival.remainingMs
-  const ticket: Ticket = {
+  const request: AdmittedRequest = {
     id: arrival.id,
     connection: arrival.connection,
-    lane,
+    bulkhead,
     bytes: arrival.bytes,
     deadlineMs,
-    dueMs: Math.min(deadlineMs, arrival.nowMs + state.limits.uploadIdleMs),
+    expiresAtMs: Math.min(deadlineMs, arrival.nowMs + state.limits.uploadIdleMs),
     phase: "uploading",
     startedMs: 0,
-    transferMs: arrival.nowMs,
+    transferStartMs: arrival.nowMs,
     replyBytes: 0,
-    ending: undefined
+    forcedOutcome: undefined
   }
-  state.earliestDueMs = Math.min(state.earliestDueMs, ticket.dueMs)
-  updateAccount(state, ticket, 1)
-  state.tickets.set(arrival.id, ticket)
+  state.earliestExpiryMs = Math.min(state.earliestExpiryMs, request.expiresAtMs)
+  updateUsage(state, request, 1)
+  state.requests.set(arrival.id, request)
   checkInvariants(state)
   return decision
 }
 
 /** When the handler of this request started. */
-export const startedMs = (state: State, id: number): number => state.tickets.get(id)!.startedMs
+export const startedMs = (state: State, id: number): number => state.requests.get(id)!.startedMs
 
 /** Records that a request chunk was received or a reply chunk was sent. */
 export const recordProgress = (state: State, id: number, nowMs: number): void => {
-  const ticket = state.tickets.get(id)
-  if (ticket === undefined) return
-  accountOf(state, ticket.lane, ticket.connection).progressMs = nowMs
-  if (ticket.phase !== "uploading") return
-  ticket.dueMs = Math.min(ticket.deadlineMs, nowMs + state.limits.uploadIdleMs)
+  const request = state.requests.get(id)
+  if (request === undefined) return
+  usageOf(state, request.bulkhead, request.connection).progressMs = nowMs
+  if (request.phase !== "uploading") return
+  request.expiresAtMs = Math.min(request.deadlineMs, nowMs + state.limits.uploadIdleMs)
 }
 
 /** Starts or queues a request whose body is complete. */
 export const completeUpload = (state: State, id: number, nowMs: number): ReadonlyArray<Command> => {
-  const ticket = state.tickets.get(id)
-  if (ticket === undefined || ticket.phase !== "uploading") return noCommands
-  ticket.phase = "queued"
-  ticket.dueMs = ticket.deadlineMs
-  ticket.lane.queue.push(ticket)
+  const request = state.requests.get(id)
+  if (request === undefined || request.phase !== "uploading") return noCommands
+  request.phase = "queued"
+  request.expiresAtMs = request.deadlineMs
+  request.bulkhead.queue.push(request)
   const commands: Array<Command> = []
-  startNext(state, ticket.lane, nowMs, commands)
+  startNext(state, request.bulkhead, nowMs, commands)
   checkInvariants(state)
   return commands
 }
@@ -130,79 +134,80 @@ export const finish = (
   nowMs: number,
   replyBytes = 0
 ): ReadonlyArray<Command> => {
-  const ticket = state.tickets.get(id)
-  invariant(ticket?.phase === "running", "CL8: only a running request finishes, and only once")
-  const lane = ticket.lane
-  const tookMs = nowMs - ticket.startedMs
-  ticket.phase = "replying"
-  ticket.replyBytes = replyBytes
-  ticket.transferMs = nowMs
+  const request = state.requests.get(id)
+  invariant(request?.phase === "running", "CL8: only a running request finishes, and only once")
+  const bulkhead = request.bulkhead
+  const elapsedMs = nowMs - request.startedMs
+  request.phase = "replying"
+  request.replyBytes = replyBytes
+  request.transferStartMs = nowMs
   state.replyBytes += replyBytes
-  accountOf(state, lane, ticket.connection).replyBytes += replyBytes
-  lane.running--
-  lane.runningBytes -= ticket.bytes
-  if (ok && ticket.ending === undefined) {
-    lane.completed++
-    if (!lane.waits)
-      lane.meanMs = lane.meanMs === 0 ? tookMs : lane.meanMs + (tookMs - lane.meanMs) / 20
+  usageOf(state, bulkhead, request.connection).replyBytes += replyBytes
+  bulkhead.running--
+  bulkhead.runningBytes -= request.bytes
+  if (ok && request.forcedOutcome === undefined) {
+    bulkhead.completed++
+    if (!bulkhead.isLongLived)
+      bulkhead.meanMs =
+        bulkhead.meanMs === 0 ? elapsedMs : bulkhead.meanMs + (elapsedMs - bulkhead.meanMs) / 20
   }
-  if (lane.counted) {
+  if (bulkhead.isSheddable) {
     state.running--
-    if (lane.waits) state.waiting--
-    const outcome = ticket.ending ?? (ok ? "completed" : "failed")
+    if (bulkhead.isLongLived) state.longLived--
+    const outcome = request.forcedOutcome ?? (ok ? "completed" : "failed")
     state.counters[outcome]++
-    if (outcome === "completed" && !lane.waits) state.counters.taskTimeMs += tookMs
+    if (outcome === "completed" && !bulkhead.isLongLived) state.counters.taskTimeMs += elapsedMs
   }
   const commands: Array<Command> = []
-  startNext(state, lane, nowMs, commands)
+  startNext(state, bulkhead, nowMs, commands)
   checkInvariants(state)
   return commands
 }
 
 /** Frees a request's memory after its reply was sent or discarded. */
 export const release = (state: State, id: number): void => {
-  const ticket = state.tickets.get(id)
-  if (ticket === undefined) return
-  invariant(ticket.phase === "replying", "CL10: a request holds its memory until it is answered")
-  removeTicket(state, ticket)
+  const request = state.requests.get(id)
+  if (request === undefined) return
+  invariant(request.phase === "replying", "CL10: a request holds its memory until it is answered")
+  removeRequest(state, request)
 }
 
 /** Cancels a request because the caller disconnected or interrupted the call. */
 export const cancel = (state: State, id: number): ReadonlyArray<Command> => {
-  const ticket = state.tickets.get(id)
-  if (ticket === undefined || ticket.ending !== undefined) return noCommands
-  if (ticket.phase === "running") {
-    ticket.ending = "cancelled"
-    return [{ _tag: "Interrupt", id, why: "cancelled" }]
+  const request = state.requests.get(id)
+  if (request === undefined || request.forcedOutcome !== undefined) return noCommands
+  if (request.phase === "running") {
+    request.forcedOutcome = "cancelled"
+    return [{ _tag: "Interrupt", id, reason: "cancelled" }]
   }
-  if (ticket.phase === "replying") return noCommands
-  dequeueAndEnd(state, ticket, "cancelled")
+  if (request.phase === "replying") return noCommands
+  dequeueAndEnd(state, request, "cancelled")
   checkInvariants(state)
   return noCommands
 }
 
 /** Enforces deadlines, and disconnects stalled transfers if memory is short. */
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
-  if (nowMs < state.earliestDueMs && !state.isMemoryShort) return noCommands
+  if (nowMs < state.earliestExpiryMs && !state.isMemoryShort) return noCommands
   const commands: Array<Command> = []
   let earliest = Infinity
-  for (const ticket of state.tickets.values()) {
-    if (ticket.phase === "replying" || ticket.ending !== undefined) continue
-    if (ticket.dueMs > nowMs) {
-      earliest = Math.min(earliest, ticket.dueMs)
-    } else if (ticket.phase === "running") {
-      ticket.ending = "failed"
-      commands.push({ _tag: "Interrupt", id: ticket.id, why: "deadline" })
+  for (const request of state.requests.values()) {
+    if (request.phase === "replying" || request.forcedOutcome !== undefined) continue
+    if (request.expiresAtMs > nowMs) {
+      earliest = Math.min(earliest, request.expiresAtMs)
+    } else if (request.phase === "running") {
+      request.forcedOutcome = "failed"
+      commands.push({ _tag: "Interrupt", id: request.id, reason: "deadline" })
     } else {
-      dequeueAndEnd(state, ticket, "failed")
-      commands.push({ _tag: "Answer", id: ticket.id, why: "DeadlineExceeded" })
+      dequeueAndEnd(state, request, "failed")
+      commands.push({ _tag: "Answer", id: request.id, reason: "DeadlineExceeded" })
     }
   }
   if (state.isMemoryShort)
     for (const { id } of findStalledTransfers(state, nowMs))
       commands.push({ _tag: "Disconnect", id })
   state.isMemoryShort = false
-  state.earliestDueMs = earliest
+  state.earliestExpiryMs = earliest
   checkInvariants(state)
   return commands
 }
@@ -219,16 +224,21 @@ export const open = (state: State): void => {
 export const drain = (state: State): ReadonlyArray<Command> => {
   state.mode = "draining"
   const commands: Array<Command> = []
-  for (const ticket of state.tickets.values()) {
-    if (!ticket.lane.counted || ticket.phase === "replying") continue
-    if (ticket.phase === "running") {
-      if (!ticket.lane.waits || ticket.lane.streams || ticket.ending !== undefined) continue
-      ticket.ending = "handedBack"
-      commands.push({ _tag: "Interrupt", id: ticket.id, why: "draining" })
+  for (const request of state.requests.values()) {
+    if (!request.bulkhead.isSheddable || request.phase === "replying") continue
+    if (request.phase === "running") {
+      if (
+        !request.bulkhead.isLongLived ||
+        request.bulkhead.isStream ||
+        request.forcedOutcome !== undefined
+      )
+        continue
+      request.forcedOutcome = "handedBack"
+      commands.push({ _tag: "Interrupt", id: request.id, reason: "draining" })
       continue
     }
-    dequeueAndEnd(state, ticket, "handedBack")
-    commands.push({ _tag: "Answer", id: ticket.id, why: "Draining" })
+    dequeueAndEnd(state, request, "handedBack")
+    commands.push({ _tag: "Answer", id: request.id, reason: "Draining" })
   }
   checkInvariants(state)
   return commands
@@ -236,7 +246,7 @@ export const drain = (state: State): ReadonlyArray<Command> => {
 
 /** Whether the reply to every accepted request has been sent. Ignores `always` services. */
 export const isIdle = (state: State): boolean => {
-  for (const { lane } of state.tickets.values()) if (lane.counted) return false
+  for (const { bulkhead } of state.requests.values()) if (bulkhead.isSheddable) return false
   return true
 }
 
@@ -244,72 +254,82 @@ export const isIdle = (state: State): boolean => {
 export const stop = (state: State): ReadonlyArray<Command> => {
   state.mode = "stopped"
   const commands: Array<Command> = []
-  for (const ticket of state.tickets.values()) {
-    if (!ticket.lane.counted || ticket.phase !== "running" || ticket.ending !== undefined) continue
-    ticket.ending = "failed"
-    commands.push({ _tag: "Interrupt", id: ticket.id, why: "stopped" })
+  for (const request of state.requests.values()) {
+    if (
+      !request.bulkhead.isSheddable ||
+      request.phase !== "running" ||
+      request.forcedOutcome !== undefined
+    )
+      continue
+    request.forcedOutcome = "failed"
+    commands.push({ _tag: "Interrupt", id: request.id, reason: "stopped" })
   }
   return commands
 }
 
 const noCommands: ReadonlyArray<Command> = []
 
-const startNext = (state: State, lane: Lane, nowMs: number, commands: Array<Command>): void => {
-  while (lane.queue.length > 0 && canStart(lane, lane.queue[0]!.bytes)) {
-    const ticket = lane.queue.shift()!
-    if (ticket.deadlineMs <= nowMs) {
-      endUnstarted(state, ticket, "failed")
-      commands.push({ _tag: "Answer", id: ticket.id, why: "DeadlineExceeded" })
+const startNext = (
+  state: State,
+  bulkhead: Bulkhead,
+  nowMs: number,
+  commands: Array<Command>
+): void => {
+  while (bulkhead.queue.length > 0 && canStart(bulkhead, bulkhead.queue[0]!.bytes)) {
+    const request = bulkhead.queue.shift()!
+    if (request.deadlineMs <= nowMs) {
+      endUnstarted(state, request, "failed")
+      commands.push({ _tag: "Answer", id: request.id, reason: "DeadlineExceeded" })
       continue
     }
-    ticket.phase = "running"
-    ticket.startedMs = nowMs
-    lane.running++
-    lane.runningBytes += ticket.bytes
-    if (lane.counted) {
+    request.phase = "running"
+    request.startedMs = nowMs
+    bulkhead.running++
+    bulkhead.runningBytes += request.bytes
+    if (bulkhead.isSheddable) {
       state.queued--
       state.running++
-      if (lane.waits) state.waiting++
+      if (bulkhead.isLongLived) state.longLived++
     }
-    commands.push({ _tag: "Start", id: ticket.id })
+    commands.push({ _tag: "Start", id: request.id })
   }
 }
 
 type UnstartedOutcome = "failed" | "cancelled" | "handedBack"
 
 /** Ends a request that has not started. */
-const dequeueAndEnd = (state: State, ticket: Ticket, outcome: UnstartedOutcome): void => {
-  const at = ticket.lane.queue.indexOf(ticket)
-  if (at >= 0) ticket.lane.queue.splice(at, 1)
-  endUnstarted(state, ticket, outcome)
+const dequeueAndEnd = (state: State, request: AdmittedRequest, outcome: UnstartedOutcome): void => {
+  const at = request.bulkhead.queue.indexOf(request)
+  if (at >= 0) request.bulkhead.queue.splice(at, 1)
+  endUnstarted(state, request, outcome)
 }
 
-const endUnstarted = (state: State, ticket: Ticket, outcome: UnstartedOutcome): void => {
-  if (ticket.lane.counted) {
+const endUnstarted = (state: State, request: AdmittedRequest, outcome: UnstartedOutcome): void => {
+  if (request.bulkhead.isSheddable) {
     state.queued--
     state.counters[outcome]++
   }
-  removeTicket(state, ticket)
+  removeRequest(state, request)
 }
 
-const removeTicket = (state: State, ticket: Ticket): void => {
-  state.tickets.delete(ticket.id)
-  if (ticket.lane.counted) state.heldBytes -= ticket.bytes
-  state.replyBytes -= ticket.replyBytes
-  accountOf(state, ticket.lane, ticket.connection).replyBytes -= ticket.replyBytes
-  updateAccount(state, ticket, -1)
+const removeRequest = (state: State, request: AdmittedRequest): void => {
+  state.requests.delete(request.id)
+  if (request.bulkhead.isSheddable) state.heldBytes -= request.bytes
+  state.replyBytes -= request.replyBytes
+  usageOf(state, request.bulkhead, request.connection).replyBytes -= request.replyBytes
+  updateUsage(state, request, -1)
 }
 
-const countRefusal = (state: State, why: string): void => {
+const countRefusal = (state: State, reason: string): void => {
   state.counters.refusedTotal++
-  state.counters.refused[why] = (state.counters.refused[why] ?? 0) + 1
+  state.counters.refused[reason] = (state.counters.refused[reason] ?? 0) + 1
 }
 
 export interface Arrival {
   readonly id: number
   readonly connection: number
   /** True if the caller is another node, which gets higher limits for `always` services. */
-  readonly trusted: boolean
+  readonly isFromNode: boolean
   readonly service: string
   /** Length of the body. */
   readonly bytes: number
@@ -323,9 +343,9 @@ export type Decision =
   | { readonly _tag: "Accepted" }
   | {
       readonly _tag: "Refused"
-      readonly why: "Draining" | "NotReady" | "DeadlineExceeded"
+      readonly reason: "Draining" | "NotReady" | "DeadlineExceeded"
     }
-  | { readonly _tag: "Refused"; readonly why: "BodyTooLarge"; readonly maxBytes: number }
+  | { readonly _tag: "Refused"; readonly reason: "BodyTooLarge"; readonly maxBytes: number }
   | {
       readonly _tag: "Overloaded"
       readonly reason: Overloaded["reason"]
@@ -343,54 +363,58 @@ const clientLimits = { bytes: 4096, requests: 64 }
 const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
 
 /** `always` services skip load shedding, but their memory must still be bounded. */
-const decideAlways = (state: State, lane: Lane, arrival: Arrival): Decision => {
-  const limits = arrival.trusted ? nodeLimits : clientLimits
+const decideExempt = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
+  const limits = arrival.isFromNode ? nodeLimits : clientLimits
   if (arrival.bytes > limits.bytes)
-    return { _tag: "Refused", why: "BodyTooLarge", maxBytes: limits.bytes }
-  const { requests } = accountOf(state, lane, arrival.connection)
+    return { _tag: "Refused", reason: "BodyTooLarge", maxBytes: limits.bytes }
+  const { requests } = usageOf(state, bulkhead, arrival.connection)
   return requests >= limits.requests
     ? { _tag: "Overloaded", reason: "connection", retryAfterMs: retryMinMs }
     : accepted
 }
 
-const decide = (state: State, lane: Lane, arrival: Arrival): Decision =>
-  lane.counted ? decideCounted(state, lane, arrival) : decideAlways(state, lane, arrival)
+const decide = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision =>
+  bulkhead.isSheddable
+    ? decideSheddable(state, bulkhead, arrival)
+    : decideExempt(state, bulkhead, arrival)
 
 /** The order of the checks matters: the reasons that a caller can least influence come first. */
-const decideCounted = (state: State, lane: Lane, arrival: Arrival): Decision => {
+const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
   const { limits } = state
   if (state.mode === "draining" || state.mode === "stopped") {
-    return { _tag: "Refused", why: "Draining" }
+    return { _tag: "Refused", reason: "Draining" }
   }
-  if (state.mode === "starting") return { _tag: "Refused", why: "NotReady" }
-  const maxBytes = Math.min(limits.bodyBytesMax, lane.bodyBytesMax)
-  if (arrival.bytes > maxBytes) return { _tag: "Refused", why: "BodyTooLarge", maxBytes }
-  if (arrival.remainingMs <= 0) return { _tag: "Refused", why: "DeadlineExceeded" }
-  const waitMs = (lane.queue.length * lane.meanMs) / lane.concurrency
+  if (state.mode === "starting") return { _tag: "Refused", reason: "NotReady" }
+  const maxBytes = Math.min(limits.bodyBytesMax, bulkhead.bodyBytesMax)
+  if (arrival.bytes > maxBytes) return { _tag: "Refused", reason: "BodyTooLarge", maxBytes }
+  if (arrival.remainingMs <= 0) return { _tag: "Refused", reason: "DeadlineExceeded" }
+  const waitMs = (bulkhead.queue.length * bulkhead.meanMs) / bulkhead.concurrency
   const overloaded = (reason: Overloaded["reason"]): Decision => ({
     _tag: "Overloaded",
     reason,
-    retryAfterMs: lane.waits ? longPollRetryMs : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
+    retryAfterMs: bulkhead.isLongLived
+      ? longPollRetryMs
+      : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
   })
-  const account = accountOf(state, lane, arrival.connection)
-  const { bytes, requests } = account
+  const usage = usageOf(state, bulkhead, arrival.connection)
+  const { bytes, requests } = usage
   if (
-    requests >= (lane.waits ? limits.connectionWaitsMax : limits.connectionMax) ||
+    requests >= (bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax) ||
     (requests > 0 && bytes + arrival.bytes > limits.connectionBytesMax)
   ) {
     return overloaded("connection")
   }
   if (
-    !hasMemoryForBody(state, account, arrival.bytes) ||
-    (arrival.heapRatio > limits.heapRatioMax && lane.decodingBytesMax === undefined)
+    !hasMemoryForBody(state, usage, arrival.bytes) ||
+    (arrival.heapRatio > limits.heapRatioMax && bulkhead.decodingBytesMax === undefined)
   ) {
     return overloaded("memory")
   }
   if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
-  const mustWait = lane.queue.length > 0 || !canStart(lane, arrival.bytes)
+  const mustWait = bulkhead.queue.length > 0 || !canStart(bulkhead, arrival.bytes)
   // Long polls are never queued: a poll that could return at once would starve behind the blocked ones.
-  const queueMax = lane.waits ? 0 : limits.queueMax
-  if ((mustWait && lane.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
+  const queueMax = bulkhead.isLongLived ? 0 : limits.queueMax
+  if ((mustWait && bulkhead.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
     return overloaded("queue")
   }
   return waitMs > arrival.remainingMs ? overloaded("deadline") : accepted

@@ -55,37 +55,37 @@ export const defaultLimits: Limits = {
 }
 
 /** The limits for a memory budget of `bytes`. The budget is raised to at least twice the largest body. */
-export const limitsFor = (bytes: number, given?: Partial<Limits>): Limits => {
-  const heldBytesMax = Math.max(bytes, 2 * (given?.bodyBytesMax ?? defaultLimits.bodyBytesMax))
+export const limitsFor = (bytes: number, overrides?: Partial<Limits>): Limits => {
+  const heldBytesMax = Math.max(bytes, 2 * (overrides?.bodyBytesMax ?? defaultLimits.bodyBytesMax))
   const connectionBytesMax = Math.min(defaultLimits.connectionBytesMax, heldBytesMax / 2)
-  return { ...defaultLimits, heldBytesMax, connectionBytesMax, ...given }
+  return { ...defaultLimits, heldBytesMax, connectionBytesMax, ...overrides }
 }
 
 export type Phase = "uploading" | "queued" | "running" | "replying"
 
 /** An accepted request. */
-export interface Ticket {
+export interface AdmittedRequest {
   readonly id: number
   readonly connection: number
-  readonly lane: Lane
+  readonly bulkhead: Bulkhead
   readonly bytes: number
   readonly deadlineMs: number
   /** When the request expires: at the deadline, or sooner if its upload stalls. */
-  dueMs: number
+  expiresAtMs: number
   phase: Phase
   startedMs: number
   /** When the upload began, or when the reply became ready to send. */
-  transferMs: number
+  transferStartMs: number
   replyBytes: number
   /**
    * The outcome to count. Set when the running handler is told to stop. `handedBack`: a drain made the caller
    * retry on another node.
    */
-  ending: "cancelled" | "failed" | "handedBack" | undefined
+  forcedOutcome: "cancelled" | "failed" | "handedBack" | undefined
 }
 
 /** The resources that one kind of request uses on one connection. */
-export interface Account {
+export interface ConnectionUsage {
   requests: number
   bytes: number
   replyBytes: number
@@ -94,18 +94,18 @@ export interface Account {
 }
 
 /** The queue, limits and counters of one service on this node. */
-export interface Lane {
+export interface Bulkhead {
   readonly service: string
   readonly concurrency: number
   /** False for `always` services, which Stats does not count and load shedding does not affect. */
-  readonly counted: boolean
+  readonly isSheddable: boolean
   /**
    * True for long polls and streams. They do not count as load or toward the mean handler time. A drain
    * interrupts long polls.
    */
-  readonly waits: boolean
+  readonly isLongLived: boolean
   /** True for streams. A drain does not interrupt a stream, which stops by itself between two items. */
-  readonly streams?: boolean
+  readonly isStream?: boolean
   /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
   /**
@@ -115,7 +115,7 @@ export interface Lane {
   readonly decodingBytesMax?: number | undefined
   runningBytes: number
   running: number
-  readonly queue: Array<Ticket>
+  readonly queue: Array<AdmittedRequest>
   /** Mean handler time, a moving average over about the last 20 requests. 0 before the first. */
   meanMs: number
   completed: number
@@ -138,35 +138,35 @@ export interface Counters {
 export interface State {
   mode: Mode
   readonly limits: Limits
-  readonly lanes: ReadonlyMap<string, Lane>
-  readonly tickets: Map<number, Ticket>
+  readonly bulkheads: ReadonlyMap<string, Bulkhead>
+  readonly requests: Map<number, AdmittedRequest>
   /**
    * Resource usage by connection. Each connection has three accounts: for `always` services, for long polls
    * and streams, and for other requests. One kind at its limit therefore does not block the others.
    */
-  readonly accounts: Map<number, Account>
+  readonly usages: Map<number, ConnectionUsage>
   readonly counters: Counters
   queued: number
   running: number
   /** How many of `running` are long polls or streams. */
-  waiting: number
+  longLived: number
   /** Body bytes of accepted requests whose replies have not been sent. */
   heldBytes: number
   /** Bytes of unsent replies. They reduce the memory available to new requests. */
   replyBytes: number
   /** A request was refused for lack of memory since the last `Admission.tick`. */
   isMemoryShort: boolean
-  /** No request expires before this time, so an earlier tick can skip scanning `tickets`. */
-  earliestDueMs: number
+  /** No request expires before this time, so an earlier tick can skip scanning `requests`. */
+  earliestExpiryMs: number
 }
 
 export const make = (
   services: Iterable<{
     readonly service: string
     readonly concurrency: number
-    readonly counted: boolean
-    readonly waits?: boolean
-    readonly streams?: boolean
+    readonly isSheddable: boolean
+    readonly isLongLived?: boolean
+    readonly isStream?: boolean
     readonly bodyBytesMax?: number
     readonly decodingBytesMax?: number | undefined
   }>,
@@ -174,13 +174,13 @@ export const make = (
 ): State => ({
   mode: "starting",
   limits,
-  lanes: new Map(
-    Array.from(services, (lane) => [
-      lane.service,
+  bulkheads: new Map(
+    Array.from(services, (bulkhead) => [
+      bulkhead.service,
       {
         bodyBytesMax: Infinity,
-        waits: false,
-        ...lane,
+        isLongLived: false,
+        ...bulkhead,
         runningBytes: 0,
         running: 0,
         queue: [],
@@ -189,8 +189,8 @@ export const make = (
       }
     ])
   ),
-  tickets: new Map(),
-  accounts: new Map(),
+  requests: new Map(),
+  usages: new Map(),
   counters: {
     received: 0,
     accepted: 0,
@@ -204,11 +204,11 @@ export const make = (
   },
   queued: 0,
   running: 0,
-  waiting: 0,
+  longLived: 0,
   heldBytes: 0,
   replyBytes: 0,
   isMemoryShort: false,
-  earliestDueMs: Infinity
+  earliestExpiryMs: Infinity
 })
 
 /** Called after every state transition. */
@@ -224,7 +224,7 @@ export const checkInvariants = (state: State): void => {
     "CL21: every accepted request has ended, waits or runs"
   )
   invariant(
-    state.waiting >= 0 && state.waiting <= state.running,
+    state.longLived >= 0 && state.longLived <= state.running,
     "CL21: long polls and streams are a subset of the running requests"
   )
   invariant(
@@ -234,40 +234,43 @@ export const checkInvariants = (state: State): void => {
 }
 
 /** Whether the lane has capacity to start a request with a body of `bytes` now. */
-export const canStart = (lane: Lane, bytes: number): boolean =>
-  lane.running < lane.concurrency &&
-  (lane.running === 0 ||
-    lane.waits ||
-    lane.runningBytes + bytes <= (lane.decodingBytesMax ?? Infinity))
+export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
+  bulkhead.running < bulkhead.concurrency &&
+  (bulkhead.running === 0 ||
+    bulkhead.isLongLived ||
+    bulkhead.runningBytes + bytes <= (bulkhead.decodingBytesMax ?? Infinity))
 
-const noAccount: Account = { requests: 0, bytes: 0, replyBytes: 0, progressMs: 0 }
+const noUsage: ConnectionUsage = { requests: 0, bytes: 0, replyBytes: 0, progressMs: 0 }
 
 /** The account of `connection` for the lane's kind of request. */
-export const accountOf = ({ accounts }: State, lane: Lane, connection: number): Account =>
-  accounts.get(accountKey(lane, connection)) ?? noAccount
+export const usageOf = (
+  { usages }: State,
+  bulkhead: Bulkhead,
+  connection: number
+): ConnectionUsage => usages.get(usageKey(bulkhead, connection)) ?? noUsage
 
 /** When a chunk was last received or sent on `connection`, across all three accounts. */
-export const lastProgressMs = ({ accounts }: State, connection: number): number =>
-  Math.max(...[0, 1, 2].map((kind) => accounts.get(connection * 3 + kind)?.progressMs ?? 0))
+export const lastProgressMs = ({ usages }: State, connection: number): number =>
+  Math.max(...[0, 1, 2].map((kind) => usages.get(connection * 3 + kind)?.progressMs ?? 0))
 
 /** Adds a request to its connection's account (`sign` 1), or removes it (-1). */
-export const updateAccount = (
-  { accounts }: State,
-  { bytes, connection, lane }: Pick<Ticket, "bytes" | "connection" | "lane">,
+export const updateUsage = (
+  { usages }: State,
+  { bytes, connection, bulkhead }: Pick<AdmittedRequest, "bytes" | "connection" | "bulkhead">,
   sign: 1 | -1
 ): void => {
-  const key = accountKey(lane, connection)
-  const known = accounts.get(key)
-  const account = known ?? { ...noAccount }
-  account.requests += sign
-  account.bytes += sign * bytes
-  if (known === undefined) accounts.set(key, account)
-  else if (account.requests === 0) accounts.delete(key)
+  const key = usageKey(bulkhead, connection)
+  const existing = usages.get(key)
+  const usage = existing ?? { ...noUsage }
+  usage.requests += sign
+  usage.bytes += sign * bytes
+  if (existing === undefined) usages.set(key, usage)
+  else if (usage.requests === 0) usages.delete(key)
 }
 
 /** A numeric key avoids allocating a string for each request. */
-const accountKey = ({ counted, waits }: Lane, connection: number) =>
-  connection * 3 + (counted ? (waits ? 2 : 1) : 0)
+const usageKey = ({ isSheddable, isLongLived }: Bulkhead, connection: number) =>
+  connection * 3 + (isSheddable ? (isLongLived ? 2 : 1) : 0)
 
 /** A connection's fair share, and the reserve, as fractions of `heldBytesMax`. */
 const fairShareRatio = 1 / 64
@@ -276,14 +279,13 @@ const reserveRatio = 1 / 16
 /** How long a transfer may make no progress while other requests are rejected for lack of memory. */
 const stalledAfterMs = 2000
 
-const isWithinShare = ({ limits }: State, account: Account, bytes: number) =>
-  account.bytes + account.replyBytes + bytes <= fairShareRatio * limits.heldBytesMax
+const isWithinShare = ({ limits }: State, usage: ConnectionUsage, bytes: number) =>
+  usage.bytes + usage.replyBytes + bytes <= fairShareRatio * limits.heldBytesMax
 
-export const hasMemoryForBody = (state: State, account: Account, bytes: number): boolean => {
+export const hasMemoryForBody = (state: State, usage: ConnectionUsage, bytes: number): boolean => {
   const { heldBytes, limits, replyBytes } = state
   const free = limits.heldBytesMax - heldBytes - bytes
-  if (isWithinShare(state, account, bytes))
-    return free >= 0 && replyBytes <= 2 * limits.heldBytesMax
+  if (isWithinShare(state, usage, bytes)) return free >= 0 && replyBytes <= 2 * limits.heldBytesMax
   return free - replyBytes >= (heldBytes === 0 ? 0 : reserveRatio * limits.heldBytesMax)
 }
 
@@ -293,19 +295,20 @@ export const hasMemoryForBody = (state: State, account: Account, bytes: number):
  */
 export const hasMemoryForReply = (state: State, id: number): boolean => {
   if (state.replyBytes <= 1.5 * state.limits.heldBytesMax) return true
-  const { connection, lane } = state.tickets.get(id)!
-  return isWithinShare(state, accountOf(state, lane, connection), 0)
+  const { connection, bulkhead } = state.requests.get(id)!
+  return isWithinShare(state, usageOf(state, bulkhead, connection), 0)
 }
 
 /** Returns one request from each connection that has stopped uploading or stopped reading replies. */
-export const findStalledTransfers = (state: State, nowMs: number): Iterable<Ticket> => {
-  const found = new Map<number, Ticket>()
-  for (const ticket of state.tickets.values()) {
-    const { connection, lane, phase, transferMs } = ticket
-    if (!lane.counted || (phase !== "uploading" && phase !== "replying")) continue
+export const findStalledTransfers = (state: State, nowMs: number): Iterable<AdmittedRequest> => {
+  const stalled = new Map<number, AdmittedRequest>()
+  for (const request of state.requests.values()) {
+    const { connection, bulkhead, phase, transferStartMs } = request
+    if (!bulkhead.isSheddable || (phase !== "uploading" && phase !== "replying")) continue
     // Check the whole connection: a reply may be queued behind replies of any other service.
     const progressMs = lastProgressMs(state, connection)
-    if (nowMs - Math.max(transferMs, progressMs) >= stalledAfterMs) found.set(connection, ticket)
+    if (nowMs - Math.max(transferStartMs, progressMs) >= stalledAfterMs)
+      stalled.set(connection, request)
   }
-  return found.values()
+  return stalled.values()
 }

@@ -13,7 +13,7 @@ export interface Amount {
 }
 
 export const max: Amount = { items: 8192, bytes: 1024 * 1024 }
-export const none: Amount = { items: 0, bytes: 0 }
+export const zero: Amount = { items: 0, bytes: 0 }
 
 /** A batch is sent as one frame. The limit fits an item of 1 MiB plus 1 KiB of encoding overhead. */
 export const batchBytesMax = 1024 * 1024 + 1024

@@ -19,7 +19,7 @@ describe("[LM19] a log counts as abandoned", () => {
   })
 
   it.each<[string, PollResult]>([
-    ["is silent", { ...nothing(2000), silent: ["c"] }],
+    ["is silent", { ...nothing(2000), unreachable: ["c"] }],
     ["holds data of the log", { ...nothing(2000), replies: [reply("log", true)] }],
     ["omits `holds`, as earlier releases do", { ...nothing(2000), replies: [reply("log")] }]
   ])("[LM20] not if one node %s, which restarts the timer", (_, other) => {
@@ -57,7 +57,7 @@ const reply = (log: string, holds?: boolean): PollResult["replies"][number] => (
 
 const nothing = (askedMs: number): PollResult => ({
   replies: [reply("log", false)],
-  silent: [],
+  unreachable: [],
   isRefused: false,
-  askedMs
+  sentAtMs: askedMs
 })

@@ -13,14 +13,14 @@ it.effect("[LM17] a new leader rejects no candidate before all had time to poll"
   Effect.gen(function* () {
     const { autopilot } = yield* make(["a/1"])
     autopilot.addCandidate("b/1")
-    assert.isUndefined(autopilot.wants("b/1"))
+    assert.isUndefined(autopilot.needsMember("b/1"))
     yield* TestClock.adjust("900 millis")
-    assert.isUndefined(autopilot.wants("b/1"))
+    assert.isUndefined(autopilot.needsMember("b/1"))
     yield* TestClock.adjust("200 millis")
-    assert.isFalse(autopilot.wants("b/1"))
+    assert.isFalse(autopilot.needsMember("b/1"))
     // A third node makes three voters necessary, which the leader knows immediately.
     autopilot.addCandidate("c/1")
-    assert.isTrue(autopilot.wants("c/1"))
+    assert.isTrue(autopilot.needsMember("c/1"))
   })
 )
 
@@ -28,11 +28,11 @@ it.effect("[LM17] a follower does not decide whether a node is wanted", () =>
   Effect.gen(function* () {
     const { raftNode, autopilot } = yield* make(["a/1"])
     yield* TestClock.adjust("2 seconds")
-    raftNode.leads = false
-    assert.isUndefined(autopilot.wants("b/1"))
+    raftNode.isLeader = false
+    assert.isUndefined(autopilot.needsMember("b/1"))
     yield* TestClock.adjust("200 millis")
-    raftNode.leads = true
-    assert.isUndefined(autopilot.wants("b/1"))
+    raftNode.isLeader = true
+    assert.isUndefined(autopilot.needsMember("b/1"))
   })
 )
 
@@ -72,7 +72,7 @@ it.effect("[LM8] a delayed poll does not re-add a node that left", () =>
     for (const id of ["b/1", "c/1", "d/1"]) autopilot.addCandidate(id)
     yield* TestClock.adjust("100 millis")
     assert.deepStrictEqual(changes[0], { kind: "AddLearner", node: "c/1" })
-    assert.isFalse(autopilot.wants("b/1") ?? false)
+    assert.isFalse(autopilot.needsMember("b/1") ?? false)
   })
 )
 
@@ -118,9 +118,9 @@ interface FakeRaftNode extends Pick<
   RaftNode,
   "id" | "stepDownReason" | "hasLeader" | "leaderChanged"
 > {
-  leads: boolean
+  isLeader: boolean
   readonly lastContactMs: Map<string, number>
-  readonly change: (steps: ReadonlyArray<ConfChangeStep>) => void
+  readonly proposeConfChange: (steps: ReadonlyArray<ConfChangeStep>) => void
   readonly view: {
     configuration: ReturnType<typeof withVoters>
     readonly log: { readonly applied: number; readonly lastIndex: number }
@@ -139,10 +139,10 @@ const make = Effect.fnUntraced(function* (voters: ReadonlyArray<string>) {
   let leads = true
   const raftNode: FakeRaftNode = {
     id: "a/1",
-    get leads() {
+    get isLeader() {
       return leads
     },
-    set leads(now) {
+    set isLeader(now) {
       leads = now
       leaderChange.update(now ? "a/1" : undefined)
     },
@@ -150,7 +150,7 @@ const make = Effect.fnUntraced(function* (voters: ReadonlyArray<string>) {
     leaderChanged: leaderChange.next,
     stepDownReason: undefined,
     lastContactMs,
-    change: (steps) => {
+    proposeConfChange: (steps) => {
       changes.push(...steps)
       for (const { kind, node } of steps) {
         const { voters } = raftNode.view.configuration

@@ -7,9 +7,9 @@ import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
-import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { CallFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
 import { ClusterId, LogId } from "../../../src/log/ReplicatedLog.ts"
-import type { JoinAnswer, JoinQuestion } from "../../../src/log/LogServices.ts"
+import type { JoinResponse, JoinRequest } from "../../../src/log/LogServices.ts"
 
 it.effect("[LM20] an abandoned log is never rejoined", () =>
   Effect.gen(function* () {
@@ -44,33 +44,33 @@ it.effect("[LM2] a log without data on any node is not joined, and no new log is
 
 it.effect("[LM20] a node with an empty log ignores replies about a different log", () =>
   Effect.gen(function* () {
-    const { hears, peerView } = yield* joining()
+    const { hears, discovery } = yield* joining()
     yield* hears("old", true)
-    assert.deepStrictEqual(peerView().members, ["b/1"])
+    assert.deepStrictEqual(discovery().members, ["b/1"])
     yield* hears("new", true, "2 seconds")
-    assert.deepStrictEqual(peerView().members, [])
+    assert.deepStrictEqual(discovery().members, [])
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
 it.effect("[LM23] a node with log data ignores other logs, and names its log in its polls", () =>
   Effect.gen(function* () {
-    const { asked, hears, peerView, holds } = yield* joining()
+    const { asked, hears, discovery, holds } = yield* joining()
     yield* hears("own", true)
     assert.isUndefined(asked().log)
     holds(["a/1", "c/1", "d/1"])
     yield* hears("other", true)
-    assert.deepStrictEqual(peerView().members, [])
+    assert.deepStrictEqual(discovery().members, [])
     assert.strictEqual(asked().log, "own")
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
 it.effect("[LM23] a node whose fellow voters have moved to a new log learns about that log", () =>
   Effect.gen(function* () {
-    const { hears, peerView, holds } = yield* joining()
+    const { hears, discovery, holds } = yield* joining()
     yield* hears("own", true)
     holds(["a/1", "b/0"])
     yield* hears("other", true)
-    assert.deepStrictEqual(peerView().members, ["b/1"])
+    assert.deepStrictEqual(discovery().members, ["b/1"])
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
@@ -90,30 +90,30 @@ const joining = Effect.fnUntraced(function* () {
   const logs: Array<string> = []
   let log: string | undefined
   let isKept = false
-  let answer: JoinAnswer | undefined
-  let question: JoinQuestion | undefined
+  let answer: JoinResponse | undefined
+  let question: JoinRequest | undefined
   let held: object = {}
-  const call = (asked: JoinQuestion) =>
+  const call = (asked: JoinRequest) =>
     Effect.suspend(() => {
       question = asked
       return answer === undefined
-        ? Effect.fail(new LinkFailed({ started: false }))
+        ? Effect.fail(new CallFailed({ started: false }))
         : Effect.succeed(answer as never)
     })
-  const { peerView, run } = yield* Bootstrap.make({
+  const { discovery, run } = yield* Bootstrap.make({
     id: "a/1",
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
     transport: RaftTransport.of({
-      known: Effect.succeed(["b"]),
-      call: () => (_: unknown, asked: unknown) => call(asked as JoinQuestion),
-      post: () => Effect.void,
-      heard: () => {}
+      addresses: Effect.succeed(["b"]),
+      call: () => (_: unknown, asked: unknown) => call(asked as JoinRequest),
+      send: () => Effect.void,
+      resetBackoff: () => {}
     }),
     raftNode: () =>
       log === undefined ? undefined : ({ ...empty, ...held, log } as unknown as RaftNode),
-    begin: (begun) =>
+    initialize: (begun) =>
       Effect.sync(() => {
         log = begun
         logs.push(begun)
@@ -130,7 +130,7 @@ const joining = Effect.fnUntraced(function* () {
   yield* Effect.forkScoped(run)
   return {
     asked: () => question!,
-    peerView,
+    discovery: discovery,
     /** Gives the node log data, with these voters. */
     holds: (voters: ReadonlyArray<string>) => {
       const view = { configuration: withVoters(voters), leader: undefined }

@@ -19,13 +19,13 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
     durability: "memory",
     votersMax: 5,
     transport: RaftTransport.of({
-      known: Effect.succeed(Object.keys(told)),
+      addresses: Effect.succeed(Object.keys(told)),
       call: (node) => () => Effect.succeed(answer(node)) as never,
-      post: () => Effect.void,
-      heard: () => {}
+      send: () => Effect.void,
+      resetBackoff: () => {}
     }),
     raftNode: () => undefined,
-    begin: (_, restored) => Effect.sync(() => void begun.push(restored)),
+    initialize: (_, restored) => Effect.sync(() => void begun.push(restored)),
     abandon: Effect.succeed(true),
     isLeaving: () => false,
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

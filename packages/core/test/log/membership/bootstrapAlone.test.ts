@@ -5,60 +5,60 @@ import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
-import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { CallFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
 import { ClusterId } from "../../../src/log/ReplicatedLog.ts"
 
 describe("a node is alone", () => {
   it.effect("[LM18] if every address has refused connections for two seconds", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({})
+      const { isIsolated } = yield* joining({})
       yield* TestClock.adjust(1500)
-      assert.isFalse(isAlone())
+      assert.isFalse(isIsolated())
       yield* TestClock.adjust(1500)
-      assert.isTrue(isAlone())
+      assert.isTrue(isIsolated())
     })
   )
 
   it.effect("[LM18] not if its own process was paused before it could poll", () =>
     Effect.gen(function* () {
       let stoodStillMs = 0
-      const { isAlone } = yield* joining({ stoodStillMs: () => stoodStillMs })
+      const { isIsolated } = yield* joining({ stoodStillMs: () => stoodStillMs })
       yield* TestClock.adjust(100)
       stoodStillMs = 10_000
-      assert.isFalse(isAlone())
+      assert.isFalse(isIsolated())
     })
   )
 
   it.effect("[LM18] not while a peer is silent, because the peer may only be busy", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({ answer: Effect.never })
+      const { isIsolated } = yield* joining({ answer: Effect.never })
       yield* TestClock.adjust(60_000)
-      assert.isFalse(isAlone())
+      assert.isFalse(isIsolated())
     })
   )
 
   it.effect("[LM18] not if all peers are unreachable, because they may be running without it", () =>
     Effect.gen(function* () {
-      const answer = Effect.fail(new LinkFailed({ started: false }))
-      const { isAlone } = yield* joining({ answer })
+      const answer = Effect.fail(new CallFailed({ started: false }))
+      const { isIsolated } = yield* joining({ answer })
       yield* TestClock.adjust(60_000)
-      assert.isFalse(isAlone())
+      assert.isFalse(isIsolated())
     })
   )
 
   it.effect("[LM18] not while it is catching up from a leader", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({ raftNode: member("b/1") })
+      const { isIsolated } = yield* joining({ raftNode: member("b/1") })
       yield* TestClock.adjust(60_000)
-      assert.isFalse(isAlone())
+      assert.isFalse(isIsolated())
     })
   )
 
   it.effect("[LM18] as a voter too, when the others are gone", () =>
     Effect.gen(function* () {
-      const { isAlone } = yield* joining({ raftNode: member(undefined) })
+      const { isIsolated } = yield* joining({ raftNode: member(undefined) })
       yield* TestClock.adjust(10_000)
-      assert.isTrue(isAlone())
+      assert.isTrue(isIsolated())
     })
   )
 })
@@ -72,12 +72,12 @@ const member = (leader: string | undefined) =>
     view: { configuration: { voters: [], learners: [id] }, leader }
   }) as unknown as RaftNode
 
-const refused = Effect.fail(new LinkFailed({ started: false, refused: true }))
+const refused = Effect.fail(new CallFailed({ started: false, refused: true }))
 
 const joining = Effect.fnUntraced(function* (options: {
   readonly raftNode?: RaftNode
   /** How every peer responds to a poll. */
-  readonly answer?: Effect.Effect<never, LinkFailed>
+  readonly answer?: Effect.Effect<never, CallFailed>
   readonly stoodStillMs?: () => number
 }) {
   const { answer = refused, raftNode, stoodStillMs = () => 0 } = options
@@ -88,13 +88,13 @@ const joining = Effect.fnUntraced(function* (options: {
     durability: "memory",
     votersMax: 5,
     transport: RaftTransport.of({
-      known: Effect.succeed(["b", "c"]),
+      addresses: Effect.succeed(["b", "c"]),
       call: () => () => answer,
-      post: () => refused,
-      heard: () => {}
+      send: () => refused,
+      resetBackoff: () => {}
     }),
     raftNode: () => raftNode,
-    begin: () => Effect.void,
+    initialize: () => Effect.void,
     abandon: Effect.succeed(true),
     isLeaving: () => false,
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + stoodStillMs()

@@ -41,25 +41,25 @@ const make = () => {
     isEmpty: false,
     hasLeader: false,
     lastContactMs: new Map(),
-    committed: { last: 0, retainedBytes: 0 },
+    committed: { lastIndex: 0, retainedBytes: 0 },
     view: { configuration: withVoters(["n/1", "o/1"]), leader: "o/1", log: { commit: 0 } }
   }
   const autopilot = {
     addCandidate: (id: string) => void asked.push(id),
     markLeaving: () => {},
-    wants: () => undefined
+    needsMember: () => undefined
   }
   const member = LogMember.make({
     cluster: ClusterId.make("cloud"),
     id: "a/1",
     durability: "memory",
     raftNode: () => raftNode as unknown as RaftNode,
-    peerView: () => ({ leader: "n", members: ["n/1"], wanted: undefined, silent: [] }),
+    discovery: () => ({ leader: "n", members: ["n/1"], isNeeded: undefined, unreachable: [] }),
     local: {} as ReplicatedLog["Service"],
     nowMs: () => 0,
-    transport: { heard: () => {} } as unknown as RaftTransport["Service"],
+    transport: { resetBackoff: () => {} } as unknown as RaftTransport["Service"],
     autopilot: autopilot as unknown as Autopilot,
-    isAlone: () => false,
+    isIsolated: () => false,
     setLeaving: () => {}
   })
   return { asked, member }

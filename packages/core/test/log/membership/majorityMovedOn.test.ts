@@ -1,12 +1,12 @@
 import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { RaftView } from "@distri/raft/RaftView"
-import { majorityMovedOn } from "../../../src/log/membership/bootstrap.ts"
+import { majorityHasOtherLog } from "../../../src/log/membership/bootstrap.ts"
 import { LogId } from "../../../src/log/ReplicatedLog.ts"
-import type { JoinAnswer } from "../../../src/log/LogServices.ts"
+import type { JoinResponse } from "../../../src/log/LogServices.ts"
 
 /** Builds replies from a map of node names to log ids. */
-const answers = (of: Record<string, string | undefined>): ReadonlyArray<JoinAnswer> =>
+const answers = (of: Record<string, string | undefined>): ReadonlyArray<JoinResponse> =>
   Object.entries(of).map(([node, log]) => ({
     id: `${node}/1`,
     durability: "memory",
@@ -24,7 +24,7 @@ const haveLeft = (
   heard: Parameters<typeof answers>[0],
   members: ReadonlyArray<string> = []
 ): boolean => {
-  return majorityMovedOn(raftNodeOf(...voters), members, answers(heard))
+  return majorityHasOtherLog(raftNodeOf(...voters), members, answers(heard))
 }
 
 const three = ["a/1", "b/1", "c/1"]

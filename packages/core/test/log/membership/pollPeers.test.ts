@@ -3,15 +3,15 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import * as PollPeers from "../../../src/log/membership/pollPeers.ts"
-import { LinkFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
+import { CallFailed, RaftTransport } from "../../../src/log/RaftTransport.ts"
 import { ClusterId } from "../../../src/log/ReplicatedLog.ts"
 import { passing } from "../../passing.ts"
 
 const others = "bcdefghijkl"
 const led = { log: "log", leader: "k", members: ["j/1", "k/1", "l/1"] }
 const noLog = () => Effect.succeed({ members: [] })
-const refused = Effect.fail(new LinkFailed({ started: false, refused: true }))
-const lost = Effect.fail(new LinkFailed({ started: true }))
+const refused = Effect.fail(new CallFailed({ started: false, refused: true }))
+const lost = Effect.fail(new CallFailed({ started: true }))
 
 it.effect("[LI20] a replica polls only the leader, and the members once the leader is gone", () =>
   Effect.gen(function* () {
@@ -45,7 +45,7 @@ it.effect("[LI20] among nodes without a log, only the founder polls all addresse
   })
 )
 
-type Answer = (node: string) => Effect.Effect<object, LinkFailed>
+type Answer = (node: string) => Effect.Effect<object, CallFailed>
 
 /** Returns a function that runs one round and returns the polled names. */
 const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
@@ -54,13 +54,13 @@ const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
   let answer: Answer
   const { poll } = yield* PollPeers.make(
     RaftTransport.of({
-      known: Effect.succeed(others.split("")),
+      addresses: Effect.succeed(others.split("")),
       call: (node) => () => {
         asked.add(node)
         return Effect.map(answer(node), (said) => ({ ...said, id: `${node}/1` }) as never)
       },
-      post: () => Effect.void,
-      heard: () => {}
+      send: () => Effect.void,
+      resetBackoff: () => {}
     }),
     () => ({ id, cluster: ClusterId.make("cloud"), durability: "memory" }),
     () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

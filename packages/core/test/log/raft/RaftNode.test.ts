@@ -17,17 +17,17 @@ it.effect(
     Effect.gen(function* () {
       const { raftNode, passes, receives } = yield* make("memory")
       yield* receives()
-      raftNode.input({ _tag: "CampaignRequested" })
+      raftNode.enqueue({ _tag: "CampaignRequested" })
       yield* receives(granted("PreVoteResp"))
       yield* receives(granted("VoteResp"))
-      assert.isTrue(raftNode.leads)
+      assert.isTrue(raftNode.isLeader)
       const told: Array<Outcome> = []
       const reply = (what: Outcome) => void told.push(what)
       raftNode.propose({ id: "w", data: new Uint8Array(1), deadlineMs: 60_000, reply })
       yield* receives()
       // No peer replies, so the leader steps down on a tick.
-      for (let tick = 0; tick < 40 && raftNode.leads; tick += 1) yield* passes(100)
-      assert.isFalse(raftNode.leads)
+      for (let tick = 0; tick < 40 && raftNode.isLeader; tick += 1) yield* passes(100)
+      assert.isFalse(raftNode.isLeader)
       assert.deepStrictEqual(told, [])
       yield* passes(900)
       assert.deepStrictEqual(told, [])
@@ -84,7 +84,7 @@ it.effect("[RL17] a follower with a hung disk publishes committed entries at the
     const [entry] = append.entries
     const next = { ...entry!, index: 3 }
     yield* receives({ ...append, prevIndex: 2, entries: [next], commit: 2 })
-    assert.strictEqual(raftNode.committed.last, 2)
+    assert.strictEqual(raftNode.committed.lastIndex, 2)
     assert.isUndefined(shown.pollUnsafe())
     yield* passes(100)
     assert.isDefined(shown.pollUnsafe())
@@ -99,7 +99,7 @@ it.effect("any number of entries may be committed at once, as when a node starts
     const commit = entries.at(-1)!.index
     yield* receives({ ...append, entries, commit })
     assert.isUndefined(ended())
-    assert.strictEqual(raftNode.committed.last, commit)
+    assert.strictEqual(raftNode.committed.lastIndex, commit)
   })
 )
 
@@ -141,7 +141,7 @@ const make = Effect.fnUntraced(function* (
       write: () => (disk.hangs ? Effect.never : Effect.void)
     } as unknown as LogStorage["Service"],
     senders: {
-      post: () => {},
+      enqueue: () => {},
       ping: () => {},
       isDisconnected: () => false,
       flush: () => {}
@@ -152,16 +152,16 @@ const make = Effect.fnUntraced(function* (
       restoredMs: 0,
       nowMs: () => now,
       wallMs: () => now,
-      asleepMs: () => 0,
+      suspendedMs: () => 0,
       onJump: () => {}
     }),
     retainedMaxBytes: 1024 * 1024,
     tickMs: 100,
     raft: {},
-    mutations: {},
+    injectedBugs: {},
     onSnapshotNeeded: () => {},
     onFull: () => {},
-    soon: (task) => dispatcher.scheduleTask(task, 0),
+    defer: (task) => dispatcher.scheduleTask(task, 0),
     checkOrFetchSnapshot: () => true
   })
   const running = yield* Effect.forkScoped(raftNode.run)

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
 import { encodeIdentity } from "../../../src/log/storage/pure/Identity.ts"
-import { writeMarker, magics } from "../../../src/log/storage/pure/FormatMarker.ts"
+import { writeMarker, magicNumbers } from "../../../src/log/storage/pure/FormatMarker.ts"
 import { Disk } from "../../../src/log/storage/Disk.ts"
 import * as DiskStorage from "../../../src/log/storage/DiskStorage.ts"
 import {
@@ -206,7 +206,7 @@ export const diskStorageContract = (
           "has format 2, and this release knows up to 1"
         )
         yield* writeAt(machine, segment!, 0, page)
-        const identity = { cluster: "cloud", node: "n1", incarnation: me, settingAside: 0 }
+        const identity = { cluster: "cloud", node: "n1", incarnation: me, quarantineNumber: 0 }
         const file = encodeIdentity(identity)
         yield* writeAt(machine, "identity", 0, newer("identity", file))
         assert.instanceOf(yield* Effect.flip(life(open, Effect.succeed)), NewerFormat)
@@ -318,8 +318,8 @@ export const life = <A, E>(
 ): Effect.Effect<A, E | DiskStorage.OpenError> => Effect.scoped(Effect.flatMap(open(), body))
 
 /** The same bytes, marked with a newer format version. */
-const newer = (kind: keyof typeof magics, bytes: Uint8Array) => {
-  writeMarker(bytes, magics[kind], 2)
+const newer = (kind: keyof typeof magicNumbers, bytes: Uint8Array) => {
+  writeMarker(bytes, magicNumbers[kind], 2)
   return bytes
 }
 

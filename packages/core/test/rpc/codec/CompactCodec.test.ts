@@ -6,7 +6,7 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { execFileSync } from "node:child_process"
 import * as CompactCodec from "../../../src/rpc/codec/CompactCodec.ts"
-import { generated, interpreted } from "../../../src/rpc/codec/objectCode.ts"
+import { generated, interpreted } from "../../../src/rpc/codec/structLayout.ts"
 import { compact, exitOf, failure, forEachValue, success } from "../codecs.ts"
 
 describe("CompactCodec", () => {
@@ -23,14 +23,14 @@ describe("CompactCodec", () => {
     const hex = ({ encode }: CompactCodec.Codec) => Hex.encode(success(encode(person)))
     assert.strictEqual(hex(compact(Person)), "fd012c030101ff3ff800000000000001010141646103")
     assert.strictEqual(
-      hex(CompactCodec.general(Person)),
+      hex(CompactCodec.schemaBinary(Person)),
       "2d2081ae8dce1bd804b0deb7ce4603416461e8c3c1e648010295b4b7ef6a1e01fc92b3dd6c80badd857a03010162"
     )
   })
 
   it.effect("both forms decode to the same value", () =>
     forEachValue((schema, value) => {
-      const [read, expected] = [compact(schema), CompactCodec.general(schema)].map(
+      const [read, expected] = [compact(schema), CompactCodec.schemaBinary(schema)].map(
         ({ decode, encode }) => exitOf(decode(success(encode(value))))
       )
       // Keys that differ only in lone surrogates become the same key: both forms reject that.

@@ -6,7 +6,7 @@ import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as fc from "fast-check"
-import { general } from "../../../src/rpc/codec/CompactCodec.ts"
+import { schemaBinary } from "../../../src/rpc/codec/CompactCodec.ts"
 import { tolerant } from "../../../src/rpc/codec/TolerantCodec.ts"
 import { compare } from "../../../src/rpc/codec/Compatibility.ts"
 import * as Service from "../../../src/rpc/Service.ts"
@@ -63,7 +63,7 @@ it.each<readonly [Schema.Top, unknown]>([
   ],
   [Cat, new Cat({ kittens: [new Cat({ kittens: [] })] })]
 ])("[SC1] a value arrives as it does in the general form: %#", (schema, value) => {
-  const { decode, encode } = general(schema)
+  const { decode, encode } = schemaBinary(schema)
   assert.deepStrictEqual(
     success(through(schema, schema, value)),
     success(Effect.flatMap(encode(value), decode))
@@ -86,8 +86,8 @@ it("[SC2] a mismatch reports its path, and does not quote arbitrary strings", ()
   ])
   assert.deepInclude(success(Effect.flip(misfit)), {
     path: "it[0].pin",
-    written: "string",
-    read: "number"
+    writerType: "string",
+    readerType: "number"
   })
 })
 

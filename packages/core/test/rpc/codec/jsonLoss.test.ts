@@ -5,10 +5,10 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { date } from "@distri/store/value/Compare"
 import { runInNewContext } from "node:vm"
-import { checkOf, nothingLost } from "../../../src/rpc/codec/jsonLoss.ts"
+import { lossCheckOf, noLossCheck } from "../../../src/rpc/codec/jsonLoss.ts"
 
 const Open = Schema.Struct({ part: Schema.optional(Schema.Unknown), at: Schema.Date })
-const check = checkOf(Open)
+const check = lossCheckOf(Open)
 const at = date(0)
 
 class Point {
@@ -63,9 +63,9 @@ it("checks only schemas with an untyped part, including recursive schemas", () =
   }) as Schema.Codec<Tree>
   const ofMap = Schema.Struct({ map: Schema.ReadonlyMap(Schema.String, Schema.Number) })
   for (const schema of [Schema.String, Schema.Void, Closed, ofMap])
-    assert.strictEqual(checkOf(schema), nothingLost)
+    assert.strictEqual(lossCheckOf(schema), noLossCheck)
   const inner = { children: [], value: new Map() }
-  const exit = Effect.runSyncExit(checkOf(OpenTree)({ children: [inner], value: 1 }))
+  const exit = Effect.runSyncExit(lossCheckOf(OpenTree)({ children: [inner], value: 1 }))
   assert.isTrue(Exit.isFailure(exit))
 })
 

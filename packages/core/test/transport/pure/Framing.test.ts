@@ -13,12 +13,12 @@ it.prop("[TR1] frames round-trip however the stream is split", [Frames, Cuts], (
     body: Uint8Array.from(body)
   }))
   const stream = joined(encode(sent))
-  const { frames, insideFrame } = decodeAll(cut(stream, cuts))
+  const { frames, hasPartialFrame } = decodeAll(cut(stream, cuts))
   assert.deepStrictEqual(
     frames,
     sent.map(({ head, body }) => joined([head, body]))
   )
-  assert.isFalse(insideFrame)
+  assert.isFalse(hasPartialFrame)
   assert.strictEqual(
     stream.length,
     sent.reduce((bytes, frame) => bytes + Framing.encodedBytes(frame), 0)
@@ -44,9 +44,9 @@ it.prop(
       const prefix = new Uint8Array(4)
       new DataView(prefix.buffer).setUint32(0, refused)
       const stream = Uint8Array.from([0, 0, 0, 1, 7, ...prefix])
-      const { frames, violation } = decodeAll(cut(stream, cuts))
+      const { frames, invalidLength } = decodeAll(cut(stream, cuts))
       assert.deepStrictEqual(frames, [Uint8Array.of(7)])
-      assert.strictEqual(violation, refused)
+      assert.strictEqual(invalidLength, refused)
     }
   }
 )
@@ -55,7 +55,7 @@ it("[TR3] accepts a frame at the limit, and rejects one that is a byte longer", 
   const longest = { head: new Uint8Array(limitBytes), body: new Uint8Array(0) }
   assert.strictEqual(decodeAll(encode([longest])).frames.length, 1)
   const longer = { head: new Uint8Array(limitBytes), body: new Uint8Array(1) }
-  assert.strictEqual(decodeAll(encode([longer])).violation, limitBytes + 1)
+  assert.strictEqual(decodeAll(encode([longer])).invalidLength, limitBytes + 1)
 })
 
 it("[TR3] holds at most eight times what has arrived of a frame", () => {
@@ -64,7 +64,7 @@ it("[TR3] holds at most eight times what has arrived of a frame", () => {
   decoder.push(Uint8Array.of(0, 16, 0, 0))
   for (let arrived = 1000; arrived < longest; arrived += 1000) {
     decoder.push(new Uint8Array(1000))
-    assert.isAtMost(decoder.heldBytes, 8 * arrived)
+    assert.isAtMost(decoder.bufferedBytes, 8 * arrived)
   }
 })
 
@@ -158,7 +158,7 @@ const decodeAll = (pieces: ReadonlyArray<Uint8Array>, maxBytes = limitBytes) => 
   for (const piece of pieces) {
     const decoded = decoder.push(piece)
     frames.push(...decoded.frames)
-    if (decoded.violation !== undefined) return { frames, violation: decoded.violation }
+    if (decoded.invalidLength !== undefined) return { frames, invalidLength: decoded.invalidLength }
   }
-  return { frames, insideFrame: decoder.insideFrame }
+  return { frames, hasPartialFrame: decoder.hasPartialFrame }
 }

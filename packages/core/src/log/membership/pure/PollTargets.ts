@@ -6,11 +6,11 @@
  * The replies of an early stage suffice only if they rule out founding a cloud and abandoning a log. Those
  * two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
  */
-import type { JoinAnswer } from "../../LogServices.ts"
+import type { JoinResponse } from "../../LogServices.ts"
 import { nodeOf } from "./VoterPolicy.ts"
 
 /** In a cloud of up to this many nodes, each node keeps a connection to every other. */
-export const meshMax = 7
+export const fullMeshMax = 7
 /**
  * Every node polls this many of the addresses that sort first, so nodes with the same address list find each
  * other.
@@ -29,71 +29,71 @@ const perRotation = 2
  */
 const slowRotationMs = 20_000
 
-export interface Situation {
+export interface PollState {
   /** This node's member id. `nodeOf` extracts the node name from such an id. */
   readonly id: string
   /** The log that this node has joined. */
   readonly log: string | undefined
   /** Maps each address to its node's name, or to the address itself if the name is unknown. */
-  readonly known: ReadonlyMap<string, string>
+  readonly nodeByAddress: ReadonlyMap<string, string>
   /** Undefined if the leader is unknown, or if the poll must reach the other members too. */
   readonly leader: string | undefined
   /** The ids of the members according to this node's own log. */
   readonly members: ReadonlyArray<string>
   /** The replies of the last round that had any. */
-  readonly replies: ReadonlyArray<JoinAnswer>
+  readonly replies: ReadonlyArray<JoinResponse>
   /** The time since this node last had contact with a leader, joined its log, or started. */
   readonly waitedMs: number
   /** The part of `waitedMs` during which the replies were insufficient. */
   readonly silentMs: number
 }
 
-/** Whether the responder holds data of `log`. If the reply omits `holds`, assumes that it does. */
-export const holds = (reply: JoinAnswer, log: string): boolean =>
+/** Whether the responder holds data of `log`. If the reply omits `hasLogData`, assumes that it does. */
+export const hasLogData = (reply: JoinResponse, log: string): boolean =>
   reply.log === log && reply.holds !== false
 
 /**
  * Whether the responder is the leader of `log`. Only a leader sets `wanted`. The `leader` field is not
  * proof: a restarted node repeats what other nodes report, and they may still name it as the leader.
  */
-export const isFromLeader = (reply: JoinAnswer, log: string | undefined): boolean =>
-  log !== undefined && holds(reply, log) && reply.wanted !== undefined
+export const isFromLeader = (reply: JoinResponse, log: string | undefined): boolean =>
+  log !== undefined && hasLogData(reply, log) && reply.wanted !== undefined
 
 /** The addresses of the leader. If empty, this stage is skipped. */
-export const leaderAddresses = ({ known, leader, log }: Situation): ReadonlyArray<string> =>
-  log === undefined || leader === undefined ? [] : addressesOf(known, [leader])
+export const leaderAddresses = ({ nodeByAddress, leader, log }: PollState): ReadonlyArray<string> =>
+  log === undefined || leader === undefined ? [] : addressesOf(nodeByAddress, [leader])
 
 /**
- * The addresses of the members, the likely founder and a few others. Empty in a cloud of up to `meshMax`
+ * The addresses of the members, the likely founder and a few others. Empty in a cloud of up to `fullMeshMax`
  * nodes, which skips this stage.
  */
-export const subset = (situation: Situation): ReadonlyArray<string> => {
-  const { replies, known, members } = situation
-  if (known.size < meshMax) return []
+export const subset = (state: PollState): ReadonlyArray<string> => {
+  const { replies, nodeByAddress, members } = state
+  if (nodeByAddress.size < fullMeshMax) return []
   const ids = [...members, ...replies.flatMap((reply) => reply.members)]
   const founder = replies
     .map(({ id }) => nodeOf(id))
     .toSorted()
     .slice(0, 1)
-  const sorted = Array.from(known.keys()).toSorted()
-  const likely = addressesOf(known, [...ids.map(nodeOf), ...founder])
+  const sorted = Array.from(nodeByAddress.keys()).toSorted()
+  const likely = addressesOf(nodeByAddress, [...ids.map(nodeOf), ...founder])
   return [
     ...new Set([
       ...likely,
       ...sorted.slice(0, rendezvousCount),
-      ...addressesInRotation(situation, sorted)
+      ...addressesInRotation(state, sorted)
     ])
   ]
 }
 
 /** Each node starts at a different offset in the list, so that they do not all dial the same address. */
 const addressesInRotation = (
-  { id, known, silentMs, waitedMs }: Situation,
+  { id, nodeByAddress, silentMs, waitedMs }: PollState,
   sorted: ReadonlyArray<string>
 ) => {
   const rotation = Math.floor(silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs) - 1
   if (rotation < 0) return []
-  const offset = Array.from(known.values()).filter((node) => node < nodeOf(id)).length
+  const offset = Array.from(nodeByAddress.values()).filter((node) => node < nodeOf(id)).length
   const from = (offset + rotation * perRotation) % sorted.length
   return [...sorted, ...sorted].slice(from, from + perRotation)
 }
@@ -103,13 +103,13 @@ const addressesInRotation = (
  * earlier.
  */
 export const areRepliesSufficient = (
-  { id, log }: Situation,
-  replies: ReadonlyArray<JoinAnswer>
+  { id, log }: PollState,
+  replies: ReadonlyArray<JoinResponse>
 ): boolean =>
   replies.some((reply) => {
-    if (log !== undefined) return holds(reply, log)
+    if (log !== undefined) return hasLogData(reply, log)
     return reply.log !== undefined || nodeOf(reply.id) < nodeOf(id)
   })
 
-const addressesOf = (known: Situation["known"], nodes: ReadonlyArray<string>) =>
-  Array.from(known.keys()).filter((address) => nodes.includes(known.get(address)!))
+const addressesOf = (nodeByAddress: PollState["nodeByAddress"], nodes: ReadonlyArray<string>) =>
+  Array.from(nodeByAddress.keys()).filter((address) => nodes.includes(nodeByAddress.get(address)!))

@@ -1,5 +1,5 @@
 /**
- * Decides which nodes vote. `next` returns one membership change at a time until none is needed.
+ * Decides which nodes vote. `nextChange` returns one membership change at a time until none is needed.
  *
  * ```
  *   candidate --> learner --> voter        a joining node, while more voters are needed
@@ -25,7 +25,7 @@ export interface Member {
    * `silentMs`, capped at the time for which this leader has had the member. Silence from before the
    * election, or from before a learner was added, is not held against the member.
    */
-  readonly missedMs: number
+  readonly observedSilentMs: number
 }
 
 /**
@@ -38,7 +38,7 @@ export interface Candidate {
 }
 
 /** The input of the policy. */
-export interface Situation {
+export interface ClusterState {
   /** The leader. */
   readonly self: IncarnationId
   readonly configuration: Configuration
@@ -48,7 +48,7 @@ export interface Situation {
   /** The incarnations whose removal was requested. */
   readonly leaving: ReadonlySet<IncarnationId>
   /** The time since this leader was elected. If absent, it is assumed to know all candidates. */
-  readonly ledMs?: number
+  readonly sinceElectionMs?: number
   readonly limits: Limits
 }
 
@@ -81,10 +81,10 @@ export const defaultLimits: Limits = {
 const silentLearnerMs = 30_000
 
 /**
- * A shrinking cloud keeps up to this many voters even if `votersWanted` is lower: two full copies are safer
+ * A shrinking cloud keeps up to this many voters even if `voterCountFor` is lower: two full copies are safer
  * than one.
  */
-const votersKeptWhenShrinking = 3
+const votersMinWhenShrinking = 3
 
 /** Replicas poll only the leader, so a new leader needs this long to learn the size of the cloud. */
 const sizeKnownAfterMs = 15_000
@@ -93,48 +93,49 @@ const sizeKnownAfterMs = 15_000
 export const nodeOf = (id: IncarnationId): string => id.slice(0, id.lastIndexOf("/"))
 
 /** The number of voters for a cloud of `nodes`. Odd, because one more would tolerate no further failure. */
-export const votersWanted = (nodes: number, votersMax: number): number => {
+export const voterCountFor = (nodes: number, votersMax: number): number => {
   const count = nodes < 3 ? 1 : nodes < 7 ? 3 : 5
   return Math.min(count, votersMax)
 }
 
 /** The next change, or undefined if none is needed or possible now. */
-export const next = (situation: Situation): ConfChangeStep | undefined => {
-  const { votersOutgoing } = situation.configuration
+export const nextChange = (cluster: ClusterState): ConfChangeStep | undefined => {
+  const { votersOutgoing } = cluster.configuration
   // A change of several voters (joint consensus) is in progress. Raft completes it automatically.
   if (votersOutgoing.length > 0) return undefined
-  return nextRemoval(situation) ?? nextPromotion(situation) ?? nextAddition(situation)
+  return nextRemoval(cluster) ?? nextPromotion(cluster) ?? nextAddition(cluster)
 }
 
 /** Whether `id` is a member, or will be asked to become one. */
-export const isWanted = (situation: Situation, id: IncarnationId): boolean => {
-  const { learners, voters } = situation.configuration
+export const needsMember = (cluster: ClusterState, id: IncarnationId): boolean => {
+  const { learners, voters } = cluster.configuration
   const all = [...voters, ...learners]
   if (all.includes(id)) return true
-  if (situation.leaving.has(id)) return false
+  if (cluster.leaving.has(id)) return false
   // An older incarnation of the same node is about to be removed, so it does not count.
   const others = all.filter((member) => nodeOf(member) !== nodeOf(id))
-  const candidates = [...situation.candidates, { id, silentMs: 0 }]
-  return others.length < targetVoterCount({ ...situation, candidates })
+  const candidates = [...cluster.candidates, { id, silentMs: 0 }]
+  return others.length < targetVoterCount({ ...cluster, candidates })
 }
 
-const nextRemoval = (situation: Situation): ConfChangeStep | undefined => {
-  const { configuration, leaving, ledMs = Infinity, limits, members, self } = situation
+const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
+  const { configuration, leaving, sinceElectionMs = Infinity, limits, members, self } = cluster
   const { learners, voters } = configuration
-  const present = presentCandidates(situation)
+  const responsive = responsiveCandidates(cluster)
   const isReplaced = (id: IncarnationId) =>
-    present.some((candidate) => candidate.id !== id && nodeOf(candidate.id) === nodeOf(id))
+    responsive.some((candidate) => candidate.id !== id && nodeOf(candidate.id) === nodeOf(id))
   const silentMs = (id: IncarnationId) => members.get(id)?.silentMs ?? Infinity
-  const missedMs = (id: IncarnationId) => members.get(id)?.missedMs ?? 0
+  const observedSilentMs = (id: IncarnationId) => members.get(id)?.observedSilentMs ?? 0
   const isLost = (id: IncarnationId) =>
-    missedMs(id) >= limits.silentVoterMs && present.some(({ id: other }) => !isMember(other))
+    observedSilentMs(id) >= limits.silentVoterMs &&
+    responsive.some(({ id: other }) => !isMember(other))
   const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
 
-  const votersKept = Math.min(
-    ledMs < sizeKnownAfterMs ? Infinity : votersKeptWhenShrinking,
+  const votersMin = Math.min(
+    sinceElectionMs < sizeKnownAfterMs ? Infinity : votersMinWhenShrinking,
     limits.votersMax
   )
-  const hasSurplus = voters.length > Math.max(targetVoterCount(situation), votersKept)
+  const hasSurplus = voters.length > Math.max(targetVoterCount(cluster), votersMin)
   // Remove the longest-silent voter first. On a tie, remove the last by name.
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
@@ -142,11 +143,11 @@ const nextRemoval = (situation: Situation): ConfChangeStep | undefined => {
   const learner =
     learners.find((id) => leaving.has(id) || isReplaced(id)) ??
     // Free the slot for a responsive node. The learner can rejoin later.
-    learners.find((id) => missedMs(id) >= silentLearnerMs) ??
+    learners.find((id) => observedSilentMs(id) >= silentLearnerMs) ??
     // The learner is no longer needed, for example because the voter it was to replace has stayed.
-    (stayingVoters(situation).length >= targetVoterCount(situation) ? learners.at(-1) : undefined)
+    (stayingVoters(cluster).length >= targetVoterCount(cluster) ? learners.at(-1) : undefined)
   if (learner !== undefined) return { kind: "Remove", node: learner }
-  const isRemovable = (id: IncarnationId) => id !== self && canLose(situation, id)
+  const isRemovable = (id: IncarnationId) => id !== self && keepsQuorumWithout(cluster, id)
   const voter =
     bySilence.find((id) => isRemovable(id) && (leaving.has(id) || isReplaced(id))) ??
     bySilence.find((id) => isRemovable(id) && (hasSurplus || isLost(id)))
@@ -154,7 +155,10 @@ const nextRemoval = (situation: Situation): ConfChangeStep | undefined => {
 }
 
 /** Whether a majority of the voters is responsive, both with and without `id`. */
-const canLose = ({ configuration, limits, members, self }: Situation, id: IncarnationId) => {
+const keepsQuorumWithout = (
+  { configuration, limits, members, self }: ClusterState,
+  id: IncarnationId
+) => {
   const { voters } = configuration
   const isResponsive = (voter: IncarnationId) =>
     voter === self || (members.get(voter)?.silentMs ?? Infinity) < limits.presentMs
@@ -168,12 +172,12 @@ const canLose = ({ configuration, limits, members, self }: Situation, id: Incarn
  * Only these voters count towards the target, so a successor can be added while a leaving voter is still
  * there. A sole voter could not leave otherwise.
  */
-const stayingVoters = ({ configuration, leaving }: Situation) =>
+const stayingVoters = ({ configuration, leaving }: ClusterState) =>
   configuration.voters.filter((id) => !leaving.has(id))
 
-const nextPromotion = (situation: Situation): ConfChangeStep | undefined => {
-  const { configuration, lastIndex, limits, members } = situation
-  if (stayingVoters(situation).length >= targetVoterCount(situation)) return undefined
+const nextPromotion = (cluster: ClusterState): ConfChangeStep | undefined => {
+  const { configuration, lastIndex, limits, members } = cluster
+  if (stayingVoters(cluster).length >= targetVoterCount(cluster)) return undefined
   const node = configuration.learners.find((id) => {
     const member = members.get(id)
     return (
@@ -192,24 +196,23 @@ const nextPromotion = (situation: Situation): ConfChangeStep | undefined => {
  * its successor: with two voters in between, the failure of either would stop the log.
  */
 export const atomicSteps = (
-  { configuration: { voters }, leaving }: Situation,
+  { configuration: { voters }, leaving }: ClusterState,
   step: ConfChangeStep
 ): ReadonlyArray<ConfChangeStep> =>
   step.kind === "AddVoter" && voters.length === 1 && leaving.has(voters[0]!)
     ? [step, { kind: "Remove", node: voters[0]! }]
     : [step]
 
-const nextAddition = (situation: Situation): ConfChangeStep | undefined => {
-  const { learners, voters } = situation.configuration
-  if (stayingVoters(situation).length + learners.length >= targetVoterCount(situation))
-    return undefined
+const nextAddition = (cluster: ClusterState): ConfChangeStep | undefined => {
+  const { learners, voters } = cluster.configuration
+  if (stayingVoters(cluster).length + learners.length >= targetVoterCount(cluster)) return undefined
   const memberNodes = new Set([...voters, ...learners].map(nodeOf))
-  const candidate = presentCandidates(situation).find(({ id }) => !memberNodes.has(nodeOf(id)))
+  const candidate = responsiveCandidates(cluster).find(({ id }) => !memberNodes.has(nodeOf(id)))
   return candidate === undefined ? undefined : { kind: "AddLearner", node: candidate.id }
 }
 
 /** Sorted, so that every leader would choose the same candidate. */
-const presentCandidates = ({ candidates, leaving, limits }: Situation) =>
+const responsiveCandidates = ({ candidates, leaving, limits }: ClusterState) =>
   candidates
     .filter(({ id, silentMs }) => silentMs < limits.presentMs && !leaving.has(id))
     .toSorted((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0))
@@ -218,8 +221,8 @@ const presentCandidates = ({ candidates, leaving, limits }: Situation) =>
  * The target number of voters. Nodes that left recently still count: most return, and counting them avoids
  * needless changes.
  */
-const targetVoterCount = ({ candidates, configuration, leaving, limits }: Situation): number => {
+const targetVoterCount = ({ candidates, configuration, leaving, limits }: ClusterState): number => {
   const { learners, voters } = configuration
   const ids = [...voters, ...learners, ...leaving, ...candidates.map(({ id }) => id)]
-  return votersWanted(new Set(ids.map(nodeOf)).size, limits.votersMax)
+  return voterCountFor(new Set(ids.map(nodeOf)).size, limits.votersMax)
 }

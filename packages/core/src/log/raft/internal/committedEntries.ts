@@ -18,7 +18,7 @@ const batchMaxBytes = 512 * 1024
 export class CommittedEntries {
   readonly #log: LogView
   /** The index of the last readable entry. */
-  last: LogIndex
+  lastIndex: LogIndex
   /** Whether entries, snapshots or Raft's role, leader or term have changed since the last `wake`. */
   hasChanges = false
   /** The number of entries added since the last `wake`. */
@@ -30,15 +30,16 @@ export class CommittedEntries {
 
   constructor(log: LogView) {
     this.#log = log
-    this.last = log.snapshot.index
-    for (let at = log.firstIndex; at <= this.last; at += 1) this.#bytes += bytesAt(log, at)
+    this.lastIndex = log.snapshot.index
+    for (let index = log.firstIndex; index <= this.lastIndex; index += 1)
+      this.#bytes += bytesAt(log, index)
   }
 
   /**
    * The first readable index. A cloud's initial empty snapshot, at index 1, reads as an entry without a
    * command.
    */
-  get first(): LogIndex {
+  get firstIndex(): LogIndex {
     const { firstIndex, snapshot } = this.#log
     return firstIndex === 2 && snapshot.index === 1 ? 1 : firstIndex
   }
@@ -49,21 +50,21 @@ export class CommittedEntries {
 
   add(entries: ReadonlyArray<Entry>): void {
     for (const { data } of entries) this.#bytes += entryBytes(data)
-    this.last = entries.at(-1)?.index ?? this.last
+    this.lastIndex = entries.at(-1)?.index ?? this.lastIndex
     this.unread += entries.length
     this.hasChanges = true
   }
 
   /** Subtracts the size of the entries before `keepFrom`. Call it before Raft removes them. */
   compact(keepFrom: LogIndex): void {
-    for (let at = this.#log.firstIndex; at < keepFrom; at += 1)
-      this.#bytes -= bytesAt(this.#log, at)
+    for (let index = this.#log.firstIndex; index < keepFrom; index += 1)
+      this.#bytes -= bytesAt(this.#log, index)
   }
 
   /** Called when a snapshot has replaced all entries up to `index`. */
   reset(index: LogIndex): void {
     this.#bytes = 0
-    this.last = index
+    this.lastIndex = index
     this.hasChanges = true
   }
 
@@ -83,12 +84,12 @@ export class CommittedEntries {
   /** Waits until the next `wake`. */
   readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#signal))
 
-  /** Returns one batch of entries starting at `from`, which must not be below `first`. */
-  from(from: LogIndex): ReadonlyArray<LogEntry> {
+  /** Returns one batch of entries starting at `from`, which must not be below `firstIndex`. */
+  read(read: LogIndex): ReadonlyArray<LogEntry> {
     const entries: Array<LogEntry> = []
     let bytes = 0
-    for (let at = from; at <= this.last && entries.length < batchMax; at += 1) {
-      const entry = toLogEntry(this.#log.entry(at), at)
+    for (let index = read; index <= this.lastIndex && entries.length < batchMax; index += 1) {
+      const entry = toLogEntry(this.#log.entry(index), index)
       bytes += entryBytes(entry.data)
       if (bytes > batchMaxBytes && entries.length > 0) break
       entries.push(entry)

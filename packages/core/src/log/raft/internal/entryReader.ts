@@ -5,7 +5,7 @@
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Effect from "effect/Effect"
 import type * as Random from "effect/Random"
-import type { PeerView } from "../../membership/bootstrap.ts"
+import type { Discovery } from "../../membership/bootstrap.ts"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 import {
   Compacted,
@@ -15,7 +15,7 @@ import {
   LogIndex,
   type ReplicatedLog,
   type SnapshotRef,
-  type Take,
+  type EntryHandler,
   Unavailable
 } from "../../ReplicatedLog.ts"
 import type { RaftNode } from "../RaftNode.ts"
@@ -30,10 +30,10 @@ export interface ReaderOptions {
   readonly remote: LogClient
   readonly raftNode: () => RaftNode | undefined
   /** The leader and the members, as the other nodes last reported them. */
-  readonly peerView: () => PeerView
+  readonly discovery: () => Discovery
   readonly isClosed: () => boolean
   /** Waits until the `RaftNode` exists or the log is closed. */
-  readonly begun: Effect.Effect<void>
+  readonly started: Effect.Effect<void>
   readonly random: typeof Random.Random.Service
 }
 
@@ -43,14 +43,16 @@ export const readBatch = (
   from: LogIndex
 ): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> =>
   Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> => {
-    const { begun, raftNode, isClosed, remote } = options
+    const { started, raftNode, isClosed, remote } = options
     if (isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
     const current = raftNode()
     const retry = readBatch(options, from)
-    if (current === undefined) return Effect.andThen(begun, retry)
+    if (current === undefined) return Effect.andThen(started, retry)
     const { hasLeader, committed } = current
-    if (from <= committed.last)
-      return from >= committed.first ? Effect.succeed(committed.from(from)) : failCompacted(current)
+    if (from <= committed.lastIndex)
+      return from >= committed.firstIndex
+        ? Effect.succeed(committed.read(from))
+        : failCompacted(current)
     const target = hasLeader ? undefined : randomMember(options)
     if (target === undefined) {
       const changed = Effect.timeoutOption(
@@ -60,42 +62,42 @@ export const readBatch = (
       return Effect.andThen(changed, retry)
     }
     return remote.entries(target, from).pipe(
-      Effect.catchTag(["LinkFailed", "Unavailable"], () => Effect.as(Effect.sleep(retryDelay), [])),
+      Effect.catchTag(["CallFailed", "Unavailable"], () => Effect.as(Effect.sleep(retryDelay), [])),
       // This node may become a member during the request.
       Effect.raceFirst(Effect.as(committed.changed, [])),
       Effect.flatMap((entries) => {
         // Discard the entries if this node gave up their log (see `membership/bootstrap.ts`) during the
         // request.
         if (entries.length === 0 || raftNode() !== current) return retry
-        current.markCopied()
+        current.markHasReplicaData()
         return Effect.succeed(entries)
       })
     )
   })
 
 /**
- * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to `take`
+ * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to `onEntries`
  * synchronously. Remote reads, and backlogs that need to yield, go through `readBatch` in a fiber.
  */
 export const consume = (
   options: ReaderOptions
 ): NonNullable<ReplicatedLog["Service"]["consume"]> => {
   const { raftNode, isClosed } = options
-  return <E>(from: LogIndex, take: Take<E>) => {
+  return <E>(from: LogIndex, onEntries: EntryHandler<E>) => {
     let next = from
     const deliver = (entries: ReadonlyArray<LogEntry>) => {
       next = (next + entries.length) as LogIndex
-      return take(entries)
+      return onEntries(entries)
     }
     /**
-     * The effect that `take` returned. It runs after `listen`, where `leaderLost` cannot interrupt it,
+     * The effect that `onEntries` returned. It runs after `listen`, where `leaderLost` cannot interrupt it,
      * because its entries are not delivered again.
      */
-    let pending: ReturnType<Take<E>>
+    let pending: ReturnType<EntryHandler<E>>
     const runPending = Effect.suspend(() => {
-      const rest = pending ?? Effect.void
+      const effect = pending ?? Effect.void
       pending = undefined
-      return rest
+      return effect
     })
     /** The fast path. Completes when `readBatch` or a `pending` effect has to run. */
     const listen = Effect.callback<void>((resume) => {
@@ -103,11 +105,11 @@ export const consume = (
       if (current?.hasLeader !== true) return resume(Effect.void)
       const { committed } = current
       const onCommitted = () => {
-        if (next > committed.last && !isClosed()) return
-        const isLocal = next >= committed.first && !isClosed()
-        pending = isLocal ? deliver(committed.from(next)) : Effect.void
+        if (next > committed.lastIndex && !isClosed()) return
+        const isLocal = next >= committed.firstIndex && !isClosed()
+        pending = isLocal ? deliver(committed.read(next)) : Effect.void
         // Keep listening only if caught up and still a member: a removed node receives no more entries.
-        if (pending === undefined && next > committed.last && current.hasLeader) return
+        if (pending === undefined && next > committed.lastIndex && current.hasLeader) return
         committed.listeners.delete(onCommitted)
         resume(pending === undefined ? Effect.yieldNow : Effect.void)
       }
@@ -132,29 +134,30 @@ export const consume = (
 
 /** Like `readBatch`, but never asks another node. */
 export const readLocalBatch = (
-  options: Pick<ReaderOptions, "begun" | "isClosed" | "raftNode">,
+  options: Pick<ReaderOptions, "started" | "isClosed" | "raftNode">,
   from: LogIndex
 ): Effect.Effect<ReadonlyArray<LogEntry>, Compacted | Unavailable> =>
   Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, Compacted | Unavailable> => {
     if (options.isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
     const raftNode = options.raftNode()
-    if (raftNode === undefined) return Effect.andThen(options.begun, readLocalBatch(options, from))
+    if (raftNode === undefined)
+      return Effect.andThen(options.started, readLocalBatch(options, from))
     const { committed } = raftNode
-    if (from < committed.first) return failCompacted(raftNode)
-    if (from > committed.last)
+    if (from < committed.firstIndex) return failCompacted(raftNode)
+    if (from > committed.lastIndex)
       return Effect.andThen(committed.changed, readLocalBatch(options, from))
-    return Effect.succeed(committed.from(from))
+    return Effect.succeed(committed.read(from))
   })
 
 /** Picks a member other than this node. */
 export const randomMember = ({
   raftNode,
-  peerView,
+  discovery,
   id,
   random
 }: ReaderOptions): Target | undefined => {
   const current = raftNode()
-  const nodes = peerView()
+  const nodes = discovery()
     .members.map(nodeOf)
     .filter((node) => node !== nodeOf(id))
   if (current === undefined || nodes.length === 0) return undefined
@@ -169,7 +172,10 @@ const failCompacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Una
     return Effect.fail(
       latestSnapshot === undefined
         ? new Unavailable({ reason: "Stopping" })
-        : new Compacted({ first: LogIndex.make(committed.first), snapshot: toRef(latestSnapshot) })
+        : new Compacted({
+            first: LogIndex.make(committed.firstIndex),
+            snapshot: toRef(latestSnapshot)
+          })
     )
   })
 

@@ -14,7 +14,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { LogStorage, StorageFailed } from "../../storage/LogStorage.ts"
-import type { Mutations } from "../Mutations.ts"
+import type { InjectedBugs } from "../InjectedBugs.ts"
 
 interface Compaction {
   readonly snapshot: SnapshotMeta
@@ -29,7 +29,7 @@ const slowWithinMs = 60_000
 const hungFactor = 3
 
 /** A completed write, with the messages that had to wait for it. */
-export interface Durable {
+export interface CompletedWrite {
   /** The number of the last durable batch. All earlier batches are durable too. */
   readonly batch: number
   readonly messages: ReadonlyArray<Message>
@@ -38,9 +38,9 @@ export interface Durable {
 
 export class GroupCommit {
   readonly #storage: LogStorage["Service"]
-  readonly #onDurable: (durable: Durable) => void
+  readonly #onDurable: (durable: CompletedWrite) => void
   /** Deliberate bugs, which only tests enable. */
-  readonly #mutations: Mutations
+  readonly #injectedBugs: InjectedBugs
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
   readonly #wake = Latch.makeUnsafe(false)
@@ -56,8 +56,8 @@ export class GroupCommit {
 
   constructor(
     storage: LogStorage["Service"],
-    onDurable: (durable: Durable) => void,
-    mutations: Mutations,
+    onDurable: (durable: CompletedWrite) => void,
+    injectedBugs: InjectedBugs,
     clock: {
       readonly nowMs: () => number
       /** A write that takes longer is slow. */
@@ -68,7 +68,7 @@ export class GroupCommit {
     this.#slowAfterMs = clock.slowAfterMs
     this.#storage = storage
     this.#onDurable = onDurable
-    this.#mutations = mutations
+    this.#injectedBugs = injectedBugs
   }
 
   add(batch: Batch): void {
@@ -126,13 +126,13 @@ export class GroupCommit {
   #write(batches: ReadonlyArray<Batch>): Effect.Effect<void, StorageFailed> {
     const snapshot = batches.findLast((batch) => batch.snapshot !== undefined)?.snapshot
     if (snapshot !== undefined) this.#newestSnapshotIndex = snapshot.index
-    const durable: Durable = {
+    const durable: CompletedWrite = {
       batch: batches.at(-1)!.batch,
       messages: batches.flatMap(({ afterPersist }) => afterPersist),
       snapshot
     }
     // A change of only the commit index needs no write; it is stored with the next entries.
-    const written = batches.some(({ mustSync }) => mustSync)
+    const write = batches.some(({ mustSync }) => mustSync)
       ? this.#storage.write(batches)
       : Effect.void
     const startedMs = this.#nowMs()
@@ -143,9 +143,9 @@ export class GroupCommit {
       this.#recordIfSlow(startedMs)
       this.#onDurable(durable)
     })
-    return this.#mutations.acknowledgeBeforeSync === true
-      ? Effect.andThen(acknowledge, written)
-      : Effect.andThen(written, acknowledge)
+    return this.#injectedBugs.acknowledgeBeforeSync === true
+      ? Effect.andThen(acknowledge, write)
+      : Effect.andThen(write, acknowledge)
   }
 
   #recordIfSlow(startedMs: number): void {

@@ -19,7 +19,7 @@ interface Options {
 
 export class LeaderMonitor {
   readonly lastContactMs = new LastContact()
-  readonly loss = new LeaderLossDetector()
+  readonly failureDetector = new LeaderFailureDetector()
   readonly change = new LeaderChange()
   readonly #options: Options
   #isCommitRequested = false
@@ -30,13 +30,13 @@ export class LeaderMonitor {
 
   onMessage(from: IncarnationId, nowMs: number): void {
     this.lastContactMs.set(from, nowMs)
-    if (from === this.#options.view.leader) this.loss.reset()
+    if (from === this.#options.view.leader) this.failureDetector.reset()
   }
 
   /** Signals `change` if the leader differs from the one at the previous call. */
   checkLeader(): void {
     const { leader } = this.#options.view
-    if (this.change.update(leader) && leader !== undefined) this.loss.reset()
+    if (this.change.update(leader) && leader !== undefined) this.failureDetector.reset()
   }
 
   /** Returns true if `peer` is the leader and is now considered dead. */
@@ -44,7 +44,7 @@ export class LeaderMonitor {
     const { id, nowMs, view } = this.#options
     if (peer !== this.#remoteLeader) return false
     const others = view.configuration.voters.filter((voter) => voter !== peer)
-    return this.loss.onSendFailed(nowMs(), others.indexOf(id))
+    return this.failureDetector.onSendFailed(nowMs(), others.indexOf(id))
   }
 
   /** A follower normally only replies. Without this ping, no send to a dead leader would ever fail. */
@@ -94,7 +94,7 @@ const campaignTicks = 10
  *
  * A false alarm is harmless: voters that are still in contact with the leader reject the campaign.
  */
-export class LeaderLossDetector {
+export class LeaderFailureDetector {
   #failedSinceMs: number | undefined = undefined
   /** Ticks since this node was due to start campaigning. Negative before that. */
   #ticks: number | undefined = undefined

@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { AppendEntry, LogBarrier, ReadEntries, ReadSnapshot } from "../../LogServices.ts"
-import { callAt, type Caller, LinkFailed, type RaftTransport } from "../../RaftTransport.ts"
+import { callAt, type Caller, CallFailed, type RaftTransport } from "../../RaftTransport.ts"
 import {
   Ambiguous,
   type AppendError,
@@ -53,13 +53,15 @@ export interface LogClient {
   readonly entries: (
     target: Target,
     from: LogIndex
-  ) => Effect.Effect<ReadonlyArray<LogEntry>, EntriesError | LinkFailed>
-  readonly latest: (target: Target) => Effect.Effect<Option.Option<SnapshotRef>, Unavailable>
+  ) => Effect.Effect<ReadonlyArray<LogEntry>, EntriesError | CallFailed>
+  readonly latestSnapshot: (
+    target: Target
+  ) => Effect.Effect<Option.Option<SnapshotRef>, Unavailable>
   /**
    * Downloads a snapshot. A voter or learner passes its id as `member`, so that the leader sees the
    * progress.
    */
-  readonly snapshot: (
+  readonly readSnapshot: (
     target: Target,
     ref: SnapshotRef,
     offset: number,
@@ -77,7 +79,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       .pipe(
         Effect.map(({ index }) => index),
         (call) => withTimeout(call, deadlineMs),
-        Effect.catchTag("LinkFailed", ({ started }) =>
+        Effect.catchTag("CallFailed", ({ started }) =>
           Effect.fail(started ? new Ambiguous({ id }) : new Unavailable({ reason: "NoLeader" }))
         ),
         Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
@@ -87,7 +89,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
   const requestBarrier = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
     withTimeout(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
-      Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
@@ -100,19 +102,19 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       waitMs + replyTimeoutMs
     ).pipe(Effect.flatMap((reply) => checkContiguous(from, reply.log, reply.entries)))
 
-  const latest = (target: Target) =>
+  const latestSnapshot = (target: Target) =>
     withTimeout(
       transport.call(target.node)(ReadSnapshot, { ...logIdentity(target), offset: 0 }),
       replyTimeoutMs
     ).pipe(
       Effect.map((reply) => Option.fromUndefinedOr(reply.latest)),
-      Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       // This request reads no snapshot data, so `Corrupt` can only come from a faulty reply.
       Effect.catchTag("Corrupt", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
-  const snapshot: LogClient["snapshot"] = (target, ref, offset, member) =>
+  const readSnapshot: LogClient["readSnapshot"] = (target, ref, offset, member) =>
     fetchChunks(ref, offset, (at) => {
       const request = { ...logIdentity(target), snapshot: ref, offset: at }
       return transport.call(target.node)(
@@ -121,7 +123,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       )
     })
 
-  return { append, barrier, barrierAt, entries, latest, snapshot }
+  return { append, barrier, barrierAt, entries, latestSnapshot, readSnapshot }
 }
 
 /** Downloads a snapshot chunk by chunk, and retries a chunk if its reply is lost. */
@@ -132,17 +134,17 @@ const fetchChunks = (
     at: number
   ) => Effect.Effect<
     { readonly data: Uint8Array },
-    Corrupt | LogRegressed | WrongCluster | Unavailable | LinkFailed
+    Corrupt | LogRegressed | WrongCluster | Unavailable | CallFailed
   >
 ): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
   Stream.paginate(offset, (at) => {
     if (at >= ref.bytes) return Effect.succeed([[], Option.none()])
     return withTimeout(fetch(at), replyTimeoutMs).pipe(
       Effect.retry({
-        while: ({ _tag }) => _tag === "LinkFailed",
+        while: ({ _tag }) => _tag === "CallFailed",
         schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(chunkRetries)])
       }),
-      Effect.catchTag("LinkFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
       Effect.filterOrFail(
         ({ data }) => data.length > 0 && at + data.length <= ref.bytes,
         () => new Corrupt({ what: "snapshot", where: `${ref.id} at byte ${at}` })
@@ -152,14 +154,14 @@ const fetchChunks = (
     )
   })
 
-/** Maps a timeout to `LinkFailed`, and also the interruption that a closing connection can cause. */
-const withTimeout = <A, E>(self: Effect.Effect<A, E | LinkFailed>, ms: number) =>
+/** Maps a timeout to `CallFailed`, and also the interruption that a closing connection can cause. */
+const withTimeout = <A, E>(self: Effect.Effect<A, E | CallFailed>, ms: number) =>
   self.pipe(
     Effect.catchCauseIf(Cause.hasInterruptsOnly, () => noReply),
     Effect.timeoutOrElse({ duration: ms, orElse: () => noReply })
   )
 
-const noReply = Effect.fail(new LinkFailed({ started: true }))
+const noReply = Effect.fail(new CallFailed({ started: true }))
 
 const toUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
   Effect.fail(new Unavailable({ reason: _tag }))
@@ -170,10 +172,14 @@ const checkContiguous = (
   log: LogId,
   entries: ReadonlyArray<LogEntry>
 ): Effect.Effect<ReadonlyArray<LogEntry>, LogRegressed> => {
-  const wrong = entries.find((entry, at) => entry.index !== from + at)
-  return wrong === undefined
+  const misplaced = entries.find((entry, at) => entry.index !== from + at)
+  return misplaced === undefined
     ? Effect.succeed(entries)
     : Effect.fail(
-        new LogRegressed({ index: wrong.index, expected: `${log} from ${from}`, found: `a gap` })
+        new LogRegressed({
+          index: misplaced.index,
+          expected: `${log} from ${from}`,
+          found: `a gap`
+        })
       )
 }

@@ -15,7 +15,7 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import { Overloaded } from "../../../rpc/RpcError.ts"
 import { Unavailable } from "../../ReplicatedLog.ts"
 import type { RaftNode } from "../RaftNode.ts"
-import type { Durable } from "./groupCommit.ts"
+import type { CompletedWrite } from "./groupCommit.ts"
 import type { LeaderMonitor } from "./leaderMonitor.ts"
 import type { PeerSenders } from "./peerSenders.ts"
 import type { Proposals } from "./proposals.ts"
@@ -42,7 +42,7 @@ export class OutputHandler {
   readonly #node: RaftNode
   readonly #options: Options
   /** Batches that have become durable since the last turn. */
-  #durable: Array<Durable> = []
+  #durable: Array<CompletedWrite> = []
   /** The entries committed and the reads confirmed in this turn, kept until `sendReplies`. */
   #commits: ReadonlyArray<Entry> = []
   #reads: Array<Output["reads"][number]> = []
@@ -52,7 +52,7 @@ export class OutputHandler {
     this.#options = options
   }
 
-  addDurable(durable: Durable): void {
+  addDurable(durable: CompletedWrite): void {
     this.#durable.push(durable)
   }
 
@@ -62,7 +62,7 @@ export class OutputHandler {
    */
   handle(output: Output): void {
     const { senders } = this.#options
-    senders.post(output.messages.filter((message) => this.#canSend(message)))
+    senders.enqueue(output.messages.filter((message) => this.#canSend(message)))
     for (const { first, term, token } of output.proposed) {
       if (token > 0) this.#options.proposals.onAccepted(token, first, term)
     }
@@ -87,7 +87,7 @@ export class OutputHandler {
    */
   #canSend(message: Message): boolean {
     if (message._tag !== "Snap" || this.#options.snapshots.tryOffer(message)) return true
-    this.#node.input({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
+    this.#node.enqueue({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
     return false
   }
 
@@ -111,8 +111,8 @@ export class OutputHandler {
     for (const each of durable) this.#onPersisted(each)
   }
 
-  #onPersisted({ batch, messages, snapshot }: Durable): void {
-    this.#options.senders.post(messages)
+  #onPersisted({ batch, messages, snapshot }: CompletedWrite): void {
+    this.#options.senders.enqueue(messages)
     this.#options.step({ _tag: "Persisted", batch })
     if (snapshot !== undefined) this.#install(snapshot)
   }
@@ -135,8 +135,8 @@ export class OutputHandler {
       // If the leader has just made this node the sole voter, campaign now. Checking `leader` excludes old
       // changes that are replayed after a restart.
       const { configuration, leader } = this.#node.view
-      if (leader !== undefined && !this.#node.leads && isOnlyVoter(configuration, this.#node.id))
-        this.#node.input({ _tag: "CampaignRequested" })
+      if (leader !== undefined && !this.#node.isLeader && isOnlyVoter(configuration, this.#node.id))
+        this.#node.enqueue({ _tag: "CampaignRequested" })
       this.#node.lastContactMs.prune((id) => this.#node.isMember(id), this.#options.nowMs())
     }
     this.#options.step({ _tag: "Applied", index: last.index })
@@ -152,7 +152,7 @@ export class OutputHandler {
    * the next tick.
    */
   shouldWakeReaders(hadTick: boolean): boolean {
-    const isUrgent = this.#node.leads || hadTick || this.#reads.length > 0
+    const isUrgent = this.#node.isLeader || hadTick || this.#reads.length > 0
     // A completed disk write triggers another turn.
     return isUrgent || this.#node.committed.unread >= unreadMax || this.#node.disk.isIdle
   }

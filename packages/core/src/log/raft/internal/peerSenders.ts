@@ -79,7 +79,7 @@ export class PeerSenders {
   }
 
   /** Makes the next `flush` send the delayed messages for `node`, and does not delay the next commit index. */
-  release(node: string): void {
+  cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
     if (outbox === undefined) return
     outbox.expectsMore = false
@@ -87,7 +87,7 @@ export class PeerSenders {
   }
 
   /** Queues messages until the next `flush`. */
-  post(messages: ReadonlyArray<Message>): void {
+  enqueue(messages: ReadonlyArray<Message>): void {
     for (const message of messages) {
       const outbox = this.#outboxOf(message.to)
       if (outbox.messages.length >= outboxMessagesMax || outbox.bytes >= outboxMaxBytes) continue
@@ -117,7 +117,7 @@ export class PeerSenders {
     return Effect.flatMap(Effect.sleep(Math.ceil(atMs - this.#options.nowMs())), () => {
       let nextMs = Infinity
       for (const { flushAtMs, node } of this.#outboxes.values()) {
-        if (flushAtMs < atMs + 1) this.release(node)
+        if (flushAtMs < atMs + 1) this.cancelDelay(node)
         else nextMs = Math.min(nextMs, flushAtMs)
       }
       this.#isTimerSet = nextMs !== Infinity
@@ -128,8 +128,8 @@ export class PeerSenders {
 
   #outboxOf(peer: IncarnationId): Outbox {
     const node = nodeOf(peer)
-    const known = this.#outboxes.get(node)
-    if (known !== undefined) return known
+    const existing = this.#outboxes.get(node)
+    if (existing !== undefined) return existing
     const outbox = makeOutbox(node)
     this.#outboxes.set(node, outbox)
     return outbox
@@ -140,7 +140,9 @@ export class PeerSenders {
     const { messages, pingTarget } = takeAll(outbox)
     const encoded = Frame.encode(log, messages, frameMaxBytes)
     const frames = pingTarget === undefined ? encoded : [...encoded, Frame.empty(log)]
-    const firstUnsent = frames.findIndex((frame) => transport.offer?.(outbox.node, frame) !== true)
+    const firstUnsent = frames.findIndex(
+      (frame) => transport.trySend?.(outbox.node, frame) !== true
+    )
     if (firstUnsent === -1) return
     outbox.isBlocked = true
     const to = new Set(messages.map((message) => message.to))
@@ -154,10 +156,10 @@ export class PeerSenders {
     to: ReadonlySet<IncarnationId>
   ): Effect.Effect<void> {
     const { onUnreachable, transport } = this.#options
-    return Effect.forEach(frames, (frame) => transport.post(outbox.node, frame), {
+    return Effect.forEach(frames, (frame) => transport.send(outbox.node, frame), {
       discard: true
     }).pipe(
-      Effect.catchTag("LinkFailed", () => {
+      Effect.catchTag("CallFailed", () => {
         for (const peer of to) onUnreachable(peer)
         return Effect.sleep(retryDelay)
       }),
@@ -212,20 +214,22 @@ const takeAll = (outbox: Outbox) => {
  * Merges two messages into an equivalent one, if they are consecutive appends, an append and a commit
  * index, or two acknowledgements of which the later implies the earlier. Otherwise returns undefined.
  */
-const merge = (before: Message | undefined, message: Message): Message | undefined => {
-  if (before === undefined || before.to !== message.to || before.from !== message.from) return
-  if (before.term !== message.term) return
-  if (before._tag === "App" && message._tag === "App") {
-    const { entries } = before
-    if (message.prevIndex !== before.prevIndex + entries.length) return
-    if (message.prevTerm !== (entries.at(-1)?.term ?? before.prevTerm)) return
-    if (sizeOf(before) + sizeOf(message) > mergedMaxBytes) return
-    return { ...before, entries: [...entries, ...message.entries], commit: message.commit }
+const merge = (previous: Message | undefined, message: Message): Message | undefined => {
+  if (previous === undefined || previous.to !== message.to || previous.from !== message.from) return
+  if (previous.term !== message.term) return
+  if (previous._tag === "App" && message._tag === "App") {
+    const { entries } = previous
+    if (message.prevIndex !== previous.prevIndex + entries.length) return
+    if (message.prevTerm !== (entries.at(-1)?.term ?? previous.prevTerm)) return
+    if (sizeOf(previous) + sizeOf(message) > mergedMaxBytes) return
+    return { ...previous, entries: [...entries, ...message.entries], commit: message.commit }
   }
-  if (before._tag === "AppResp" && message._tag === "AppResp") {
+  if (previous._tag === "AppResp" && message._tag === "AppResp") {
     // Only a rejection has a `hint`. Index 0 acknowledges nothing: it tells a stale leader the current term.
-    const areAccepted = before.hint === undefined && message.hint === undefined
-    return areAccepted && message.index >= before.index && before.index > 0 ? message : undefined
+    const areAccepted = previous.hint === undefined && message.hint === undefined
+    return areAccepted && message.index >= previous.index && previous.index > 0
+      ? message
+      : undefined
   }
   return undefined
 }

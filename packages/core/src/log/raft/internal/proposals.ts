@@ -61,7 +61,7 @@ export class Proposals {
   }
 
   /** The number and total size of the pending proposals. */
-  get held(): { readonly count: number; readonly bytes: number } {
+  get usage(): { readonly count: number; readonly bytes: number } {
     return { count: this.#count, bytes: this.#bytes }
   }
 
@@ -80,18 +80,18 @@ export class Proposals {
    * Dequeues the next batch in arrival order: up to `maxBytes`, but at least one proposal. Returns
    * undefined if all queued proposals were cancelled or have expired.
    */
-  take(maxBytes: number): Batch | undefined {
+  nextBatch(maxBytes: number): Batch | undefined {
     let bytes = 0
     const live = this.#queued.filter((proposal) => {
       if (proposal.reply === undefined) this.#settle(proposal, undefined)
       return proposal.reply !== undefined
     })
-    const over = live.findIndex((proposal, at) => {
+    const firstExcess = live.findIndex((proposal, at) => {
       bytes += sizeOf(proposal)
       return at > 0 && bytes > maxBytes
     })
-    const batch = over === -1 ? live : live.slice(0, over)
-    this.#queued = over === -1 ? [] : live.slice(over)
+    const batch = firstExcess === -1 ? live : live.slice(0, firstExcess)
+    this.#queued = firstExcess === -1 ? [] : live.slice(firstExcess)
     if (batch.length === 0) return undefined
     this.#token += 1
     this.#proposed.set(this.#token, batch)

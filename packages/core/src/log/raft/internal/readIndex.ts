@@ -7,7 +7,7 @@
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { Unavailable } from "../../ReplicatedLog.ts"
-import type { Mutations } from "../Mutations.ts"
+import type { InjectedBugs } from "../InjectedBugs.ts"
 
 export type Outcome = LogIndex | Unavailable
 
@@ -29,18 +29,18 @@ export class ReadIndex {
   readonly #next = new Set<PendingRead>()
   #startedMs = 0
   #token: number
-  readonly #mutations: Mutations
+  readonly #injectedBugs: InjectedBugs
 
   /** `firstToken` must be above, or far from, the tokens that this node used before a restart. */
-  constructor(firstToken: number, mutations: Mutations) {
+  constructor(firstToken: number, injectedBugs: InjectedBugs) {
     this.#token = firstToken
-    this.#mutations = mutations
+    this.#injectedBugs = injectedBugs
   }
 
   /** Adds a read to the next round. Returns a cancel function. */
   add(nowMs: number, reply: (result: Outcome) => void): () => void {
     // A deliberate bug, which only tests enable.
-    const joins = this.#mutations.joinRunningRound === true && this.#running.size > 0
+    const joins = this.#injectedBugs.joinRunningRound === true && this.#running.size > 0
     const read: PendingRead = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), reply }
     ;(joins ? this.#running : this.#next).add(read)
     return () => {

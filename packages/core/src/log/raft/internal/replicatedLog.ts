@@ -43,7 +43,7 @@ import type { Outcome, Proposal } from "./proposals.ts"
 type Log = ReplicatedLog["Service"]
 
 /** How long an append waits for a quorum. */
-const deadlineDefault = "10 seconds"
+const defaultDeadline = "10 seconds"
 
 interface Options extends ReaderOptions {
   readonly local: Log
@@ -72,7 +72,7 @@ export const make = (options: Options): Log => {
           Stream.catchTag("Unavailable", (error) => {
             const target = randomMember(options)
             return error.reason === "SnapshotGone" && target !== undefined
-              ? remote.snapshot(target, ref, offset, undefined)
+              ? remote.readSnapshot(target, ref, offset, undefined)
               : Stream.fail(error)
           })
         )
@@ -81,25 +81,25 @@ export const make = (options: Options): Log => {
 }
 
 /**
- * The leader according to Raft or, failing that, to the other nodes' reports (`peerView`). Undefined if it
+ * The leader according to Raft or, failing that, to the other nodes' reports (`discovery`). Undefined if it
  * is unknown or this node.
  */
-const remoteLeader = ({ raftNode, peerView, id }: Options): Target | undefined => {
+const remoteLeader = ({ raftNode, discovery, id }: Options): Target | undefined => {
   const current = raftNode()
   if (current === undefined) return undefined
-  const own = current.hasLeader ? current.view.leader : undefined
-  const node = own === undefined ? peerView().leader : nodeOf(own)
+  const local = current.hasLeader ? current.view.leader : undefined
+  const node = local === undefined ? discovery().leader : nodeOf(local)
   return node === undefined || node === nodeOf(id) ? undefined : { node, log: current.log as LogId }
 }
 
 const append =
   (options: Options): Log["append"] =>
-  (data, { deadline = deadlineDefault, id }) =>
+  (data, { deadline = defaultDeadline, id }) =>
     Effect.suspend(() => {
       const { raftNode, isClosed, local } = options
       const current = raftNode()
       // The local log rejects an oversized entry, whether or not there is a leader.
-      const isLocal = current?.leads === true || isClosed() || data.length > entryMaxBytes
+      const isLocal = current?.isLeader === true || isClosed() || data.length > entryMaxBytes
       if (isLocal) return local.append(data, { id, deadline })
       const target = remoteLeader(options)
       if (current === undefined || target === undefined)
@@ -127,24 +127,24 @@ const barrier = (options: Options): Log["barrier"] =>
 
 /** The newest snapshot. A node that no leader replicates to also asks a member. */
 const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
-  Effect.flatMap(options.local.snapshots.latest, (own) => {
+  Effect.flatMap(options.local.snapshots.latest, (local) => {
     const { raftNode, remote } = options
     const current = raftNode()
     const target = randomMember(options)
-    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(own)
-    return Effect.flatMap(remote.latest(target), (theirs) => {
+    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(local)
+    return Effect.flatMap(remote.latestSnapshot(target), (remoteRef) => {
       if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-      if (Option.isSome(theirs)) current.markCopied()
-      return Effect.succeed(newerSnapshot(own, theirs))
+      if (Option.isSome(remoteRef)) current.markHasReplicaData()
+      return Effect.succeed(newerSnapshot(local, remoteRef))
     })
   })
 
 const newerSnapshot = (
-  own: Option.Option<SnapshotRef>,
-  theirs: Option.Option<SnapshotRef>
+  local: Option.Option<SnapshotRef>,
+  remoteRef: Option.Option<SnapshotRef>
 ): Option.Option<SnapshotRef> => {
-  if (Option.isNone(own)) return theirs
-  return Option.isSome(theirs) && theirs.value.index > own.value.index ? theirs : own
+  if (Option.isNone(local)) return remoteRef
+  return Option.isSome(remoteRef) && remoteRef.value.index > local.value.index ? remoteRef : local
 }
 
 interface LocalOptions {
@@ -154,13 +154,13 @@ interface LocalOptions {
   readonly storage: LogStorage["Service"]
   readonly isClosed: () => boolean
   /** Waits until the `RaftNode` exists or the log is closed. */
-  readonly begun: Effect.Effect<void>
+  readonly started: Effect.Effect<void>
   /** Stops this node if the given effect dies. */
   readonly guard: Halt["Service"]["guard"]
   /** Signalled when another node needs a snapshot that is not written yet. */
-  readonly wanted: Latch.Latch
+  readonly snapshotNeeded: Latch.Latch
   /** Signalled when the log needs a compaction to take more entries. */
-  readonly full: Latch.Latch
+  readonly compactionNeeded: Latch.Latch
 }
 
 /**
@@ -168,7 +168,7 @@ interface LocalOptions {
  * a leader, and the entries that it retains.
  */
 export const makeLocal = (options: LocalOptions): Log => {
-  const { full, guard, info, isClosed, nowMs, storage, wanted } = options
+  const { compactionNeeded, guard, info, isClosed, nowMs, storage, snapshotNeeded } = options
 
   const withNode = <A, E>(use: (raftNode: RaftNode) => Effect.Effect<A, E>) =>
     Effect.suspend((): Effect.Effect<A, E | Unavailable> => {
@@ -183,24 +183,24 @@ export const makeLocal = (options: LocalOptions): Log => {
     info,
     identity: withNode(({ log }) => Effect.succeed(log as LogId)),
     identityNow: () => (isClosed() ? undefined : (options.raftNode()?.log as LogId | undefined)),
-    append: (data, { deadline = deadlineDefault, id }) =>
+    append: (data, { deadline = defaultDeadline, id }) =>
       data.length > entryMaxBytes
         ? Effect.fail(new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
         : withNode((raftNode) =>
             propose(raftNode, data, id, nowMs() + Duration.toMillis(deadline))
           ).pipe(
             Effect.tapErrorTag("Overloaded", () =>
-              // `full` triggers compaction. If the cause is too many pending appends, compaction would only
+              // `compactionNeeded` triggers compaction. If the cause is too many pending appends, compaction would only
               // add load.
-              options.raftNode()?.isFull === true ? full.release : Effect.void
+              options.raftNode()?.isFull === true ? compactionNeeded.release : Effect.void
             )
           ),
     appendAll: (entries, deadline) => {
       const raftNode = isClosed() ? undefined : options.raftNode()
-      if (raftNode?.leads !== true) return undefined
+      if (raftNode?.isLeader !== true) return undefined
       const appended = proposeAll(raftNode, entries, nowMs() + Duration.toMillis(deadline))
       return Effect.tap(appended, (outcomes) =>
-        raftNode.isFull && outcomes.some(isOverloaded) ? full.release : Effect.void
+        raftNode.isFull && outcomes.some(isOverloaded) ? compactionNeeded.release : Effect.void
       )
     },
     barrier: withNode(localBarrier),
@@ -211,7 +211,7 @@ export const makeLocal = (options: LocalOptions): Log => {
           Option.some((index + entries.length) as LogIndex)
         ])
       ),
-    hurry: () => options.raftNode()?.hurry(),
+    hurry: () => options.raftNode()?.requestCommitIndex(),
     snapshots: {
       latest: withNode((raftNode) =>
         Effect.map(raftNode.awaitSnapshot, () =>
@@ -223,15 +223,15 @@ export const makeLocal = (options: LocalOptions): Log => {
       write: (at, data) => withNode((raftNode) => guard(writeSnapshot(raftNode, storage, at, data)))
     },
     trim: (through) => withNode((raftNode) => trim(raftNode, through)),
-    forget: (through) => options.raftNode()?.forget(through),
-    wanted: wanted.await,
-    full: full.await,
+    forget: (through) => options.raftNode()?.compactInMemory(through),
+    wanted: snapshotNeeded.await,
+    full: compactionNeeded.await,
     members: Stream.unfold(undefined, () =>
       withNode((raftNode) =>
         Effect.map(raftNode.committed.changed, () => [membership(raftNode), undefined] as const)
       )
     ),
-    leads: Effect.sync(() => options.raftNode()?.leads ?? false)
+    leads: Effect.sync(() => options.raftNode()?.isLeader ?? false)
   }
 }
 
@@ -246,8 +246,8 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
           typeof outcome === "number" ? Effect.succeed(outcome as LogIndex) : Effect.fail(outcome)
         )
     }
-    const refused = raftNode.propose(proposal)
-    if (refused !== undefined) return resume(Effect.fail(refused))
+    const error = raftNode.propose(proposal)
+    if (error !== undefined) return resume(Effect.fail(error))
     // Copy the data before Raft reads it, because the caller may reuse its buffer.
     proposal.data = data.slice()
     return Effect.sync(() => {
@@ -265,19 +265,19 @@ const proposeAll = (
 ) =>
   Effect.callback<ReadonlyArray<LogIndex | AppendError>>((resume) => {
     const outcomes: Array<LogIndex | AppendError> = Array.from({ length: entries.length })
-    let waiting = entries.length
+    let remaining = entries.length
     const recordOutcome = (at: number, outcome: Outcome | TooLarge) => {
       outcomes[at] = outcome as LogIndex | AppendError
-      waiting -= 1
-      if (waiting === 0) resume(Effect.succeed(outcomes))
+      remaining -= 1
+      if (remaining === 0) resume(Effect.succeed(outcomes))
     }
     const proposals: Array<Proposal> = []
     for (const [at, { data, id }] of entries.entries())
       if (data.length > entryMaxBytes)
         recordOutcome(at, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
       else proposals.push({ id, data, deadlineMs, reply: (outcome) => recordOutcome(at, outcome) })
-    for (const [at, refused] of raftNode.proposeAll(proposals).entries())
-      if (refused !== undefined) proposals[at]!.reply?.(refused)
+    for (const [at, error] of raftNode.proposeAll(proposals).entries())
+      if (error !== undefined) proposals[at]!.reply?.(error)
     return Effect.sync(() => {
       for (const proposal of proposals) proposal.reply = undefined
     })
@@ -315,15 +315,15 @@ const writeSnapshot = Effect.fnUntraced(function* (
   if (newest !== undefined && newest.index >= at) return toRef(newest)
   const { configurations, committed, view } = raftNode
   // On a replica, the database pulls entries from other nodes and is ahead of the local log.
-  if (at > committed.last) return yield* new Unavailable({ reason: "NotWriter" })
+  if (at > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
   const reference = `${at}-${storage.incarnation}`
   const stored = yield* storage.snapshots
     .write(reference, data)
     .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
   const term = view.log.term(at)
   const configuration = configurations.at(at)
-  const later = raftNode.latestSnapshot
-  if (later !== undefined && (later.index >= at || term === undefined)) return toRef(later)
+  const latest = raftNode.latestSnapshot
+  if (latest !== undefined && (latest.index >= at || term === undefined)) return toRef(latest)
   if (term === undefined || configuration === undefined)
     return yield* new Unavailable({ reason: "Joining" })
   const time = view.log.entry(at)?.time ?? view.log.snapshot.time

@@ -39,7 +39,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   const { halt, onComplete, restored, storage } = options
   const fork = yield* FiberHandle.makeRuntime<never>()
   /** An interrupted download must close its file before the next one starts. */
-  const oneAtATime = yield* Semaphore.make(1)
+  const mutex = yield* Semaphore.make(1)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   /**
@@ -73,7 +73,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
           if (activeOffer === offer) activeOffer = undefined
         })
       ),
-      oneAtATime.withPermit,
+      mutex.withPermit,
       halt.guard
     )
 
@@ -109,11 +109,11 @@ export class OutgoingTransfers {
   }
 
   /** The lowest snapshot index in transfer, or `Infinity`. The receiver will need the entries after it. */
-  get oldest(): LogIndex {
+  get lowestIndex(): LogIndex {
     return Math.min(...Array.from(this.#byPeer.values(), ({ index }) => index))
   }
 
-  fetched(peer: IncarnationId, nowMs: number): void {
+  recordProgress(peer: IncarnationId, nowMs: number): void {
     const transfer = this.#byPeer.get(peer)
     if (transfer !== undefined) transfer.lastMs = nowMs
   }

@@ -53,7 +53,7 @@ export class Snapshots {
   ): { readonly snapshot: SnapshotMeta; readonly keepFrom: LogIndex } | undefined {
     const { configurations, log, transfers } = this.#options
     // A node that is downloading a snapshot will need the entries after it.
-    const index = Math.min(through, transfers.oldest)
+    const index = Math.min(through, transfers.lowestIndex)
     const entry = log.entry(index)
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined

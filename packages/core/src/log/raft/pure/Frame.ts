@@ -60,8 +60,8 @@ const encodeLogId = (log: string): Uint8Array => {
 
 const decodeLogId = (idBytes: Uint8Array): string => {
   let isCached = idBytes.length === cached.idBytes.length
-  for (let at = 0; isCached && at < idBytes.length; at += 1)
-    isCached = idBytes[at] === cached.idBytes[at]
+  for (let position = 0; isCached && position < idBytes.length; position += 1)
+    isCached = idBytes[position] === cached.idBytes[position]
   return isCached ? cached.log : new TextDecoder().decode(idBytes)
 }
 
@@ -74,11 +74,11 @@ const buildFrame = (
   const view = new DataView(frame.buffer, frame.byteOffset)
   frame[0] = idBytes.length
   frame.set(idBytes, 1)
-  let at = 1 + idBytes.length
+  let position = 1 + idBytes.length
   for (const part of parts) {
-    view.setUint32(at, part.length)
-    frame.set(part, at + 4)
-    at += 4 + part.length
+    view.setUint32(position, part.length)
+    frame.set(part, position + 4)
+    position += 4 + part.length
   }
   return frame
 }
@@ -91,14 +91,14 @@ export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } =>
     return { issue: "the log id is cut short" }
   const log = decodeLogId(bytes.subarray(1, 1 + idLength))
   const messages: Array<Message> = []
-  for (let at = 1 + idLength; at < bytes.length;) {
-    if (at + 4 > bytes.length) return { issue: "a length is cut short" }
-    const end = at + 4 + view.getUint32(at)
+  for (let position = 1 + idLength; position < bytes.length;) {
+    if (position + 4 > bytes.length) return { issue: "a length is cut short" }
+    const end = position + 4 + view.getUint32(position)
     if (end > bytes.length) return { issue: "a message is cut short" }
-    const message = decodeMessage(bytes.subarray(at + 4, end))
+    const message = decodeMessage(bytes.subarray(position + 4, end))
     if (message._tag === "Malformed") return { issue: message.problem }
     messages.push(message)
-    at = end
+    position = end
   }
   return { log, messages }
 }

@@ -23,7 +23,7 @@ export interface Clocks {
    * The total time for which the machine was suspended, which Linux's monotonic clock excludes. Read again
    * only if the wall clock seems to be ahead.
    */
-  readonly asleepMs: () => number
+  readonly suspendedMs: () => number
   readonly onJump: (aheadMs: number) => void
 }
 
@@ -34,14 +34,14 @@ export class LogClock {
   #updatedAtMs: number | undefined = undefined
   /** The unused part of the allowance `catchUpMaxMs`. */
   #catchUpMs = catchUpMaxMs
-  /** The last value read from `asleepMs`. */
-  #lastAsleepMs: number
+  /** The last value read from `suspendedMs`. */
+  #lastSuspendedMs: number
   #hasJumped = false
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks
     this.#logTimeMs = clocks.restoredMs
-    this.#lastAsleepMs = clocks.asleepMs()
+    this.#lastSuspendedMs = clocks.suspendedMs()
   }
 
   /** Advances log time to the timestamp of the entries or the snapshot that a leader has sent. */
@@ -67,7 +67,7 @@ export class LogClock {
     const expectedIfAwakeMs = this.#logTimeMs + awakeMs
     const expectedMs =
       wallMs > expectedIfAwakeMs + catchUp
-        ? expectedIfAwakeMs + this.#newlyAsleepMs()
+        ? expectedIfAwakeMs + this.#newlySuspendedMs()
         : expectedIfAwakeMs
     const timeMs = Math.max(this.#logTimeMs, Math.min(wallMs, expectedMs + catchUp))
     this.#catchUpMs = catchUp - Math.max(0, timeMs - expectedMs)
@@ -75,10 +75,10 @@ export class LogClock {
     this.#reportJump(wallMs - timeMs)
   }
 
-  #newlyAsleepMs(): number {
-    const asleepMs = this.#clocks.asleepMs()
-    const sinceLastReadMs = asleepMs - this.#lastAsleepMs
-    this.#lastAsleepMs = asleepMs
+  #newlySuspendedMs(): number {
+    const suspendedMs = this.#clocks.suspendedMs()
+    const sinceLastReadMs = suspendedMs - this.#lastSuspendedMs
+    this.#lastSuspendedMs = suspendedMs
     return sinceLastReadMs
   }
 

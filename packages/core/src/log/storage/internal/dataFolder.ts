@@ -11,7 +11,7 @@ export interface Folder {
 export const pathOf = ({ directory }: Folder, name: string): string => `${directory}/${name}`
 
 /** A segment (one file of the write-ahead log) is named after the sequence number of its first record. */
-export const segmentName = (number: number): string => `${String(number).padStart(16, "0")}.wal`
+export const segmentName = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
 export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)

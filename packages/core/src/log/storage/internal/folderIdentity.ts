@@ -10,7 +10,7 @@
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { decodeIdentity, encodeIdentity, type Identity } from "../pure/Identity.ts"
-import { format } from "../pure/FormatMarker.ts"
+import { formatVersion } from "../pure/FormatMarker.ts"
 import { hex } from "../pure/SnapshotLayout.ts"
 import { ForeignFolder, NewerFormat } from "../StorageOpenError.ts"
 import {
@@ -37,7 +37,7 @@ export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: 
   const { directory } = folder
   if ("newer" in identity) {
     const file = pathOf(folder, fileName)
-    return yield* new NewerFormat({ file, found: identity.newer, known: format })
+    return yield* new NewerFormat({ file, found: identity.newer, known: formatVersion })
   }
   const { cluster, node } = identity
   if (cluster !== owner.cluster) {
@@ -51,23 +51,23 @@ export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: 
 })
 
 /**
- * Writes an identity with a new random incarnation. `settingAside` is the `n` of the `damaged-<n>` that
+ * Writes an identity with a new random incarnation. `quarantineNumber` is the `n` of the `damaged-<n>` that
  * files are about to move to, or 0.
  */
 export const createIdentity = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
-  settingAside = 0
+  quarantineNumber = 0
 ) {
   const random = yield* SecureRandom.SecureRandom
   const incarnation = hex(yield* random.randomBytes(8))
-  const identity: Identity = { ...owner, incarnation, settingAside }
+  const identity: Identity = { ...owner, incarnation, quarantineNumber }
   yield* replaceFile(folder, fileName, encodeIdentity(identity))
   return identity
 })
 
 /** Moves the log's files to a new subfolder `damaged-<n>`. Returns the new identity of the empty folder. */
-export const setAside = Effect.fnUntraced(function* (
+export const quarantine = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
   names: ReadonlyArray<string>
@@ -76,20 +76,20 @@ export const setAside = Effect.fnUntraced(function* (
   const old = yield* readFile(folder, fileName)
   yield* folder.disk.makeDirectory(damagedFolder(folder, number).directory)
   if (old !== undefined) yield* replaceFile(damagedFolder(folder, number), fileName, old)
-  return yield* finishSettingAside(folder, yield* createIdentity(folder, owner, number))
+  return yield* finishQuarantine(folder, yield* createIdentity(folder, owner, number))
 })
 
-/** Moves the files and clears `settingAside`. Also runs at startup, if a crash interrupted `setAside`. */
-export const finishSettingAside = Effect.fnUntraced(function* (folder: Folder, identity: Identity) {
-  const aside = damagedFolder(folder, identity.settingAside)
+/** Moves the files and clears `quarantineNumber`. Also runs at startup, if a crash interrupted `quarantine`. */
+export const finishQuarantine = Effect.fnUntraced(function* (folder: Folder, identity: Identity) {
+  const target = damagedFolder(folder, identity.quarantineNumber)
   for (const name of yield* folder.disk.list(folder.directory)) {
     if (isSegment(name) || isSnapshot(name) || isTempFile(name)) {
-      yield* folder.disk.rename(pathOf(folder, name), pathOf(aside, name))
+      yield* folder.disk.rename(pathOf(folder, name), pathOf(target, name))
     }
   }
-  yield* folder.disk.syncDirectory(aside.directory)
+  yield* folder.disk.syncDirectory(target.directory)
   yield* folder.disk.syncDirectory(folder.directory)
-  const finished: Identity = { ...identity, settingAside: 0 }
+  const finished: Identity = { ...identity, quarantineNumber: 0 }
   yield* replaceFile(folder, fileName, encodeIdentity(finished))
   return finished
 })

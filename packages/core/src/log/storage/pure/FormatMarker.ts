@@ -8,16 +8,16 @@ import * as Crc32c from "@distri/store/value/Crc32c"
 export const markerBytes = 12
 
 /** The format version that this release writes. A release must also read all earlier versions. */
-export const format = 1
+export const formatVersion = 1
 
 /** The magic number of each kind of file: four ASCII letters. */
-export const magics = {
+export const magicNumbers = {
   identity: 0x64697374,
   segment: 0x77616c73,
   snapshot: 0x736e6170
 } as const
 
-export const writeMarker = (bytes: Uint8Array, magic: number, version = format): void => {
+export const writeMarker = (bytes: Uint8Array, magic: number, version = formatVersion): void => {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   view.setUint32(0, magic)
   view.setUint32(4, version, true)

@@ -2,7 +2,13 @@
 import { Reader } from "@distri/raft/wire/Reader"
 import { Writer } from "@distri/raft/wire/Writer"
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
+import {
+  formatVersion,
+  magicNumbers,
+  markerBytes,
+  readMarker,
+  writeMarker
+} from "./FormatMarker.ts"
 
 export interface Identity {
   /** The name of the cloud. */
@@ -14,7 +20,7 @@ export interface Identity {
    * Normally 0. While a damaged log is being moved to the subfolder `damaged-<n>`, this is `n`, and the
    * other files in the folder still belong to the previous incarnation.
    */
-  readonly settingAside: number
+  readonly quarantineNumber: number
 }
 
 export const encodeIdentity = (identity: Identity): Uint8Array => {
@@ -22,10 +28,10 @@ export const encodeIdentity = (identity: Identity): Uint8Array => {
   writer.text(identity.cluster)
   writer.text(identity.node)
   writer.text(identity.incarnation)
-  writer.number(identity.settingAside)
+  writer.number(identity.quarantineNumber)
   const body = writer.finish()
   const bytes = new Uint8Array(markerBytes + 4 + body.length)
-  writeMarker(bytes, magics.identity)
+  writeMarker(bytes, magicNumbers.identity)
   new DataView(bytes.buffer).setUint32(markerBytes, Crc32c.of(body), true)
   bytes.set(body, markerBytes + 4)
   return bytes
@@ -38,9 +44,9 @@ export const encodeIdentity = (identity: Identity): Uint8Array => {
 export const decodeIdentity = (
   bytes: Uint8Array
 ): Identity | { readonly newer: number } | undefined => {
-  const version = readMarker(bytes, magics.identity)
+  const version = readMarker(bytes, magicNumbers.identity)
   if (version === undefined || bytes.length < markerBytes + 4) return undefined
-  if (version > format) return { newer: version }
+  if (version > formatVersion) return { newer: version }
   const body = bytes.subarray(markerBytes + 4)
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   if (view.getUint32(markerBytes, true) !== Crc32c.of(body)) return undefined
@@ -49,7 +55,7 @@ export const decodeIdentity = (
     cluster: reader.text(),
     node: reader.text(),
     incarnation: reader.text(),
-    settingAside: reader.number()
+    quarantineNumber: reader.number()
   })
   return "problem" in identity ? undefined : identity
 }

@@ -21,11 +21,14 @@ export class KnownVoters {
    * seeds their checksums; see `Record.ts`.
    */
   scan(bytes: Uint8Array, salt: number): void {
-    let at = findRecord(bytes, pageBytes, salt)
-    while (at !== undefined) {
-      const header = readHeader(bytes, at, salt)!
-      this.readRecord(header, bytes.subarray(at + headerBytes, at + headerBytes + header.length))
-      at = findRecord(bytes, at + pageBytes, salt)
+    let position = findRecord(bytes, pageBytes, salt)
+    while (position !== undefined) {
+      const header = readHeader(bytes, position, salt)!
+      this.readRecord(
+        header,
+        bytes.subarray(position + headerBytes, position + headerBytes + header.length)
+      )
+      position = findRecord(bytes, position + pageBytes, salt)
     }
   }
 

@@ -17,9 +17,9 @@ export interface LogState {
   readonly hardState: HardState
   readonly snapshot: SnapshotMeta
   /** The reference (name in the storage) of the previous snapshot, or "" if there was none. */
-  readonly replaced: string
+  readonly previousSnapshot: string
   /** The index of the last entry, or of the snapshot if no entry follows it. */
-  readonly last: LogIndex
+  readonly lastIndex: LogIndex
 }
 
 /**
@@ -35,17 +35,17 @@ export interface Compaction {
 
 export const afterBatch = (state: LogState, batch: Stored): LogState | string => {
   const { entries, snapshot, truncateFrom } = batch
-  let { last } = state
-  if (snapshot !== undefined) last = snapshot.index
+  let { lastIndex } = state
+  if (snapshot !== undefined) lastIndex = snapshot.index
   else if (truncateFrom !== undefined) {
-    if (truncateFrom > last + 1) return `truncation at ${truncateFrom} is past the last entry`
-    last = truncateFrom - 1
+    if (truncateFrom > lastIndex + 1) return `truncation at ${truncateFrom} is past the last entry`
+    lastIndex = truncateFrom - 1
   }
   for (const { index } of entries) {
-    if (index !== last + 1) return `entry ${index} cannot follow entry ${last}`
-    last = index
+    if (index !== lastIndex + 1) return `entry ${index} cannot follow entry ${lastIndex}`
+    lastIndex = index
   }
-  return withHardState({ ...withSnapshot(state, snapshot), last }, batch.hardState)
+  return withHardState({ ...withSnapshot(state, snapshot), lastIndex }, batch.hardState)
 }
 
 export const afterCompaction = (
@@ -54,26 +54,29 @@ export const afterCompaction = (
 ): LogState | string => {
   if (snapshot.index < state.snapshot.index)
     return `snapshot ${snapshot.index} is older than the current one`
-  if (snapshot.index > state.last) return `snapshot ${snapshot.index} is past the last entry`
+  if (snapshot.index > state.lastIndex) return `snapshot ${snapshot.index} is past the last entry`
   if (keepFrom > snapshot.index + 1) return `entries after the snapshot cannot be compacted`
   return withHardState(withSnapshot(state, snapshot), hardState)
 }
 
 /** The references of the snapshots to retain: the latest two. */
-export const keptSnapshots = ({ snapshot, replaced }: LogState): ReadonlyArray<string> =>
-  [snapshot.reference, replaced].filter((reference) => reference !== "")
+export const retainedSnapshots = ({
+  snapshot,
+  previousSnapshot
+}: LogState): ReadonlyArray<string> =>
+  [snapshot.reference, previousSnapshot].filter((reference) => reference !== "")
 
 const withSnapshot = (state: LogState, snapshot: SnapshotMeta | undefined): LogState => {
   if (snapshot === undefined) return state
   const { reference } = state.snapshot
-  const replaced = reference === snapshot.reference ? state.replaced : reference
-  return { ...state, snapshot, replaced }
+  const previousSnapshot = reference === snapshot.reference ? state.previousSnapshot : reference
+  return { ...state, snapshot, previousSnapshot }
 }
 
 export const withHardState = (state: LogState, hardState: HardState): LogState | string => {
   if (hardState.term < state.hardState.term)
     return `term ${hardState.term} is older than the current one`
-  if (hardState.commit > state.last)
+  if (hardState.commit > state.lastIndex)
     return `commit index ${hardState.commit} is past the last entry`
   return { ...state, hardState }
 }

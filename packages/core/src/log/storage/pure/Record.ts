@@ -13,7 +13,7 @@
  * A segment is one file of the log. Its random `salt` seeds the checksums (see `SegmentHeader.ts`).
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format } from "./FormatMarker.ts"
+import { formatVersion } from "./FormatMarker.ts"
 import { pageBytes, sectorBytes, alignToPage } from "./SegmentHeader.ts"
 
 export const headerBytes = 32
@@ -31,10 +31,10 @@ export interface Header {
   readonly format: number
   readonly kind: Kind
   /** The sequence number: 1, 2, 3, ... without gaps, across segments and restarts. */
-  readonly number: number
+  readonly sequence: number
   readonly length: number
   /** The checksum of the previous record, which chains the records together. */
-  readonly previous: number
+  readonly previousChecksum: number
   readonly checksum: number
 }
 
@@ -44,19 +44,24 @@ const magic = 0x64726563
  * Completes a record whose body is already in `buffer` at `headerBytes`: writes the header and the
  * padding. Returns the checksum of the record.
  */
-export const seal = (
+export const finishRecord = (
   buffer: Uint8Array,
   salt: number,
-  { kind, number, length, previous }: Pick<Header, "kind" | "number" | "length" | "previous">
+  {
+    kind,
+    sequence,
+    length,
+    previousChecksum
+  }: Pick<Header, "kind" | "sequence" | "length" | "previousChecksum">
 ): number => {
   const view = new DataView(buffer.buffer, buffer.byteOffset)
   view.setUint32(0, magic)
-  view.setUint16(4, format, true)
+  view.setUint16(4, formatVersion, true)
   view.setUint16(6, kinds.indexOf(kind), true)
-  view.setUint32(8, number % 2 ** 32, true)
-  view.setUint32(12, Math.floor(number / 2 ** 32), true)
+  view.setUint32(8, sequence % 2 ** 32, true)
+  view.setUint32(12, Math.floor(sequence / 2 ** 32), true)
   view.setUint32(16, length, true)
-  view.setUint32(20, previous, true)
+  view.setUint32(20, previousChecksum, true)
   view.setUint32(24, Crc32c.of(buffer.subarray(0, 24), salt), true)
   const end = headerBytes + length
   const checksum = checksumOf(buffer, 0, end, salt)
@@ -65,32 +70,42 @@ export const seal = (
   return checksum
 }
 
-/** Returns undefined if there is no valid header at `at`. Does not verify the body. */
-export const readHeader = (bytes: Uint8Array, at: number, salt: number): Header | undefined => {
-  if (at + headerBytes > bytes.length) return undefined
-  const view = new DataView(bytes.buffer, bytes.byteOffset + at)
+/** Returns undefined if there is no valid header at `position`. Does not verify the body. */
+export const readHeader = (
+  bytes: Uint8Array,
+  position: number,
+  salt: number
+): Header | undefined => {
+  if (position + headerBytes > bytes.length) return undefined
+  const view = new DataView(bytes.buffer, bytes.byteOffset + position)
   if (view.getUint32(0) !== magic) return undefined
-  if (view.getUint32(24, true) !== Crc32c.of(bytes.subarray(at, at + 24), salt)) return undefined
+  if (view.getUint32(24, true) !== Crc32c.of(bytes.subarray(position, position + 24), salt))
+    return undefined
   const kind = kinds[view.getUint16(6, true)]
   const length = view.getUint32(16, true)
-  if (kind === undefined || at + headerBytes + length > bytes.length) return undefined
+  if (kind === undefined || position + headerBytes + length > bytes.length) return undefined
   return {
     format: view.getUint16(4, true),
     kind,
-    number: view.getUint32(8, true) + view.getUint32(12, true) * 2 ** 32,
+    sequence: view.getUint32(8, true) + view.getUint32(12, true) * 2 ** 32,
     length,
-    previous: view.getUint32(20, true),
+    previousChecksum: view.getUint32(20, true),
     checksum: view.getUint32(28, true)
   }
 }
 
-export const isIntact = (bytes: Uint8Array, at: number, salt: number, header: Header): boolean =>
-  header.checksum === checksumOf(bytes, at, at + headerBytes + header.length, salt)
+export const isIntact = (
+  bytes: Uint8Array,
+  position: number,
+  salt: number,
+  header: Header
+): boolean =>
+  header.checksum === checksumOf(bytes, position, position + headerBytes + header.length, salt)
 
 /** Whether a sector that belongs to the record was never written. */
-export const hasZeroSector = (bytes: Uint8Array, at: number, header: Header): boolean => {
-  const end = at + headerBytes + header.length
-  for (let sector = at; sector < end; sector += sectorBytes) {
+export const hasZeroSector = (bytes: Uint8Array, position: number, header: Header): boolean => {
+  const end = position + headerBytes + header.length
+  for (let sector = position; sector < end; sector += sectorBytes) {
     if (isZero(bytes.subarray(sector, Math.min(sector + sectorBytes, end)))) return true
   }
   return false
@@ -98,24 +113,31 @@ export const hasZeroSector = (bytes: Uint8Array, at: number, header: Header): bo
 
 export const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0)
 
-/** The offset of the record that follows the one at `at`. */
-export const nextRecordAt = (at: number, header: Header): number =>
-  at + alignToPage(headerBytes + header.length)
+/** The offset of the record that follows the one at `position`. */
+export const nextRecordAt = (position: number, header: Header): number =>
+  position + alignToPage(headerBytes + header.length)
 
-/** Returns the offset of the first intact record at or after `at`, if any. */
-export const findRecord = (bytes: Uint8Array, at: number, salt: number): number | undefined => {
-  for (let page = at; page < bytes.length; page += pageBytes) {
+/** Returns the offset of the first intact record at or after `position`, if any. */
+export const findRecord = (
+  bytes: Uint8Array,
+  position: number,
+  salt: number
+): number | undefined => {
+  for (let page = position; page < bytes.length; page += pageBytes) {
     const header = readHeader(bytes, page, salt)
     if (header !== undefined && isIntact(bytes, page, salt, header)) return page
   }
   return undefined
 }
 
-const checksumOf = (bytes: Uint8Array, at: number, end: number, salt: number): number =>
-  Crc32c.of(bytes.subarray(at + headerBytes, end), Crc32c.of(bytes.subarray(at, at + 28), salt))
+const checksumOf = (bytes: Uint8Array, position: number, end: number, salt: number): number =>
+  Crc32c.of(
+    bytes.subarray(position + headerBytes, end),
+    Crc32c.of(bytes.subarray(position, position + 28), salt)
+  )
 
 export interface ScannedRecord {
-  readonly at: number
+  readonly position: number
   readonly header: Header
   /** A view, not a copy. */
   readonly body: Uint8Array
@@ -128,9 +150,9 @@ export interface ScannedRecord {
  * - `Torn`: the last record was only partly written, so it was never acknowledged (WA5).
  * - `Damaged`: it found corruption that a crash cannot explain (WA6).
  */
-export interface Ending {
+export interface ScanEnd {
   readonly _tag: "End" | "Torn" | "Damaged"
-  readonly at: number
+  readonly position: number
 }
 
 /**
@@ -144,32 +166,37 @@ export const scanSegment = (
   bytes: Uint8Array,
   salt: number,
   acceptTorn = false
-): { readonly found: ReadonlyArray<ScannedRecord>; readonly ending: Ending } => {
-  const found: Array<ScannedRecord> = []
-  let at = pageBytes
-  while (at + headerBytes <= bytes.length) {
-    const header = readHeader(bytes, at, salt)
-    if (header === undefined || !isIntact(bytes, at, salt, header)) {
-      const ending = endingAt(bytes, at, salt, header)
-      if (!(acceptTorn && ending._tag === "Torn" && header !== undefined)) return { found, ending }
+): { readonly records: ReadonlyArray<ScannedRecord>; readonly scanEnd: ScanEnd } => {
+  const records: Array<ScannedRecord> = []
+  let position = pageBytes
+  while (position + headerBytes <= bytes.length) {
+    const header = readHeader(bytes, position, salt)
+    if (header === undefined || !isIntact(bytes, position, salt, header)) {
+      const scanEnd = classifyEnd(bytes, position, salt, header)
+      if (!(acceptTorn && scanEnd._tag === "Torn" && header !== undefined))
+        return { records, scanEnd }
     }
-    const body = bytes.subarray(at + headerBytes, at + headerBytes + header!.length)
-    found.push({ at, header: header!, body })
-    at = nextRecordAt(at, header!)
+    const body = bytes.subarray(position + headerBytes, position + headerBytes + header!.length)
+    records.push({ position, header: header!, body })
+    position = nextRecordAt(position, header!)
   }
-  return { found, ending: { _tag: "End", at } }
+  return { records, scanEnd: { _tag: "End", position } }
 }
 
-const endingAt = (
+const classifyEnd = (
   bytes: Uint8Array,
-  at: number,
+  position: number,
   salt: number,
   header: Header | undefined
-): Ending => {
-  if (findRecord(bytes, at + pageBytes, salt) !== undefined) return { _tag: "Damaged", at }
+): ScanEnd => {
+  if (findRecord(bytes, position + pageBytes, salt) !== undefined)
+    return { _tag: "Damaged", position }
   if (header !== undefined) {
-    return { _tag: hasZeroSector(bytes, at, header) ? "Torn" : "Damaged", at }
+    return { _tag: hasZeroSector(bytes, position, header) ? "Torn" : "Damaged", position }
   }
   // Sector writes are atomic, so a crash cannot leave a partial header.
-  return { _tag: isZero(bytes.subarray(at, at + headerBytes)) ? "End" : "Damaged", at }
+  return {
+    _tag: isZero(bytes.subarray(position, position + headerBytes)) ? "End" : "Damaged",
+    position
+  }
 }

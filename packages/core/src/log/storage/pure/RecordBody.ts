@@ -16,8 +16,8 @@ export const encodeHead = (state: LogState, entries: ReadonlyArray<Entry> = []):
   const { hardState, snapshot } = state
   const writer = new Writer(512)
   writer.text(state.log)
-  writer.text(state.replaced)
-  writer.number(state.last)
+  writer.text(state.previousSnapshot)
+  writer.number(state.lastIndex)
   writer.data(encodeBatch({ hardState, truncateFrom: undefined, entries, snapshot }))
   return writer.finish()
 }
@@ -27,7 +27,7 @@ export const decodeHead = (
   bytes: Uint8Array
 ): { readonly state: LogState; readonly entries: ReadonlyArray<Entry> } | undefined => {
   const reader = new Reader(bytes)
-  const head = { log: reader.text(), replaced: reader.text(), last: reader.number() }
+  const head = { log: reader.text(), previousSnapshot: reader.text(), lastIndex: reader.number() }
   const batch = decodeBatch(reader.data())
   if ("problem" in batch || "problem" in reader.finish(head)) return undefined
   const { hardState, snapshot, entries } = batch
@@ -54,14 +54,14 @@ export const decodeCompaction = (bytes: Uint8Array): Compaction | undefined => {
 export const batchesBytes = (batches: ReadonlyArray<Uint8Array>): number =>
   batches.reduce((sum, { length }) => sum + 4 + length, 0)
 
-/** Writes the encoded batches, each with its length prefix, starting at `at`. */
+/** Writes the encoded batches, each with its length prefix, starting at `position`. */
 export const writeBatches = (
   buffer: Uint8Array,
-  at: number,
+  position: number,
   batches: ReadonlyArray<Uint8Array>
 ): void => {
   const view = new DataView(buffer.buffer, buffer.byteOffset)
-  let to = at
+  let to = position
   for (const batch of batches) {
     view.setUint32(to, batch.length, true)
     buffer.set(batch, to + 4)
@@ -72,15 +72,15 @@ export const writeBatches = (
 export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<Stored> | undefined => {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const batches: Array<Stored> = []
-  let at = 0
-  while (at + 4 <= bytes.length) {
-    const end = at + 4 + view.getUint32(at, true)
-    const batch = end <= bytes.length ? decodeBatch(bytes.subarray(at + 4, end)) : undefined
+  let position = 0
+  while (position + 4 <= bytes.length) {
+    const end = position + 4 + view.getUint32(position, true)
+    const batch = end <= bytes.length ? decodeBatch(bytes.subarray(position + 4, end)) : undefined
     if (batch === undefined || "problem" in batch) return undefined
     batches.push(batch)
-    at = end
+    position = end
   }
-  return at === bytes.length ? batches : undefined
+  return position === bytes.length ? batches : undefined
 }
 
 /** The batches that share one record. */
@@ -113,7 +113,7 @@ export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
     batches: grouped,
     kind: "batches" as const,
     length: batchesBytes(encoded),
-    write: (buffer: Uint8Array, at: number) => writeBatches(buffer, at, encoded),
-    last: Math.max(0, ...grouped.map(({ entries }) => entries.at(-1)?.index ?? 0))
+    write: (buffer: Uint8Array, position: number) => writeBatches(buffer, position, encoded),
+    lastIndex: Math.max(0, ...grouped.map(({ entries }) => entries.at(-1)?.index ?? 0))
   }))
 }

@@ -15,8 +15,8 @@ import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
 import type { ScannedRecord } from "./Record.ts"
 
 export class Replay {
-  /** The sequence number and checksum of the last applied record. `number` is undefined before the first. */
-  number: number | undefined
+  /** The sequence number and checksum of the last applied record. `sequence` is undefined before the first. */
+  sequence: number | undefined
   checksum = 0
   /** Undefined until the first record is applied. */
   state: LogState | undefined
@@ -28,11 +28,11 @@ export class Replay {
 
   /** Applies a record. If it is invalid, returns the problem, and this `Replay` must be discarded. */
   apply({ header, body }: ScannedRecord): string | undefined {
-    if (this.number !== undefined) {
-      if (header.number !== this.number + 1) return `record ${header.number} is out of order`
-      if (header.previous !== this.checksum) return "the checksum chain is broken"
+    if (this.sequence !== undefined) {
+      if (header.sequence !== this.sequence + 1) return `record ${header.sequence} is out of order`
+      if (header.previousChecksum !== this.checksum) return "the checksum chain is broken"
     }
-    this.number = header.number
+    this.sequence = header.sequence
     this.checksum = header.checksum
     if (header.kind === "head") return this.applyHead(body)
     if (header.kind === "compact") return this.applyCompaction(body)
@@ -60,7 +60,7 @@ export class Replay {
     if (head === undefined) return "malformed record body"
     const { state, entries } = head
     if (this.state === undefined) {
-      this.baseIndex = state.last
+      this.baseIndex = state.lastIndex
       return this.advance(
         afterBatch(state, {
           hardState: state.hardState,
@@ -71,7 +71,7 @@ export class Replay {
         entries
       )
     }
-    const isSame = state.log === this.state.log && state.last === this.state.last
+    const isSame = state.log === this.state.log && state.lastIndex === this.state.lastIndex
     return isSame
       ? this.advance(state, entries)
       : "the head record contradicts the records before it"

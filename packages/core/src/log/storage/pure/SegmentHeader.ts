@@ -6,7 +6,13 @@
  * unpredictable, so neither stale disk contents nor user data can pass as a valid record.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
+import {
+  formatVersion,
+  magicNumbers,
+  markerBytes,
+  readMarker,
+  writeMarker
+} from "./FormatMarker.ts"
 
 /** The unit that a disk writes atomically. */
 export const sectorBytes = 512
@@ -26,17 +32,17 @@ export interface SegmentHeader {
   readonly bytes: number
 }
 
-const saltAt = markerBytes
-const bytesAt = saltAt + 4
-const checksumAt = bytesAt + 4
+const saltOffset = markerBytes
+const sizeOffset = saltOffset + 4
+const checksumOffset = sizeOffset + 4
 
 export const encodeSegmentHeader = ({ salt, bytes }: SegmentHeader): Uint8Array => {
   const page = new Uint8Array(pageBytes)
-  writeMarker(page, magics.segment)
+  writeMarker(page, magicNumbers.segment)
   const view = new DataView(page.buffer)
-  view.setUint32(saltAt, salt, true)
-  view.setUint32(bytesAt, bytes, true)
-  view.setUint32(checksumAt, Crc32c.of(page.subarray(0, checksumAt)), true)
+  view.setUint32(saltOffset, salt, true)
+  view.setUint32(sizeOffset, bytes, true)
+  view.setUint32(checksumOffset, Crc32c.of(page.subarray(0, checksumOffset)), true)
   return page
 }
 
@@ -47,10 +53,11 @@ export const encodeSegmentHeader = ({ salt, bytes }: SegmentHeader): Uint8Array 
 export const decodeSegmentHeader = (
   page: Uint8Array
 ): SegmentHeader | { readonly newer: number } | undefined => {
-  const version = readMarker(page, magics.segment)
+  const version = readMarker(page, magicNumbers.segment)
   if (version === undefined || page.length < pageBytes) return undefined
-  if (version > format) return { newer: version }
+  if (version > formatVersion) return { newer: version }
   const view = new DataView(page.buffer, page.byteOffset)
-  if (view.getUint32(checksumAt, true) !== Crc32c.of(page.subarray(0, checksumAt))) return undefined
-  return { salt: view.getUint32(saltAt, true), bytes: view.getUint32(bytesAt, true) }
+  if (view.getUint32(checksumOffset, true) !== Crc32c.of(page.subarray(0, checksumOffset)))
+    return undefined
+  return { salt: view.getUint32(saltOffset, true), bytes: view.getUint32(sizeOffset, true) }
 }

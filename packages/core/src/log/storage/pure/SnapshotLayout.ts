@@ -3,10 +3,16 @@
  * A reader can start at any offset and still detects corruption before it returns a piece.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
-import { format, magics, markerBytes, readMarker, writeMarker } from "./FormatMarker.ts"
+import {
+  formatVersion,
+  magicNumbers,
+  markerBytes,
+  readMarker,
+  writeMarker
+} from "./FormatMarker.ts"
 
-export const pieceBytes = 256 * 1024
-const strideBytes = pieceBytes + 4
+export const chunkBytes = 256 * 1024
+const strideBytes = chunkBytes + 4
 const digestBytes = 32
 
 /**
@@ -23,43 +29,46 @@ export interface Footer {
 
 /** The size of the file for a snapshot that is `bytes` long. */
 export const fileBytes = (bytes: number): number =>
-  bytes + 4 * Math.ceil(bytes / pieceBytes) + footerBytes
+  bytes + 4 * Math.ceil(bytes / chunkBytes) + footerBytes
 
 /**
- * Locates the piece that contains byte `offset` of a snapshot that is `bytes` long. `at` and `length` are
+ * Locates the piece that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length` are
  * the piece's range in the file, including its checksum.
  */
-export const pieceAt = (
+export const chunkAt = (
   offset: number,
   bytes: number
-): { readonly number: number; readonly at: number; readonly length: number } => {
-  const number = Math.floor(offset / pieceBytes)
-  const length = Math.min(pieceBytes, bytes - number * pieceBytes) + 4
-  return { number, at: number * strideBytes, length }
+): { readonly index: number; readonly position: number; readonly length: number } => {
+  const index = Math.floor(offset / chunkBytes)
+  const length = Math.min(chunkBytes, bytes - index * chunkBytes) + 4
+  return { index, position: index * strideBytes, length }
 }
 
 /**
- * Writes the checksum into the first four bytes of `piece`. The piece's number seeds the checksum, so a
+ * Writes the checksum into the first four bytes of `chunk`. The piece's number seeds the checksum, so a
  * piece at the wrong position fails verification.
  */
-export const sealPiece = (piece: Uint8Array, number: number): void => {
-  const checksum = Crc32c.of(piece.subarray(4), number)
-  new DataView(piece.buffer, piece.byteOffset).setUint32(0, checksum, true)
+export const writeChunkChecksum = (chunk: Uint8Array, index: number): void => {
+  const checksum = Crc32c.of(chunk.subarray(4), index)
+  new DataView(chunk.buffer, chunk.byteOffset).setUint32(0, checksum, true)
 }
 
-export const isPieceIntact = (piece: Uint8Array, number: number, length: number): boolean =>
-  piece.length === length &&
-  new DataView(piece.buffer, piece.byteOffset).getUint32(0, true) ===
-    Crc32c.of(piece.subarray(4), number)
+export const isChunkIntact = (chunk: Uint8Array, index: number, length: number): boolean =>
+  chunk.length === length &&
+  new DataView(chunk.buffer, chunk.byteOffset).getUint32(0, true) ===
+    Crc32c.of(chunk.subarray(4), index)
 
 export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
   const footer = new Uint8Array(footerBytes)
-  writeMarker(footer, magics.snapshot)
+  writeMarker(footer, magicNumbers.snapshot)
   const view = new DataView(footer.buffer)
   view.setUint32(markerBytes, bytes % 2 ** 32, true)
   view.setUint32(markerBytes + 4, Math.floor(bytes / 2 ** 32), true)
-  for (let at = 0; at < digestBytes; at++) {
-    footer[markerBytes + 8 + at] = Number.parseInt(digest.slice(2 * at, 2 * at + 2), 16)
+  for (let position = 0; position < digestBytes; position++) {
+    footer[markerBytes + 8 + position] = Number.parseInt(
+      digest.slice(2 * position, 2 * position + 2),
+      16
+    )
   }
   view.setUint32(footerBytes - 4, Crc32c.of(footer.subarray(0, footerBytes - 4)), true)
   return footer
@@ -68,7 +77,7 @@ export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
 /** Decodes the footer of a file of `size` bytes. Returns undefined if the file is damaged. */
 export const decodeFooter = (footer: Uint8Array, size: number): Footer | undefined => {
   if (footer.length !== footerBytes) return undefined
-  if (readMarker(footer, magics.snapshot) !== format) return undefined
+  if (readMarker(footer, magicNumbers.snapshot) !== formatVersion) return undefined
   const view = new DataView(footer.buffer, footer.byteOffset)
   const checksum = Crc32c.of(footer.subarray(0, footerBytes - 4))
   if (view.getUint32(footerBytes - 4, true) !== checksum) return undefined

@@ -6,12 +6,12 @@ import * as fc from "fast-check"
 import {
   defaultLimits,
   atomicSteps,
-  isWanted,
+  needsMember,
   type Member,
-  next,
+  nextChange,
   nodeOf,
-  type Situation,
-  votersWanted
+  type ClusterState,
+  voterCountFor
 } from "../../../../src/log/membership/pure/VoterPolicy.ts"
 
 const minute = 60_000
@@ -30,7 +30,7 @@ it.each([
   [7, 5],
   [100, 5]
 ])("[LM3] a cloud of %d nodes has %d voters", (nodes, wanted) => {
-  assert.strictEqual(votersWanted(nodes, 5), wanted)
+  assert.strictEqual(voterCountFor(nodes, 5), wanted)
 })
 
 it.each([
@@ -38,41 +38,44 @@ it.each([
   [3, 3],
   [7, 5]
 ])("[LM3] votersMax %d caps the number of voters", (votersMax, wanted) => {
-  assert.strictEqual(votersWanted(50, votersMax), wanted)
+  assert.strictEqual(voterCountFor(50, votersMax), wanted)
 })
 
 describe("nodes that join", () => {
   it("[LM3] a second node remains a replica", () => {
     const here = situation({ voters: ["a/1"], candidates: { "b/1": 0 } })
-    assert.isUndefined(next(here))
-    assert.isFalse(isWanted(here, "b/1"))
+    assert.isUndefined(nextChange(here))
+    assert.isFalse(needsMember(here, "b/1"))
   })
 
   it("[LM4] with a third node both become learners, one after the other", () => {
     const candidates = { "b/1": 0, "c/1": 0 }
-    assert.deepStrictEqual(next(situation({ voters: ["a/1"], candidates })), learn("b/1"))
+    assert.deepStrictEqual(nextChange(situation({ voters: ["a/1"], candidates })), learn("b/1"))
     const caughtUp = { voters: ["a/1"], learners: ["b/1"], candidates }
-    assert.deepStrictEqual(next(situation(caughtUp)), vote("b/1"))
+    assert.deepStrictEqual(nextChange(situation(caughtUp)), vote("b/1"))
     const two = { voters: ["a/1", "b/1"], candidates }
-    assert.deepStrictEqual(next(situation(two)), learn("c/1"))
+    assert.deepStrictEqual(nextChange(situation(two)), learn("c/1"))
   })
 
   it("[LM4] a lagging or silent learner is not promoted", () => {
     const here = { voters: ["a/1"], learners: ["b/1"], candidates: { "c/1": 0 } }
     const behind = { ...here, lastIndex: 1002, match: { "b/1": 1 } }
-    assert.deepStrictEqual(next(situation(behind)), learn("c/1"))
-    assert.deepStrictEqual(next(situation({ ...behind, lastIndex: 1001 })), vote("b/1"))
-    assert.deepStrictEqual(next(situation({ ...here, silent: { "b/1": 3000 } })), learn("c/1"))
+    assert.deepStrictEqual(nextChange(situation(behind)), learn("c/1"))
+    assert.deepStrictEqual(nextChange(situation({ ...behind, lastIndex: 1001 })), vote("b/1"))
+    assert.deepStrictEqual(
+      nextChange(situation({ ...here, silent: { "b/1": 3000 } })),
+      learn("c/1")
+    )
   })
 
   it("[LM4] a silent candidate is not added", () => {
     const candidates = { "b/1": 3000, "c/1": 2999 }
-    assert.deepStrictEqual(next(situation({ voters: ["a/1"], candidates })), learn("c/1"))
+    assert.deepStrictEqual(nextChange(situation({ voters: ["a/1"], candidates })), learn("c/1"))
   })
 
   it("[LM4] no more learners are added than voters are needed, and a silent one keeps its slot", () => {
     const here = { voters: ["a/1"], learners: ["b/1", "c/1"], candidates: { "d/1": 0 } }
-    assert.isUndefined(next(situation({ ...here, silent: { "b/1": 5000, "c/1": 5000 } })))
+    assert.isUndefined(nextChange(situation({ ...here, silent: { "b/1": 5000, "c/1": 5000 } })))
   })
 
   it("every leader would choose the same node", () => {
@@ -80,17 +83,19 @@ describe("nodes that join", () => {
       { "d/1": 0, "b/1": 0, "c/1": 0 },
       { "c/1": 0, "b/1": 0, "d/1": 0 }
     ])
-      assert.deepStrictEqual(next(situation({ voters: ["a/1"], candidates })), learn("b/1"))
+      assert.deepStrictEqual(nextChange(situation({ voters: ["a/1"], candidates })), learn("b/1"))
   })
 
   it("a cloud with the target membership needs no change", () => {
-    assert.isUndefined(next(situation({ voters: ["a/1", "b/1", "c/1"], candidates: { "d/1": 0 } })))
+    assert.isUndefined(
+      nextChange(situation({ voters: ["a/1", "b/1", "c/1"], candidates: { "d/1": 0 } }))
+    )
   })
 
   it("[LM5] nothing is proposed while several voters change at once", () => {
     const here = situation({ voters: ["a/1"], candidates: { "b/1": 0, "c/1": 0 } })
     const configuration = { ...here.configuration, votersOutgoing: ["x/1"] }
-    assert.isUndefined(next({ ...here, configuration }))
+    assert.isUndefined(nextChange({ ...here, configuration }))
   })
 })
 
@@ -99,49 +104,49 @@ describe("nodes that restart with empty storage", () => {
 
   it("[LM6] have their old incarnation removed, and then join like any other node", () => {
     const silent = { "c/1": 100 }
-    assert.deepStrictEqual(next(situation({ ...returned, silent })), remove("c/1"))
-    assert.isTrue(isWanted(situation({ ...returned, silent }), "c/2"))
+    assert.deepStrictEqual(nextChange(situation({ ...returned, silent })), remove("c/1"))
+    assert.isTrue(needsMember(situation({ ...returned, silent }), "c/2"))
     const two = { ...returned, voters: ["a/1", "b/1"] }
-    assert.deepStrictEqual(next(situation(two)), learn("c/2"))
+    assert.deepStrictEqual(nextChange(situation(two)), learn("c/2"))
     const learner = { voters: ["a/1", "b/1"], learners: ["c/1"], candidates: { "c/2": 0 } }
-    assert.deepStrictEqual(next(situation(learner)), remove("c/1"))
+    assert.deepStrictEqual(nextChange(situation(learner)), remove("c/1"))
   })
 
   it("[LM5] wait while removing the old incarnation would lose the majority", () => {
     const silent = { "b/1": 5000, "c/1": 100 }
-    assert.isUndefined(next(situation({ ...returned, silent })))
+    assert.isUndefined(nextChange(situation({ ...returned, silent })))
     const two = { voters: ["a/1", "b/1"], candidates: { "b/2": 0, "c/1": 5000 } }
-    assert.isUndefined(next(situation({ ...two, silent: { "b/1": 5000 } })))
+    assert.isUndefined(nextChange(situation({ ...two, silent: { "b/1": 5000 } })))
   })
 
   it("[LM6] a node that restarts and goes silent again is not removed", () => {
     const gone = { ...returned, candidates: { "c/2": 3000 }, silent: { "c/1": 5000 } }
-    assert.isUndefined(next(situation(gone)))
+    assert.isUndefined(nextChange(situation(gone)))
   })
 })
 
 describe("nodes that leave", () => {
   it("[LM8] are removed and not re-added", () => {
     const here = { voters: ["a/1", "b/1", "c/1"], leaving: ["c/1"] }
-    assert.deepStrictEqual(next(situation(here)), remove("c/1"))
+    assert.deepStrictEqual(nextChange(situation(here)), remove("c/1"))
     const candidates = { "b/1": 0, "c/1": 0 }
     const away = situation({ voters: ["a/1"], leaving: ["b/1"], candidates })
-    assert.deepStrictEqual(next(away), learn("c/1"))
+    assert.deepStrictEqual(nextChange(away), learn("c/1"))
     const learner = { voters: ["a/1"], learners: ["b/1"], leaving: ["b/1"] }
-    assert.deepStrictEqual(next(situation(learner)), remove("b/1"))
+    assert.deepStrictEqual(nextChange(situation(learner)), remove("b/1"))
   })
 
   it("[LM5] stay while the other voters would have no quorum", () => {
     const here = { voters: ["a/1", "b/1", "c/1"], leaving: ["c/1"], silent: { "b/1": 5000 } }
-    assert.isUndefined(next(situation(here)))
+    assert.isUndefined(nextChange(situation(here)))
   })
 
   it("[LM24] get a successor first if they are the sole voter", () => {
     const here = { voters: ["a/1"], leaving: ["a/1"], candidates: { "b/1": 0 } }
-    assert.deepStrictEqual(next(situation(here)), learn("b/1"))
-    assert.deepStrictEqual(next(situation({ ...here, learners: ["b/1"] })), vote("b/1"))
-    assert.isUndefined(next(situation({ ...here, voters: ["a/1", "b/1"] })))
-    assert.isUndefined(next(situation({ ...here, candidates: {} })))
+    assert.deepStrictEqual(nextChange(situation(here)), learn("b/1"))
+    assert.deepStrictEqual(nextChange(situation({ ...here, learners: ["b/1"] })), vote("b/1"))
+    assert.isUndefined(nextChange(situation({ ...here, voters: ["a/1", "b/1"] })))
+    assert.isUndefined(nextChange(situation({ ...here, candidates: {} })))
   })
 
   it("[LM24] as the sole voter, are removed in the change that promotes the successor", () => {
@@ -154,21 +159,24 @@ describe("nodes that leave", () => {
 
   it("[LM3] have their intended successor removed if they stay after all", () => {
     const here = { voters: ["a/1"], learners: ["b/1"] }
-    assert.deepStrictEqual(next(situation(here)), remove("b/1"))
-    assert.deepStrictEqual(next(situation({ ...here, leaving: ["a/1"] })), vote("b/1"))
-    assert.deepStrictEqual(next(situation({ ...here, candidates: { "c/1": 0 } })), vote("b/1"))
+    assert.deepStrictEqual(nextChange(situation(here)), remove("b/1"))
+    assert.deepStrictEqual(nextChange(situation({ ...here, leaving: ["a/1"] })), vote("b/1"))
+    assert.deepStrictEqual(
+      nextChange(situation({ ...here, candidates: { "c/1": 0 } })),
+      vote("b/1")
+    )
   })
 
   it("[LM8] a leader that leaves does not remove itself", () => {
     const here = { voters: ["a/1", "b/1", "c/1"], leaving: ["a/1"] }
-    assert.isUndefined(next(situation(here)))
+    assert.isUndefined(nextChange(situation(here)))
   })
 })
 
 it("[LM4] a learner that has never replied is not promoted, however short the log is", () => {
   const here = { voters: ["a/1", "b/1"], learners: ["c/1"], candidates: { "c/1": 0 }, lastIndex: 5 }
-  assert.isUndefined(next(situation({ ...here, match: { "c/1": 0 } })))
-  assert.deepStrictEqual(next(situation({ ...here, match: { "c/1": 1 } })), vote("c/1"))
+  assert.isUndefined(nextChange(situation({ ...here, match: { "c/1": 0 } })))
+  assert.deepStrictEqual(nextChange(situation({ ...here, match: { "c/1": 1 } })), vote("c/1"))
 })
 
 describe("voters that are silent", () => {
@@ -176,47 +184,50 @@ describe("voters that are silent", () => {
 
   it("[LM7] are replaced by a live node after ten minutes", () => {
     const silent = (ms: number) => situation({ ...four, silent: { "c/1": ms } })
-    assert.isUndefined(next(silent(10 * minute - 1)))
-    assert.deepStrictEqual(next(silent(10 * minute)), remove("c/1"))
-    assert.isTrue(isWanted(situation({ ...four, voters: ["a/1", "b/1"] }), "d/1"))
+    assert.isUndefined(nextChange(silent(10 * minute - 1)))
+    assert.deepStrictEqual(nextChange(silent(10 * minute)), remove("c/1"))
+    assert.isTrue(needsMember(situation({ ...four, voters: ["a/1", "b/1"] }), "d/1"))
   })
 
   it("[LM7] are kept if there is no replacement, or if replacement is disabled", () => {
     const silent = { "c/1": 60 * minute }
-    assert.isUndefined(next(situation({ ...four, candidates: {}, silent })))
-    assert.isUndefined(next(situation({ ...four, candidates: { "d/1": 3000 }, silent })))
+    assert.isUndefined(nextChange(situation({ ...four, candidates: {}, silent })))
+    assert.isUndefined(nextChange(situation({ ...four, candidates: { "d/1": 3000 }, silent })))
     const limits = { ...defaultLimits, silentVoterMs: Infinity }
-    assert.isUndefined(next({ ...situation({ ...four, silent }), limits }))
+    assert.isUndefined(nextChange({ ...situation({ ...four, silent }), limits }))
   })
 
   it("[LM7] a silent learner is removed to free its slot", () => {
     const here = { voters: ["a/1", "b/1"], learners: ["c/1"], silent: { "c/1": 10 * minute } }
-    assert.deepStrictEqual(next(situation(here)), remove("c/1"))
+    assert.deepStrictEqual(nextChange(situation(here)), remove("c/1"))
   })
 })
 
 describe("surplus voters", () => {
   it("[LM3] the longest-silent voter is removed first, and on a tie the last by name", () => {
     const voters = ["a/1", "b/1", "c/1", "d/1"]
-    assert.deepStrictEqual(next(situation({ voters })), remove("d/1"))
-    assert.deepStrictEqual(next(situation({ voters, silent: { "b/1": 100 } })), remove("b/1"))
-    assert.deepStrictEqual(next(situation({ voters, self: "d/1" })), remove("c/1"))
+    assert.deepStrictEqual(nextChange(situation({ voters })), remove("d/1"))
+    assert.deepStrictEqual(nextChange(situation({ voters, silent: { "b/1": 100 } })), remove("b/1"))
+    assert.deepStrictEqual(nextChange(situation({ voters, self: "d/1" })), remove("c/1"))
   })
 
   it("[LI23] a new leader keeps its voters until the replicas had time to ask it", () => {
     const five = situation({ voters: ["a/1", "b/1", "c/1", "d/1", "e/1"] })
-    assert.isUndefined(next({ ...five, ledMs: 14_999 }))
-    assert.deepStrictEqual(next({ ...five, ledMs: 15_000 }), remove("e/1"))
+    assert.isUndefined(nextChange({ ...five, sinceElectionMs: 14_999 }))
+    assert.deepStrictEqual(nextChange({ ...five, sinceElectionMs: 15_000 }), remove("e/1"))
   })
 
   it("[LM3] a cloud that shrank to two nodes keeps both voters", () => {
-    assert.isUndefined(next(situation({ voters: ["a/1", "b/1"] })))
+    assert.isUndefined(nextChange(situation({ voters: ["a/1", "b/1"] })))
   })
 
   it("[LM3] no voter is removed just because another has left", () => {
     const voters = ["a/1", "b/1", "c/1", "d/1"]
     const candidates = { "e/1": 0, "f/1": 0 }
-    assert.deepStrictEqual(next(situation({ voters, candidates, leaving: ["g/1"] })), learn("e/1"))
+    assert.deepStrictEqual(
+      nextChange(situation({ voters, candidates, leaving: ["g/1"] })),
+      learn("e/1")
+    )
   })
 })
 
@@ -238,7 +249,7 @@ describe("from any initial state", () => {
         const { learners, present, voters } = cloud
         const candidates = seen(cloud).candidates.map(({ id }) => id)
         const all = [...voters, ...learners, ...candidates, ...cloud.leaving]
-        const wanted = votersWanted(new Set(all.map(nodeOf)).size, cloud.votersMax)
+        const wanted = voterCountFor(new Set(all.map(nodeOf)).size, cloud.votersMax)
         // A silent learner keeps its slot for a while.
         const kept = learners.filter((id) => !present.has(id)).length
         const able = new Set(
@@ -271,11 +282,11 @@ interface Known {
 }
 
 /** By default, members are responsive and up to date. */
-const situation = (known: Known): Situation => {
+const situation = (known: Known): ClusterState => {
   const { lastIndex = 10, learners = [], match = {}, silent = {}, voters } = known
   const member = (id: string): [string, Member] => [
     id,
-    { match: match[id] ?? lastIndex, silentMs: silent[id] ?? 0, missedMs: silent[id] ?? 0 }
+    { match: match[id] ?? lastIndex, silentMs: silent[id] ?? 0, observedSilentMs: silent[id] ?? 0 }
   ]
   return {
     self: known.self ?? voters[0]!,
@@ -343,7 +354,7 @@ const answering = (voters: ReadonlyArray<string>, present: ReadonlySet<string>) 
 /** Applies and checks changes until the policy returns none. */
 const settle = (cloud: Cloud): ReadonlyArray<ConfChangeStep> => {
   const changes: Array<ConfChangeStep> = []
-  for (let step = next(seen(cloud)); step !== undefined; step = next(seen(cloud))) {
+  for (let step = nextChange(seen(cloud)); step !== undefined; step = nextChange(seen(cloud))) {
     changes.push(step)
     if (changes.length > 100) throw new Error(`no end: ${JSON.stringify(changes.slice(-10))}`)
     const { kind, node } = step
@@ -372,7 +383,7 @@ const settle = (cloud: Cloud): ReadonlyArray<ConfChangeStep> => {
 }
 
 /** The leader's view: responsive members have caught up, and non-members poll. */
-const seen = (cloud: Cloud): Situation => {
+const seen = (cloud: Cloud): ClusterState => {
   const members = [...cloud.voters, ...cloud.learners]
   const silentMs = (id: string) => (cloud.present.has(id) ? 0 : cloud.silentMs)
   return {
@@ -380,7 +391,10 @@ const seen = (cloud: Cloud): Situation => {
     configuration: { ...emptyConfiguration, voters: cloud.voters, learners: cloud.learners },
     lastIndex: 10,
     members: new Map(
-      members.map((id) => [id, { match: 10, silentMs: silentMs(id), missedMs: silentMs(id) }])
+      members.map((id) => [
+        id,
+        { match: 10, silentMs: silentMs(id), observedSilentMs: silentMs(id) }
+      ])
     ),
     candidates: cloud.here
       .filter((id) => !members.includes(id) && !cloud.leaving.has(id))

@@ -14,7 +14,7 @@ it("[RL3] readers get commands unchanged, and internal entries without data", ()
   committed.add(entries)
   assert.deepStrictEqual(
     committed
-      .from(1 as never)
+      .read(1 as never)
       .map(({ data, index, kind, time }) => [index, kind, time, data.length]),
     [
       [1, "internal", 0, 0],
@@ -29,10 +29,10 @@ it("[RL6] nothing is read before it is committed", () => {
   const { entries, committed } = make(["noop", "command", "command"])
   committed.add(entries.slice(0, 2))
   assert.deepStrictEqual(
-    committed.from(2 as never).map(({ index }) => index),
+    committed.read(2 as never).map(({ index }) => index),
     [2, 3]
   )
-  assert.deepStrictEqual(committed.from(4 as never), [])
+  assert.deepStrictEqual(committed.read(4 as never), [])
 })
 
 it("[RL13] retainedBytes counts added entries and excludes compacted ones", () => {
@@ -42,16 +42,16 @@ it("[RL13] retainedBytes counts added entries and excludes compacted ones", () =
   committed.compact(4)
   assert.strictEqual(committed.retainedBytes, 164)
   committed.reset(9)
-  assert.deepStrictEqual([committed.retainedBytes, committed.last], [0, 9])
+  assert.deepStrictEqual([committed.retainedBytes, committed.lastIndex], [0, 9])
 })
 
 it("a reader gets at most 512 KiB at once, or one entry that is larger", () => {
   const { entries, committed } = make(["command", "command", "command"], 300 * 1024)
   committed.add(entries)
-  assert.strictEqual(committed.from(2 as never).length, 1)
+  assert.strictEqual(committed.read(2 as never).length, 1)
   const small = make(Array.from({ length: 300 }, () => "command"))
   small.committed.add(small.entries)
-  assert.strictEqual(small.committed.from(2 as never).length, 256)
+  assert.strictEqual(small.committed.read(2 as never).length, 256)
 })
 
 it.effect("a waiting reader is woken only after a change", () =>

@@ -6,7 +6,7 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { GroupCommit, type Durable } from "../../../../src/log/raft/internal/groupCommit.ts"
+import { GroupCommit, type CompletedWrite } from "../../../../src/log/raft/internal/groupCommit.ts"
 import { LogStorage, StorageFailed } from "../../../../src/log/storage/LogStorage.ts"
 
 it.effect("[RA11] the messages of a batch are released only after it is written", () =>
@@ -138,7 +138,7 @@ const settle = Effect.repeat(Effect.yieldNow, { times: 10 })
 /** A GroupCommit on a disk whose writes the test completes manually. */
 const makeQueue = Effect.gen(function* () {
   const written: Array<string> = []
-  const durable: Array<Durable> = []
+  const durable: Array<CompletedWrite> = []
   let writing = yield* Deferred.make<void, StorageFailed>()
   const storage = LogStorage.of({
     durability: "disk",

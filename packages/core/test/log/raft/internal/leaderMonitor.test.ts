@@ -1,7 +1,10 @@
 /** Tests early elections after a leader crash, and the pruning of contact times. */
 import { assert, it } from "@effect/vitest"
 import type { Role } from "@distri/raft/Output"
-import { LastContact, LeaderLossDetector } from "../../../../src/log/raft/internal/leaderMonitor.ts"
+import {
+  LastContact,
+  LeaderFailureDetector
+} from "../../../../src/log/raft/internal/leaderMonitor.ts"
 
 it("[LM25] voters campaign in order, each on every tick for a second", () => {
   assert.deepStrictEqual(asksAt(0), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
@@ -15,7 +18,7 @@ it("[LM25] after a split vote, candidates retry once, at different times", () =>
 })
 
 it("[LM25] a message from the leader cancels the early election", () => {
-  const loss = new LeaderLossDetector()
+  const loss = new LeaderFailureDetector()
   assert.isFalse(loss.onSendFailed(0, 0))
   assert.isFalse(loss.onSendFailed(90, 0))
   loss.reset()
@@ -27,7 +30,7 @@ it("[LM25] a message from the leader cancels the early election", () => {
 
 /** The ticks, of the first twenty, at which the voter of rank `place` campaigns. */
 const asksAt = (place: number, role: Role = "preCandidate"): ReadonlyArray<number> => {
-  const loss = new LeaderLossDetector()
+  const loss = new LeaderFailureDetector()
   loss.onSendFailed(0, place)
   assert.isTrue(loss.onSendFailed(100, place))
   return Array.from({ length: 20 }, (_, tick) => tick).filter(() => loss.tick(role))

@@ -6,17 +6,17 @@ import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import { PeerSenders } from "../../../../src/log/raft/internal/peerSenders.ts"
 import * as Frame from "../../../../src/log/raft/pure/Frame.ts"
-import { LinkFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
+import { CallFailed, RaftTransport } from "../../../../src/log/RaftTransport.ts"
 
 it.effect("[LM14] the outbox of a slow node is bounded, and drops the newest messages", () =>
   Effect.gen(function* () {
     const { hold, senders, release, sent } = yield* make
     yield* hold("a")
-    senders.post([heartbeat("a/1", 0)])
+    senders.enqueue([heartbeat("a/1", 0)])
     yield* settle
-    for (let read = 1; read <= 3000; read += 1) senders.post([heartbeat("a/1", read)])
+    for (let read = 1; read <= 3000; read += 1) senders.enqueue([heartbeat("a/1", read)])
     // The slow node does not delay the others.
-    senders.post([heartbeat("b/1", 1)])
+    senders.enqueue([heartbeat("b/1", 1)])
     yield* settle
     assert.deepStrictEqual(sent("b"), [1])
     yield* release("a")
@@ -32,9 +32,9 @@ it.effect("[LM14] entries count by their bytes", () =>
   Effect.gen(function* () {
     const { hold, senders, release, sent } = yield* make
     yield* hold("a")
-    senders.post([heartbeat("a/1", 0)])
+    senders.enqueue([heartbeat("a/1", 0)])
     yield* settle
-    for (let read = 1; read <= 10; read += 1) senders.post([append("a/1", read)])
+    for (let read = 1; read <= 10; read += 1) senders.enqueue([append("a/1", read)])
     yield* release("a")
     yield* settle
     assert.deepStrictEqual(sent("a"), [0, 1, 2, 3])
@@ -45,10 +45,10 @@ it.effect("an unreachable peer is reported, and retried after a delay", () =>
   Effect.gen(function* () {
     const { fail, senders, sent, unreachable } = yield* make
     yield* fail("a")
-    senders.post([heartbeat("a/1", 1), heartbeat("a/1", 2), heartbeat("a/2", 3)])
+    senders.enqueue([heartbeat("a/1", 1), heartbeat("a/1", 2), heartbeat("a/2", 3)])
     yield* settle
     assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
-    senders.post([heartbeat("a/1", 4)])
+    senders.enqueue([heartbeat("a/1", 4)])
     yield* settle
     assert.deepStrictEqual(unreachable, ["a/1", "a/2"])
     yield* TestClock.adjust("50 millis")
@@ -73,11 +73,11 @@ it.effect("a ping carries no messages, and detects an unreachable peer", () =>
 it.effect("consecutive entries and a following commit index are merged into one message", () =>
   Effect.gen(function* () {
     const { messages, senders } = yield* make
-    senders.post([entries(1, 2, 0), entries(3, 1, 0), entries(4, 0, 2)])
+    senders.enqueue([entries(1, 2, 0), entries(3, 1, 0), entries(4, 0, 2)])
     yield* settle
     assert.deepStrictEqual(messages("a"), [entries(1, 3, 2)])
     // These messages have a gap between them.
-    senders.post([entries(5, 1, 2), entries(7, 1, 2)])
+    senders.enqueue([entries(5, 1, 2), entries(7, 1, 2)])
     yield* settle
     assert.deepStrictEqual(messages("a").slice(1), [entries(5, 1, 2), entries(7, 1, 2)])
   })
@@ -87,7 +87,7 @@ it.effect("two acknowledgements are merged into the later one, and a rejection i
   Effect.gen(function* () {
     const { messages, senders } = yield* make
     const refusal = { ...taken(3), hint: { index: 1, term: 1 } }
-    senders.post([taken(1), taken(2), refusal, taken(4)])
+    senders.enqueue([taken(1), taken(2), refusal, taken(4)])
     yield* settle
     assert.deepStrictEqual(messages("a"), [taken(2), refusal, taken(4)])
   })
@@ -96,29 +96,29 @@ it.effect("two acknowledgements are merged into the later one, and a rejection i
 it.effect("a commit index is delayed only if more entries are likely", () =>
   Effect.gen(function* () {
     const { messages, senders } = yield* make
-    const post = (...posted: ReadonlyArray<Message>) =>
+    const enqueue = (...posted: ReadonlyArray<Message>) =>
       Effect.andThen(
-        Effect.sync(() => senders.post(posted)),
+        Effect.sync(() => senders.enqueue(posted)),
         settle
       )
     const last = () => messages("a").at(-1)
-    yield* post(entries(1, 1, 0))
-    yield* post(entries(2, 0, 1))
+    yield* enqueue(entries(1, 1, 0))
+    yield* enqueue(entries(2, 0, 1))
     assert.deepStrictEqual(last(), entries(2, 0, 1))
     // Many entries in one message.
     yield* TestClock.adjust("1 second")
-    yield* post(entries(2, 8, 1))
-    yield* post(entries(10, 0, 9))
+    yield* enqueue(entries(2, 8, 1))
+    yield* enqueue(entries(10, 0, 9))
     assert.deepStrictEqual(last(), entries(2, 8, 1))
     yield* TestClock.adjust("5 millis")
     yield* settle
     assert.deepStrictEqual(last(), entries(10, 0, 9))
     // Entries in quick succession, until the follower requests the commit index.
     yield* TestClock.adjust("1 second")
-    yield* post(entries(10, 1, 9))
+    yield* enqueue(entries(10, 1, 9))
     yield* TestClock.adjust("4 millis")
-    yield* post(entries(11, 1, 10))
-    yield* post(entries(12, 0, 11))
+    yield* enqueue(entries(11, 1, 10))
+    yield* enqueue(entries(12, 0, 11))
     assert.deepStrictEqual(last(), entries(11, 1, 10))
     senders.release("a")
     yield* settle
@@ -129,11 +129,11 @@ it.effect("a commit index is delayed only if more entries are likely", () =>
 it.effect("a commit index waits its full time, also when the timer of an earlier one ends", () =>
   Effect.gen(function* () {
     const { messages, senders } = yield* make
-    senders.post([entries(1, 8, 0)])
-    senders.post([entries(9, 0, 8)])
+    senders.enqueue([entries(1, 8, 0)])
+    senders.enqueue([entries(9, 0, 8)])
     yield* TestClock.adjust("4 millis")
-    senders.post([entries(9, 1, 8)])
-    senders.post([entries(10, 0, 9)])
+    senders.enqueue([entries(9, 1, 8)])
+    senders.enqueue([entries(10, 0, 9)])
     yield* TestClock.adjust("4 millis")
     yield* settle
     assert.deepStrictEqual(messages("a").at(-1), entries(9, 1, 8))
@@ -174,13 +174,13 @@ const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
 /** Builds PeerSenders whose peers can be made slow or unreachable. */
 const make = Effect.gen(function* () {
   const received = new Map<string, Array<Message>>()
-  const gates = new Map<string, Deferred.Deferred<void, LinkFailed>>()
+  const gates = new Map<string, Deferred.Deferred<void, CallFailed>>()
   const unreachable: Array<string> = []
   const transport = RaftTransport.of({
-    known: Effect.succeed([]),
+    addresses: Effect.succeed([]),
     call: () => () => Effect.die("not used") as never,
-    heard: () => {},
-    post: (node, bytes) =>
+    resetBackoff: () => {},
+    send: (node, bytes) =>
       Effect.gen(function* () {
         const gate = gates.get(node)
         if (gate !== undefined) yield* Deferred.await(gate)
@@ -208,17 +208,17 @@ const make = Effect.gen(function* () {
     }
   return {
     senders: {
-      post: then(made.post.bind(made)),
+      enqueue: then(made.enqueue.bind(made)),
       ping: then(made.ping.bind(made)),
-      release: then(made.release.bind(made))
+      release: then(made.cancelDelay.bind(made))
     },
     unreachable,
     hold: (node: string) =>
-      Effect.map(Deferred.make<void, LinkFailed>(), (gate) => void gates.set(node, gate)),
+      Effect.map(Deferred.make<void, CallFailed>(), (gate) => void gates.set(node, gate)),
     release: (node: string) => Deferred.succeed(gates.get(node)!, undefined),
     fail: Effect.fnUntraced(function* (node: string) {
-      const gate = yield* Deferred.make<void, LinkFailed>()
-      yield* Deferred.fail(gate, new LinkFailed({ started: false }))
+      const gate = yield* Deferred.make<void, CallFailed>()
+      yield* Deferred.fail(gate, new CallFailed({ started: false }))
       gates.set(node, gate)
     }),
     messages: (node: string) => received.get(node) ?? [],

@@ -14,14 +14,14 @@ const inDoubt = new Ambiguous({ id: "id" })
 it("[RL2] an append is answered with its index once its entry is committed", () => {
   const { add, proposals } = make()
   const [one, two] = [add(), add()]
-  const { data, token } = proposals.take(1000)!
+  const { data, token } = proposals.nextBatch(1000)!
   assert.strictEqual(data.length, 2)
   proposals.onAccepted(token, 5, 3)
   proposals.onCommitted(entry(5, 3))
   assert.deepStrictEqual([one, two], [[5], []])
   proposals.onCommitted(entry(6, 3))
   assert.deepStrictEqual(two, [6])
-  assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
+  assert.deepStrictEqual(proposals.usage, { count: 0, bytes: 0 })
 })
 
 it("[RL9] an append is refused when another entry is committed in its place", () => {
@@ -34,7 +34,7 @@ it("[RL9] an append is refused when another entry is committed in its place", ()
 it("[RL9] a batch that Raft rejects fails, and an unknown outcome stays Ambiguous", () => {
   const { accepted, add, proposals } = make()
   const refused = add()
-  proposals.onRefused(proposals.take(1000)!.token, noLeader)
+  proposals.onRefused(proposals.nextBatch(1000)!.token, noLeader)
   assert.deepStrictEqual(refused, [noLeader])
   // A later term reuses the index, so the outcome of the first proposal is unknown.
   const first = accepted(5, 3)
@@ -48,7 +48,7 @@ it("[RL9] a batch that Raft rejects fails, and an unknown outcome stays Ambiguou
   assert.deepStrictEqual([skipped, beyond], [[inDoubt], []])
   proposals.abandon()
   assert.deepStrictEqual(beyond, [inDoubt])
-  assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
+  assert.deepStrictEqual(proposals.usage, { count: 0, bytes: 0 })
 })
 
 it("[RL9] at the deadline, queued proposals are rejected and accepted ones are Ambiguous", () => {
@@ -61,7 +61,7 @@ it("[RL9] at the deadline, queued proposals are rejected and accepted ones are A
   assert.deepStrictEqual(proposed, [inDoubt])
   assert.deepStrictEqual(queued, [new Unavailable({ reason: "NoQuorum" })])
   // A rejected proposal is not passed to Raft.
-  assert.isUndefined(proposals.take(1000))
+  assert.isUndefined(proposals.nextBatch(1000))
 })
 
 it("[RL13] the limits also count cancelled proposals", () => {
@@ -69,7 +69,7 @@ it("[RL13] the limits also count cancelled proposals", () => {
   const all = [proposal(), proposal(), proposal()]
   for (const one of all) assert.isUndefined(proposals.add(one))
   assert.instanceOf(proposals.add(proposal()), Overloaded)
-  proposals.onAccepted(proposals.take(1000)!.token, 5, 3)
+  proposals.onAccepted(proposals.nextBatch(1000)!.token, 5, 3)
   for (const one of all) one.reply = undefined
   assert.instanceOf(proposals.add(proposal()), Overloaded)
   proposals.onCommitted(entry(5, 3))
@@ -82,14 +82,14 @@ it("[RL14] a proposal that is cancelled while queued is discarded", () => {
   const one = proposal()
   proposals.add(one)
   one.reply = undefined
-  assert.isUndefined(proposals.take(1000))
-  assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
+  assert.isUndefined(proposals.nextBatch(1000))
+  assert.deepStrictEqual(proposals.usage, { count: 0, bytes: 0 })
 })
 
 it("batches fill up to their limit, in call order", () => {
   const proposals = new Proposals({ proposalsMax: 10, proposalsMaxBytes: 10_000 })
   for (const size of [100, 100, 900, 10]) proposals.add(proposal(new Uint8Array(size)))
-  const sizes = () => proposals.take(400)?.data.map(({ length }) => length)
+  const sizes = () => proposals.nextBatch(400)?.data.map(({ length }) => length)
   assert.deepStrictEqual([sizes(), sizes(), sizes(), sizes()], [[100, 100], [900], [10], undefined])
   assert.isTrue(proposals.isEmpty)
 })
@@ -98,12 +98,12 @@ it("[RL16] on close, queued proposals are rejected and the others are Ambiguous"
   const { accepted, add, proposals } = make()
   const proposed = accepted(5, 3)
   const handed = add()
-  proposals.take(1000)
+  proposals.nextBatch(1000)
   const queued = add()
   proposals.close()
   assert.deepStrictEqual([proposed, handed], [[inDoubt], [inDoubt]])
   assert.deepStrictEqual(queued, [new Unavailable({ reason: "Stopping" })])
-  assert.deepStrictEqual(proposals.held, { count: 0, bytes: 0 })
+  assert.deepStrictEqual(proposals.usage, { count: 0, bytes: 0 })
 })
 
 const proposal = (data = new Uint8Array(1)): Proposal => ({
@@ -123,7 +123,7 @@ const make = () => {
   /** Adds a proposal that Raft has accepted at `index`. */
   const accepted = (index: number, term: number) => {
     const told = add()
-    proposals.onAccepted(proposals.take(1000)!.token, index, term)
+    proposals.onAccepted(proposals.nextBatch(1000)!.token, index, term)
     return told
   }
   return { accepted, add, proposals }

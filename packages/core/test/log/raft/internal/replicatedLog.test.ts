@@ -88,14 +88,14 @@ const make = Effect.gen(function* () {
     log: "old",
     hasLeader: false,
     isCopied: false,
-    markCopied: () => void (old.isCopied = true),
+    markHasReplicaData: () => void (old.isCopied = true),
     latestSnapshot: undefined,
-    committed: { first: 1, last: 0, changed: Effect.never }
+    committed: { firstIndex: 1, lastIndex: 0, changed: Effect.never }
   }
   const next = {
     ...old,
     log: "new",
-    committed: { first: 1, last: 1, from: () => [entry("new")], changed: Effect.never }
+    committed: { firstIndex: 1, lastIndex: 1, read: () => [entry("new")], changed: Effect.never }
   }
   let raftNode: unknown = old
   const appended: Array<string> = []
@@ -104,16 +104,16 @@ const make = Effect.gen(function* () {
     local: { snapshots: { latest: Effect.succeedNone } } as unknown as ReplicatedLog["Service"],
     remote: {
       entries: () => Deferred.await(theirs),
-      latest: () => Deferred.await(latest),
+      latestSnapshot: () => Deferred.await(latest),
       append: ({ node }: Target) => {
         appended.push(node)
         return Effect.never
       }
     } as unknown as LogClient,
     raftNode: () => raftNode as RaftNode,
-    peerView: () => ({ leader: "b", members: ["b/1"], wanted: undefined, silent: [] }),
+    discovery: () => ({ leader: "b", members: ["b/1"], isNeeded: undefined, unreachable: [] }),
     isClosed: () => false,
-    begun: Effect.void,
+    started: Effect.void,
     random: yield* Random.Random
   })
   /** Sets the stale leader that the node remembers. */
@@ -123,9 +123,9 @@ const make = Effect.gen(function* () {
   const member = () => {
     const entries = [entry("first")]
     const committed = {
-      first: 1,
-      last: 1,
-      from: (index: number) => entries.slice(index - 1),
+      firstIndex: 1,
+      lastIndex: 1,
+      read: (index: number) => entries.slice(index - 1),
       changed: Effect.never,
       listeners: new Set<() => void>()
     }
@@ -134,7 +134,7 @@ const make = Effect.gen(function* () {
     return (word: string) => {
       found.hasLeader = false
       entries.push(entry(word))
-      committed.last++
+      committed.lastIndex++
       for (const listener of committed.listeners) listener()
     }
   }

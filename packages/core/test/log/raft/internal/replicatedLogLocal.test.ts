@@ -25,10 +25,10 @@ it.effect("`members` reports the membership after a change, not before it", () =
       nowMs: () => 0,
       storage: yield* MemoryStorage.make(),
       isClosed: () => false,
-      begun: Effect.void,
+      started: Effect.void,
       guard: (self) => self,
-      wanted: Latch.makeUnsafe(),
-      full: Latch.makeUnsafe()
+      snapshotNeeded: Latch.makeUnsafe(),
+      compactionNeeded: Latch.makeUnsafe()
     })
     const report = yield* Effect.forkChild(Stream.runHead(members), { startImmediately: true })
     raftNode.view.leader = "a/1"

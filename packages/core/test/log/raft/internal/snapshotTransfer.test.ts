@@ -175,8 +175,8 @@ it("[LM15] an idle transfer expires, and an active one does not", () => {
   const waiting = [progress("a/1", "snapshot"), progress("b/1", "snapshot")]
   transfers.begin("a/1", 7, 0)
   transfers.begin("b/1", 7, 0)
-  transfers.fetched("b/1", 6000)
-  transfers.fetched("unknown/1", 6000)
+  transfers.recordProgress("b/1", 6000)
+  transfers.recordProgress("unknown/1", 6000)
   const late = (nowMs: number, members = waiting) =>
     transfers.expire(nowMs, members).map(({ index, peer }) => `${peer} ${index}`)
   assert.deepStrictEqual(late(9999), [])

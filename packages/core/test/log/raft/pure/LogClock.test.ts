@@ -8,12 +8,12 @@ const hour = 3600 * 1000
 /** The clock of a node whose log time is 1,000,000. Times in the tests are relative to that. */
 const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) => {
   const leaps: Array<number> = []
-  const machine = { nowMs: 0, wallMs: 0, asleepMs: 0 }
+  const machine = { nowMs: 0, wallMs: 0, suspendedMs: 0 }
   const clock = new LogClock({
     restoredMs,
     nowMs: () => machine.nowMs,
     wallMs: () => 1_000_000 + machine.wallMs,
-    asleepMs: () => machine.asleepMs,
+    suspendedMs: () => machine.suspendedMs,
     onJump: (aheadMs) => leaps.push(aheadMs)
   })
   const entries = [{ time: seenMs }]
@@ -47,7 +47,7 @@ it("[RL18] log time follows a slow clock that is corrected", () => {
 
 it("[RL18] time in suspend counts as elapsed, once", () => {
   const { leaps, machine, next } = make()
-  machine.asleepMs = hour
+  machine.suspendedMs = hour
   assert.strictEqual(next(10, hour + 10), hour + 10)
   assert.isBelow(next(20, 2 * hour + 20), hour + 6000)
   assert.strictEqual(leaps.length, 1)

@@ -5,7 +5,7 @@ import {
   headerBytes,
   readHeader,
   scanSegment,
-  seal,
+  finishRecord,
   type Kind
 } from "../../../../src/log/storage/pure/Record.ts"
 import { pageBytes } from "../../../../src/log/storage/pure/SegmentHeader.ts"
@@ -21,7 +21,12 @@ const segmentOf = (...bodies: ReadonlyArray<Uint8Array>) => {
     const record = new Uint8Array(Math.ceil((headerBytes + length) / pageBytes) * pageBytes)
     record.set(body, headerBytes)
     const kind: Kind = at === 0 ? "head" : "batches"
-    previous = seal(record, salt, { kind, number: at + 1, length, previous })
+    previous = finishRecord(record, salt, {
+      kind,
+      sequence: at + 1,
+      length,
+      previousChecksum: previous
+    })
     bytes = Uint8Array.of(...bytes, ...record)
   })
   return Uint8Array.of(...bytes, ...new Uint8Array(3 * pageBytes))
@@ -31,29 +36,33 @@ const segmentOf = (...bodies: ReadonlyArray<Uint8Array>) => {
 const body = (length: number) => Uint8Array.from({ length }, (_, at) => 1 + (at % 255))
 
 const outcome = (bytes: Uint8Array) => {
-  const { found, ending } = scanSegment(bytes, salt)
-  return `${found.length} ${ending._tag} ${ending.at / pageBytes}`
+  const { records, scanEnd } = scanSegment(bytes, salt)
+  return `${records.length} ${scanEnd._tag} ${scanEnd.position / pageBytes}`
 }
 
 it("[WA3] each record starts on a new page, and is chained to the previous one", () => {
   const bytes = segmentOf(body(10), body(5000), body(1))
-  const { found, ending } = scanSegment(bytes, salt)
+  const { records, scanEnd } = scanSegment(bytes, salt)
   assert.deepStrictEqual(
-    found.map(({ at, header, body: { length } }) => [at / pageBytes, header.number, length]),
+    records.map(({ position, header, body: { length } }) => [
+      position / pageBytes,
+      header.sequence,
+      length
+    ]),
     [
       [1, 1, 10],
       [2, 2, 5000],
       [4, 3, 1]
     ]
   )
-  assert.deepStrictEqual(ending, { _tag: "End", at: 5 * pageBytes })
-  assert.strictEqual(found[2]!.header.previous, found[1]!.header.checksum)
+  assert.deepStrictEqual(scanEnd, { _tag: "End", position: 5 * pageBytes })
+  assert.strictEqual(records[2]!.header.previousChecksum, records[1]!.header.checksum)
 })
 
 it("[WA3] a record is invalid under another salt", () => {
   assert.deepStrictEqual(scanSegment(segmentOf(body(10)), salt + 1), {
-    found: [],
-    ending: { _tag: "Damaged", at: pageBytes }
+    records: [],
+    scanEnd: { _tag: "Damaged", position: pageBytes }
   })
 })
 
@@ -83,7 +92,7 @@ it("[WA6] a bad record before intact ones is damage, even with a zero sector", (
 
 it("[WA6] a flipped byte is reported as damage, unless it is in unused space", () => {
   const bytes = segmentOf(body(10), body(1000), body(600))
-  const lengths = scanSegment(bytes, salt).found.map(({ header }) => headerBytes + header.length)
+  const lengths = scanSegment(bytes, salt).records.map(({ header }) => headerBytes + header.length)
   for (let at = pageBytes; at < bytes.length; at++) {
     bytes[at]! ^= 1
     const found = outcome(bytes)
@@ -112,7 +121,13 @@ it("[WA5] detects a torn record whichever of its sectors survive a crash", () =>
 it("[WA3] a header describes its body and locates the next record", () => {
   const bytes = segmentOf(body(5000))
   const header = readHeader(bytes, pageBytes, salt)!
-  assert.include(header, { format: 1, kind: "head", number: 1, length: 5000, previous: 0 })
+  assert.include(header, {
+    format: 1,
+    kind: "head",
+    sequence: 1,
+    length: 5000,
+    previousChecksum: 0
+  })
   assert.strictEqual(nextRecordAt(pageBytes, header), 3 * pageBytes)
   assert.strictEqual(findRecord(bytes, 0, salt), pageBytes)
   assert.isUndefined(findRecord(bytes, 2 * pageBytes, salt))
@@ -121,6 +136,10 @@ it("[WA3] a header describes its body and locates the next record", () => {
 it("[WA1] record numbers continue past 32 bits", () => {
   const record = new Uint8Array(pageBytes)
   const number = 2 ** 40 + 3
-  seal(record, salt, { kind: "compact", number, length: 0, previous: 9 })
-  assert.include(readHeader(record, 0, salt), { kind: "compact", number, previous: 9 })
+  finishRecord(record, salt, { kind: "compact", sequence: number, length: 0, previousChecksum: 9 })
+  assert.include(readHeader(record, 0, salt), {
+    kind: "compact",
+    sequence: number,
+    previousChecksum: 9
+  })
 })

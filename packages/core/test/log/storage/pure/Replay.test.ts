@@ -3,7 +3,7 @@ import type { Batch } from "@distri/raft/Output"
 import { founding } from "@distri/raft/Restored"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { encodeBatch } from "@distri/raft/wire/RecordCodec"
-import { keptSnapshots } from "../../../../src/log/storage/pure/LogState.ts"
+import { retainedSnapshots } from "../../../../src/log/storage/pure/LogState.ts"
 import type { Kind, ScannedRecord } from "../../../../src/log/storage/pure/Record.ts"
 import {
   batchesBytes,
@@ -15,7 +15,7 @@ import { Replay } from "../../../../src/log/storage/pure/Replay.ts"
 import { appending, batch, entry, hardState } from "../batches.ts"
 
 const { hardState: first, snapshot } = founding(withVoters(["n1/x", "n2/y"]))
-const head = { log: "the-log", hardState: first, snapshot, replaced: "", last: 1 }
+const head = { log: "the-log", hardState: first, snapshot, previousSnapshot: "", lastIndex: 1 }
 const at = (index: number) => ({ ...snapshot, index, reference: `s${index}` })
 
 /** Records with sequence numbers and checksums chained in this order. */
@@ -23,14 +23,14 @@ const records = (
   ...bodies: ReadonlyArray<readonly [Kind, Uint8Array]>
 ): ReadonlyArray<ScannedRecord> =>
   bodies.map(([kind, body], position) => ({
-    at: 4096 * (1 + position),
+    position: 4096 * (1 + position),
     body,
     header: {
       format: 1,
       kind,
-      number: position + 1,
+      sequence: position + 1,
       length: body.length,
-      previous: 100 + position - 1,
+      previousChecksum: 100 + position - 1,
       checksum: 100 + position
     }
   }))
@@ -61,7 +61,7 @@ const replayed = (found: ReadonlyArray<ScannedRecord>) => {
   const replay = new Replay()
   for (const record of found) {
     const problem = replay.apply(record)
-    if (problem !== undefined) return `${record.header.number}: ${problem}`
+    if (problem !== undefined) return `${record.header.sequence}: ${problem}`
   }
   return replay.finish()
 }
@@ -90,7 +90,7 @@ it("[WA12] a compaction drops the entries before `keepFrom`", () => {
 
 it("[WA12] replay starts at a head record if earlier segments were deleted", () => {
   const later = [
-    headRecord({ last: 20, snapshot: at(10), hardState: hardState(1, 15) }),
+    headRecord({ lastIndex: 20, snapshot: at(10), hardState: hardState(1, 15) }),
     batches(appending(21, "x", "y"))
   ] as const
   assert.strictEqual(replayed(records(...later)), "the entries up to 20 are missing")
@@ -100,16 +100,16 @@ it("[WA12] replay starts at a head record if earlier segments were deleted", () 
 
 it("[WA12] a head record holds the log id and both retained snapshots", () => {
   const replay = new Replay()
-  const [found] = records(headRecord({ snapshot: at(7), last: 7, replaced: "s3" }))
+  const [found] = records(headRecord({ snapshot: at(7), lastIndex: 7, previousSnapshot: "s3" }))
   assert.isUndefined(replay.apply(found!))
-  assert.deepStrictEqual(keptSnapshots(replay.state!), ["s7", "s3"])
+  assert.deepStrictEqual(retainedSnapshots(replay.state!), ["s7", "s3"])
   assert.strictEqual(replay.state!.log, "the-log")
 })
 
 it("[WA11] rejects a record that is out of order", () => {
   const found = records(headRecord(), batches(appending(2, "a")), batches(appending(3, "b")))
   assert.strictEqual(replayed([found[0]!, found[2]!]), "3: record 3 is out of order")
-  const other = { ...found[1]!, header: { ...found[1]!.header, previous: 7 } }
+  const other = { ...found[1]!, header: { ...found[1]!.header, previousChecksum: 7 } }
   assert.strictEqual(replayed([found[0]!, other]), "2: the checksum chain is broken")
   assert.strictEqual(replayed(records(batches(appending(2, "a")))), "1: the head record is missing")
 })
@@ -172,7 +172,7 @@ it("[WA11] rejects malformed record bodies", () => {
     assert.strictEqual(replayed(found), "2: malformed record body")
   }
   assert.strictEqual(
-    replayed(records(headRecord(), headRecord({ last: 5 }))),
+    replayed(records(headRecord(), headRecord({ lastIndex: 5 }))),
     "2: the head record contradicts the records before it"
   )
 })

@@ -9,8 +9,12 @@ import {
   snapshotsToDelete,
   withReferenced
 } from "../../../../src/log/storage/pure/SnapshotRetention.ts"
-import { magics, readMarker, writeMarker } from "../../../../src/log/storage/pure/FormatMarker.ts"
-import { headerBytes, seal } from "../../../../src/log/storage/pure/Record.ts"
+import {
+  magicNumbers,
+  readMarker,
+  writeMarker
+} from "../../../../src/log/storage/pure/FormatMarker.ts"
+import { headerBytes, finishRecord } from "../../../../src/log/storage/pure/Record.ts"
 import { encodeHead } from "../../../../src/log/storage/pure/RecordBody.ts"
 import {
   decodeSegmentHeader,
@@ -20,7 +24,7 @@ import {
 import * as Layout from "../../../../src/log/storage/pure/SnapshotLayout.ts"
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex")
-const identity = { cluster: "cloud", node: "n1", incarnation: "00ff", settingAside: 0 }
+const identity = { cluster: "cloud", node: "n1", incarnation: "00ff", quarantineNumber: 0 }
 
 it("[WA10] the bytes of file format 1 do not change", () => {
   assert.strictEqual(
@@ -33,7 +37,7 @@ it("[WA10] the bytes of file format 1 do not change", () => {
   )
   const record = new Uint8Array(pageBytes)
   record.set([1, 2, 3], headerBytes)
-  seal(record, 7, { kind: "batches", number: 5, length: 3, previous: 9 })
+  finishRecord(record, 7, { kind: "batches", sequence: 5, length: 3, previousChecksum: 9 })
   assert.strictEqual(
     hex(record.subarray(0, 35)),
     "64726563010001000500000000000000030000000900000068ec69a6093b6a2a010203"
@@ -59,20 +63,20 @@ it("[WA10] files identify their kind in every format version, and a flipped bit 
     assert.isUndefined(decode(bytes.subarray(0, 11)))
   }
   const newer = new Uint8Array(pageBytes)
-  writeMarker(newer, magics.segment, 3)
+  writeMarker(newer, magicNumbers.segment, 3)
   assert.deepStrictEqual<unknown>(decodeSegmentHeader(newer), { newer: 3 })
-  assert.isUndefined(readMarker(newer, magics.identity))
+  assert.isUndefined(readMarker(newer, magicNumbers.identity))
 })
 
 it("[RL11] a piece of a snapshot is valid only at its own position", () => {
   const piece = Uint8Array.of(0, 0, 0, 0, 1, 2, 3)
-  Layout.sealPiece(piece, 4)
-  assert.isTrue(Layout.isPieceIntact(piece, 4, 7))
-  assert.isFalse(Layout.isPieceIntact(piece, 5, 7))
-  assert.isFalse(Layout.isPieceIntact(piece.subarray(0, 6), 4, 7))
+  Layout.writeChunkChecksum(piece, 4)
+  assert.isTrue(Layout.isChunkIntact(piece, 4, 7))
+  assert.isFalse(Layout.isChunkIntact(piece, 5, 7))
+  assert.isFalse(Layout.isChunkIntact(piece.subarray(0, 6), 4, 7))
   for (let bit = 0; bit < 56; bit++) {
     piece[bit >>> 3]! ^= 1 << (bit & 7)
-    assert.isFalse(Layout.isPieceIntact(piece, 4, 7))
+    assert.isFalse(Layout.isChunkIntact(piece, 4, 7))
     piece[bit >>> 3]! ^= 1 << (bit & 7)
   }
   const footer = { bytes: 2 ** 33 + 1, digest: "0123456789abcdef".repeat(4) }
@@ -111,11 +115,19 @@ const voters = (
   const { hardState, snapshot } = founding(withVoters(ids))
   const data = change && encodeChange({ transition: "Auto", changes: [change] })
   const entries = data ? [{ term: 1, index: 2, kind: "confChange" as const, time: 1, data }] : []
-  const body = encodeHead({ log: "log", hardState, snapshot, replaced: "", last: 1 }, entries)
+  const body = encodeHead(
+    { log: "log", hardState, snapshot, previousSnapshot: "", lastIndex: 1 },
+    entries
+  )
   const segment = new Uint8Array(3 * pageBytes)
   segment.set(body, pageBytes + headerBytes)
   const { length } = body
-  seal(segment.subarray(pageBytes), 7, { kind: "head", number: 1, length, previous: 0 })
+  finishRecord(segment.subarray(pageBytes), 7, {
+    kind: "head",
+    sequence: 1,
+    length,
+    previousChecksum: 0
+  })
   known.scan(segment, 7)
   return known
 }

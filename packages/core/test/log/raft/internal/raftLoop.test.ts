@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { TurnScheduler } from "../../../../src/log/raft/internal/turns.ts"
+import { RaftLoop } from "../../../../src/log/raft/internal/raftLoop.ts"
 
 it.effect("`now` runs a turn immediately, but never inside another turn", () =>
   Effect.gen(function* () {
@@ -8,12 +8,12 @@ it.effect("`now` runs a turn immediately, but never inside another turn", () =>
     let taken = 0
     const turn = () => {
       taken += 1
-      if (taken === 2) turns.now()
+      if (taken === 2) turns.runNow()
     }
-    const turns = new TurnScheduler(turn, (task) => tasks.push(task))
+    const turns = new RaftLoop(turn, (task) => tasks.push(task))
     yield* Effect.forkScoped(turns.run, { startImmediately: true })
     tasks.pop()!()
-    turns.now()
+    turns.runNow()
     assert.strictEqual(taken, 2)
     tasks.pop()!()
     assert.strictEqual(taken, 3)

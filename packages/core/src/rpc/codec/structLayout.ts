@@ -19,7 +19,7 @@ export interface Property {
 }
 
 /** Builds the writer and reader of a struct. The two implementations are `interpreted` and `generated`. */
-export type ObjectCode = (properties: ReadonlyArray<Property>) => Layout
+export type StructLayoutFactory = (properties: ReadonlyArray<Property>) => Layout
 
 type Values = Record<string, unknown>
 
@@ -30,7 +30,7 @@ const requireObject = (value: unknown): void => {
 const isEmpty = (properties: ReadonlyArray<Property>): boolean =>
   properties.every(({ isOptional, layout }) => !isOptional && layout.isEmpty)
 
-export const interpreted: ObjectCode = (properties) => ({
+export const interpreted: StructLayoutFactory = (properties) => ({
   write: (writer, value) => {
     requireObject(value)
     for (const { canBeUndefined, isOptional, layout, name } of properties) {
@@ -51,7 +51,7 @@ export const interpreted: ObjectCode = (properties) => ({
 })
 
 /** Safe from injection: only indexes and JSON-quoted property names are inserted into the source. */
-export const generated: ObjectCode = (properties) => {
+export const generated: StructLayoutFactory = (properties) => {
   const writes = properties.map(({ canBeUndefined, isOptional, name }, i) => {
     const key = JSON.stringify(name)
     const write = `writes[${i}](writer, value[${key}])`
@@ -100,4 +100,4 @@ const canGenerateCode = (): boolean => {
 }
 
 /** Generated code where it is allowed, otherwise the loop. */
-export const objectCode: ObjectCode = canGenerateCode() ? generated : interpreted
+export const structLayout: StructLayoutFactory = canGenerateCode() ? generated : interpreted

@@ -6,18 +6,18 @@
  */
 import * as Effect from "effect/Effect"
 
-export class TurnScheduler {
-  readonly #turn: () => void
+export class RaftLoop {
+  readonly #iterate: () => void
   /** Schedules a task to run after the work that is already queued. */
-  readonly #soon: (task: () => void) => void
+  readonly #defer: (task: () => void) => void
   #isScheduled = false
-  #isInTurn = false
+  #isIterating = false
   /** Makes `run` die. Undefined while `run` is not active. */
   #fail: ((defect: unknown) => void) | undefined
 
-  constructor(turn: () => void, soon: (task: () => void) => void) {
-    this.#turn = turn
-    this.#soon = soon
+  constructor(iterate: () => void, defer: (task: () => void) => void) {
+    this.#iterate = iterate
+    this.#defer = defer
   }
 
   /** Enables turns until interrupted. Dies if a turn throws. */
@@ -33,26 +33,26 @@ export class TurnScheduler {
   schedule(): void {
     if (this.#isScheduled || this.#fail === undefined) return
     this.#isScheduled = true
-    this.#soon(this.#runTurn)
+    this.#defer(this.#runIteration)
   }
 
   /** Runs a turn immediately. If one is running or already scheduled, behaves like `schedule`. */
-  now(): void {
-    if (this.#isScheduled || this.#isInTurn) this.schedule()
-    else this.#runTurn()
+  runNow(): void {
+    if (this.#isScheduled || this.#isIterating) this.schedule()
+    else this.#runIteration()
   }
 
-  readonly #runTurn = (): void => {
+  readonly #runIteration = (): void => {
     this.#isScheduled = false
     const fail = this.#fail
     if (fail === undefined) return
-    this.#isInTurn = true
+    this.#isIterating = true
     try {
-      this.#turn()
+      this.#iterate()
     } catch (defect) {
       this.#fail = undefined
       fail(defect)
     }
-    this.#isInTurn = false
+    this.#isIterating = false
   }
 }

@@ -20,7 +20,7 @@ import { encodeNode, MalformedFrame } from "../rpc/Wire.ts"
 import * as Address from "../transport/Address.ts"
 import { type ConnectionLost, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
-import * as NameConflict from "./pure/Names.ts"
+import * as NameConflict from "./pure/NameConflict.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import type { InboundConnection } from "../rpc/ServerConnection.ts"
 
@@ -59,8 +59,8 @@ export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNot
  * @category services
  * @since 0.1.0
  */
-export class Names extends Context.Service<
-  Names,
+export class NameRegistry extends Context.Service<
+  NameRegistry,
   {
     /** The report that this node sends first on each connection. */
     readonly self: UpdateInfo
@@ -68,27 +68,29 @@ export class Names extends Context.Service<
      * Records the name that a node reports on an incoming connection. Fails if another process holds the
      * name.
      */
-    readonly use: (
+    readonly claim: (
       inbound: InboundConnection,
       report: UpdateInfo
     ) => Effect.Effect<void, MalformedFrame | ConnectionLost>
     /** Forgets a closed connection. A name is released with the last connection of its process. */
-    readonly end: (inbound: InboundConnection) => void
+    readonly release: (inbound: InboundConnection) => void
     /** If this node must not communicate with the process of `report`, returns the reason. */
-    readonly refuses: (report: UpdateInfo) => string | undefined
+    readonly rejectionReason: (report: UpdateInfo) => string | undefined
     /** Checks for a conflict after node `from` has sent a report that carries this node's name. */
     readonly checkOwnName: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
     /** Fails once this node must give up its name to another process. */
-    readonly taken: Effect.Effect<never, NameTaken>
+    readonly conflict: Effect.Effect<never, NameTaken>
     /**
      * Fails once this node has a name other than its address, and meets a node whose release does not support
      * names.
      */
-    readonly notKnown: Effect.Effect<never, NamesNotKnown>
+    readonly unsupported: Effect.Effect<never, NamesNotKnown>
   }
 >()("@distri/core/nodes/Names") {
-  static readonly layer = (options: Options): Layer.Layer<Names, never, NodeTable | Transport> =>
-    Layer.effect(Names, make(options))
+  static readonly layer = (
+    options: Options
+  ): Layer.Layer<NameRegistry, never, NodeTable | Transport> =>
+    Layer.effect(NameRegistry, make(options))
 }
 
 interface Options {
@@ -102,13 +104,13 @@ const make = Effect.fnUntraced(function* (options: Options) {
   /** The current report of this node. */
   const ownReport = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
   const { holderOf, ...holders } = yield* makeHolders(self, ownReport)
-  const notKnown = yield* Deferred.make<never, NamesNotKnown>()
+  const unsupported = yield* Deferred.make<never, NamesNotKnown>()
 
-  const refuses = (report: UpdateInfo) => {
+  const rejectionReason = (report: UpdateInfo) => {
     const { address, node, protocol } = report
     if (self.node !== self.address && protocol.max === 1) {
       const error = new NamesNotKnown({ name: self.node, address })
-      Deferred.doneUnsafe(notKnown, Effect.fail(error))
+      Deferred.doneUnsafe(unsupported, Effect.fail(error))
       return error.message
     }
     // A conflict over this node's own name is handled by `checkOwnName`.
@@ -116,10 +118,10 @@ const make = Effect.fnUntraced(function* (options: Options) {
     return holder === undefined ? undefined : conflictMessage(holder)
   }
 
-  return Names.of({
+  return NameRegistry.of({
     self,
-    refuses,
-    notKnown: Deferred.await(notKnown),
+    rejectionReason,
+    unsupported: Deferred.await(unsupported),
     ...holders,
     ...(yield* makeConflictCheck(options, ownReport))
   })
@@ -141,11 +143,13 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
     const holder = holders.get(report.node)
     if (holder === undefined || NameConflict.isSame(report, holder.report)) return undefined
     if (NameConflict.isRestart(report, holder.report)) return undefined
-    const heardMs = Math.max(...Array.from(holder.connections, (inbound) => inbound.heardMs()))
-    return nowMs() - heardMs < NameConflict.silentAfterMs ? holder.report : undefined
+    const lastReceivedMs = Math.max(
+      ...Array.from(holder.connections, (inbound) => inbound.lastReceivedMs())
+    )
+    return nowMs() - lastReceivedMs < NameConflict.silentAfterMs ? holder.report : undefined
   }
 
-  const use: Names["Service"]["use"] = (inbound, report) =>
+  const claim: NameRegistry["Service"]["claim"] = (inbound, report) =>
     Effect.suspend(() => {
       const holder = holderOf(report)
       if (holder !== undefined) {
@@ -153,27 +157,27 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
         const refusal = new MalformedFrame({ issue: conflictMessage(holder) })
         return Effect.andThen(inbound.connection.send(head, body), refusal)
       }
-      const known = holders.get(report.node)
-      if (known !== undefined && NameConflict.isSame(report, known.report)) {
-        known.connections.add(inbound)
+      const existing = holders.get(report.node)
+      if (existing !== undefined && NameConflict.isSame(report, existing.report)) {
+        existing.connections.add(inbound)
         return Effect.void
       }
       holders.set(report.node, { report, connections: new Set([inbound]) })
       // Drop the previous holder's connections, so that it has to reconnect if it resumes. A graceful close
       // would wait for that silent process and delay the new holder.
       const closing = Array.from(
-        known?.connections ?? [],
+        existing?.connections ?? [],
         ({ connection: { close, cut = close } }) => cut
       )
       return Effect.all(closing, { concurrency: "unbounded", discard: true })
     })
 
-  const end = (inbound: InboundConnection) => {
+  const release = (inbound: InboundConnection) => {
     for (const [node, { connections }] of holders)
       if (connections.delete(inbound) && connections.size === 0) holders.delete(node)
   }
 
-  return { use, end, holderOf }
+  return { claim, release, holderOf }
 })
 
 const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} already uses this name`
@@ -188,13 +192,13 @@ const makeConflictCheck = Effect.fnUntraced(function* (
 ) {
   const transport = yield* Transport
   const scope = yield* Effect.scope
-  const taken = yield* Deferred.make<never, NameTaken>()
+  const conflict = yield* Deferred.make<never, NameTaken>()
   const verifying = new Set<string>()
 
   const resolveConflict = (report: UpdateInfo): Effect.Effect<void> => {
     const { address, node } = report
     return !NameConflict.isSame(report, self) && NameConflict.mustStop(ownReport(), report)
-      ? Effect.asVoid(Deferred.fail(taken, new NameTaken({ name: node, address })))
+      ? Effect.asVoid(Deferred.fail(conflict, new NameTaken({ name: node, address })))
       : Effect.void
   }
 
@@ -209,7 +213,7 @@ const makeConflictCheck = Effect.fnUntraced(function* (
       Effect.provideService(Transport, transport)
     )
 
-  const checkOwnName: Names["Service"]["checkOwnName"] = (report, from) =>
+  const checkOwnName: NameRegistry["Service"]["checkOwnName"] = (report, from) =>
     Effect.suspend(() => {
       if (from === report.node) return resolveConflict(report)
       const { address } = report
@@ -219,5 +223,5 @@ const makeConflictCheck = Effect.fnUntraced(function* (
       return Effect.asVoid(Effect.forkIn(verify(address), scope))
     })
 
-  return { checkOwnName, taken: Deferred.await(taken) }
+  return { checkOwnName, conflict: Deferred.await(conflict) }
 })

@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 
 /** @category models */
-export interface Mutations {
+export interface InjectedBugs {
   /** Reports a batch of entries as durable before it is written (RL2). */
   readonly acknowledgeBeforeSync?: boolean
   /** Skips deduplication, so that a retried write is applied again (ST7). */
@@ -17,6 +17,9 @@ export interface Mutations {
 }
 
 /** @internal */
-export const CurrentMutations = Context.Reference<Mutations>("@distri/core/log/raft/Mutations", {
-  defaultValue: () => ({})
-})
+export const CurrentInjectedBugs = Context.Reference<InjectedBugs>(
+  "@distri/core/log/raft/Mutations",
+  {
+    defaultValue: () => ({})
+  }
+)

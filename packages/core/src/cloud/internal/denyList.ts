@@ -6,8 +6,8 @@ import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { Database } from "../../database/Database.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember } from "../../log/LogMember.ts"
-import { CurrentRefusedNames, nodeName, type Seen } from "../../rpc/RefusedNames.ts"
-import { refusedNames } from "../AccessServices.ts"
+import { CurrentDenyList, nodeName, type LogVersion } from "../../rpc/DenyList.ts"
+import { denyListCollection } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { databaseVersion } from "./databaseVersion.ts"
 
@@ -19,25 +19,25 @@ const gracePeriod = "2 seconds"
 const pollSchedule = Schedule.spaced("20 millis")
 
 /**
- * Keeps `RefusedNames` in sync with this node's database, and halts this node if the cloud refuses it.
+ * Keeps `DenyList` in sync with this node's database, and halts this node if the cloud refuses it.
  * Returns an effect that waits until the database has applied all entries known to be committed.
  */
-export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
+export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running, version } = yield* Database
   const { guard } = yield* Halt
   const pool = yield* ConnectionPool
   const member = yield* LogMember
-  const names = yield* CurrentRefusedNames
+  const denyList = yield* CurrentDenyList
   const versionNow = yield* databaseVersion
-  // Gives `RefusedNames` this node's log id and database version, which show how recent its deny list is.
-  names.own = () => {
+  // Gives `DenyList` this node's log id and database version, which show how recent its deny list is.
+  denyList.localVersion = () => {
     const now = versionNow()
-    return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as Seen) : undefined
+    return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as LogVersion) : undefined
   }
-  follow?.(refusedNames, (versions) => names.set(versions))
+  follow?.(denyListCollection, (versions) => denyList.set(versions))
 
-  yield* names.selfRefused.await.pipe(
-    Effect.andThen(Effect.sync(() => names.selfRefused.closeUnsafe())),
+  yield* denyList.selfDenied.await.pipe(
+    Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
     Effect.andThen(() =>
       pool.connected().size === 0 ? Effect.die(new Error(refusedMessage(node))) : Effect.void
@@ -47,9 +47,13 @@ export const enforceRefusals = Effect.fnUntraced(function* (node: NodeId) {
     Effect.forkScoped
   )
 
-  const hasApplied = Effect.zipWith(version, member.status, (at, { commit }) => at >= commit)
+  const hasApplied = Effect.zipWith(
+    version,
+    member.status,
+    (applied, { commit }) => applied >= commit
+  )
   return Effect.repeat(Effect.andThen(running, hasApplied), {
-    until: (has) => has,
+    until: (isDone) => isDone,
     schedule: pollSchedule
   }).pipe(Effect.ignore)
 })

@@ -17,50 +17,53 @@ import * as Latch from "effect/Latch"
 import type { Identity } from "./Access.ts"
 
 /** A database version, and the id of the Raft log that it belongs to. @category models */
-export interface Seen {
+export interface LogVersion {
   readonly log: string
   readonly version: number
 }
 
 interface Waiter {
-  readonly seen: Seen | undefined
+  readonly seen: LogVersion | undefined
   readonly notify: () => void
 }
 
-export class RefusedNames {
-  #refusedAtVersion: ReadonlyMap<string, number> = new Map()
+export class DenyList {
+  #deniedAtVersion: ReadonlyMap<string, number> = new Map()
   readonly #waitersByName = new Map<string, Set<Waiter>>()
   /** The version that this node has applied. */
-  own: () => Seen | undefined = () => undefined
+  localVersion: () => LogVersion | undefined = () => undefined
   /** Opens when another node rejects this node because of the deny list. */
-  readonly selfRefused = Latch.makeUnsafe(false)
+  readonly selfDenied = Latch.makeUnsafe(false)
 
-  /** Whether `name` is refused. `seen` comes from that node's hello, and overrides entries up to its version. */
-  has(name: string, seen?: Seen): boolean {
-    const version = this.#refusedAtVersion.get(name)
-    if (version === undefined || seen === undefined) return version !== undefined
-    const own = this.own()
-    return own?.log !== seen.log || seen.version < version
+  /** Whether `name` is refused. `remoteVersion` comes from that node's hello, and overrides entries up to its version. */
+  has(name: string, remoteVersion?: LogVersion): boolean {
+    const version = this.#deniedAtVersion.get(name)
+    if (version === undefined || remoteVersion === undefined) return version !== undefined
+    const localVersion = this.localVersion()
+    return localVersion?.log !== remoteVersion.log || remoteVersion.version < version
   }
 
   /** The `seen` field for the hello of the local node, `node`. Undefined if the local list refuses the node. */
-  seenBy(node: string): Seen | undefined {
-    const own = this.own()
-    return own === undefined || own.log === "" || this.has(nodeName(node)) ? undefined : own
+  versionForHello(node: string): LogVersion | undefined {
+    const localVersion = this.localVersion()
+    return localVersion === undefined || localVersion.log === "" || this.has(nodeName(node))
+      ? undefined
+      : localVersion
   }
 
   /** Replaces the list. `versions` maps each name to the database version at which it was refused. */
   set(versions: ReadonlyMap<string, number>): void {
-    this.#refusedAtVersion = versions
+    this.#deniedAtVersion = versions
     for (const [name, waiters] of this.#waitersByName)
       if (versions.has(name))
-        for (const { notify, seen } of waiters) if (this.has(name, seen)) notify()
+        for (const { notify, seen: remoteVersion } of waiters)
+          if (this.has(name, remoteVersion)) notify()
   }
 
   /** Completes when `has(name, seen)` becomes true. */
-  until(name: string, seen?: Seen): Effect.Effect<void> {
+  awaitDenied(name: string, remoteVersion?: LogVersion): Effect.Effect<void> {
     return Effect.callback((resume) => {
-      if (this.has(name, seen)) return resume(Effect.void)
+      if (this.has(name, remoteVersion)) return resume(Effect.void)
       const waiters = this.#waitersByName.get(name) ?? new Set()
       const unsubscribe = () => {
         waiters.delete(waiter)
@@ -71,7 +74,7 @@ export class RefusedNames {
         unsubscribe()
         resume(Effect.void)
       }
-      const waiter = { seen, notify }
+      const waiter = { seen: remoteVersion, notify }
       this.#waitersByName.set(name, waiters.add(waiter))
       return Effect.sync(unsubscribe)
     })
@@ -79,13 +82,12 @@ export class RefusedNames {
 }
 
 /** The deny list for this process's connections. Empty by default. @category references */
-export const CurrentRefusedNames = Context.Reference<RefusedNames>(
-  "@distri/core/rpc/RefusedNames",
-  { defaultValue: () => new RefusedNames() }
-)
+export const CurrentDenyList = Context.Reference<DenyList>("@distri/core/rpc/RefusedNames", {
+  defaultValue: () => new DenyList()
+})
 
 /** The name by which a caller can be refused, if it has one. @category getters */
-export const nameOf = (identity: Identity): string | undefined => {
+export const denyListName = (identity: Identity): string | undefined => {
   if (identity._tag === "Node") return nodeName(identity.node)
   return identity._tag === "Client" ? `client/${identity.name}` : undefined
 }
@@ -94,5 +96,5 @@ export const nameOf = (identity: Identity): string | undefined => {
 export const nodeName = (node: string): string => `node/${node}`
 
 /** The error message for a refused caller. @category getters */
-export const refusalOfName = (name: string): string =>
+export const denialMessage = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`

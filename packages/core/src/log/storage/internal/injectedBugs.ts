@@ -10,7 +10,7 @@
 import * as Effect from "effect/Effect"
 import type { Disk } from "../Disk.ts"
 
-export interface Mutations {
+export interface InjectedBugs {
   readonly tornTailAccepted?: boolean
   readonly damageSkipped?: boolean
   readonly noDirectorySync?: boolean
@@ -18,10 +18,13 @@ export interface Mutations {
 }
 
 /** Wraps `disk` with the mutations that affect disk operations. */
-export const mutateDisk = (disk: Disk["Service"], mutations: Mutations): Disk["Service"] => ({
+export const injectDiskBugs = (
+  disk: Disk["Service"],
+  injectedBugs: InjectedBugs
+): Disk["Service"] => ({
   ...disk,
-  ...(mutations.noDirectorySync === true && { syncDirectory: () => Effect.void }),
-  ...(mutations.failedSyncRetried === true && {
+  ...(injectedBugs.noDirectorySync === true && { syncDirectory: () => Effect.void }),
+  ...(injectedBugs.failedSyncRetried === true && {
     open: (path, mode) =>
       Effect.map(disk.open(path, mode), (file) => {
         // Omit `writeDurably`: retrying it would write the data again and hide the bug.

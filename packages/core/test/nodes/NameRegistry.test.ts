@@ -3,9 +3,9 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import { Names } from "../../src/nodes/Names.ts"
+import { NameRegistry } from "../../src/nodes/NameRegistry.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
-import * as Rule from "../../src/nodes/pure/Names.ts"
+import * as Rule from "../../src/nodes/pure/NameConflict.ts"
 import { Incarnation, type NodeState, type UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
@@ -41,52 +41,55 @@ describe("Names", () => {
 
   it.effect("[SE10] rejects a second process until the first has been silent for 10 s", () =>
     Effect.gen(function* () {
-      const { refuses, use } = yield* Names
+      const { rejectionReason, claim } = yield* NameRegistry
       const first = yield* makeInbound
-      yield* use(first.inbound, reported(7401, 1))
+      yield* claim(first.inbound, reported(7401, 1))
       // The same process may open another connection.
-      yield* use((yield* makeInbound).inbound, reported(7401, 1))
-      assert.include(refuses(reported(7402, 2)), "127.0.0.1:7401 already uses this name")
+      yield* claim((yield* makeInbound).inbound, reported(7401, 1))
+      assert.include(rejectionReason(reported(7402, 2)), "127.0.0.1:7401 already uses this name")
       yield* TestClock.adjust("9 seconds")
       const second = yield* makeInbound
-      const why = yield* Effect.flip(use(second.inbound, reported(7402, 2)))
+      const why = yield* Effect.flip(claim(second.inbound, reported(7402, 2)))
       assert.include(why.message, "the node at 127.0.0.1:7401 already uses this name")
       assert.deepStrictEqual(second.told, ["127.0.0.1:7401"])
       yield* TestClock.adjust("1 second")
-      yield* use(second.inbound, reported(7402, 2))
+      yield* claim(second.inbound, reported(7402, 2))
       assert.deepStrictEqual([first.isClosed(), second.isClosed()], [true, false])
-      assert.include(refuses(reported(7401, 1)), "127.0.0.1:7402 already uses this name")
+      assert.include(rejectionReason(reported(7401, 1)), "127.0.0.1:7402 already uses this name")
     }).pipe(Effect.provide(Own))
   )
 
   it.effect("[SE10] releases a name as soon as all connections of its process have closed", () =>
     Effect.gen(function* () {
-      const { end, use } = yield* Names
+      const { release, claim } = yield* NameRegistry
       const { inbound } = yield* makeInbound
-      yield* use(inbound, reported(7401, 1))
-      end(inbound)
-      yield* use((yield* makeInbound).inbound, reported(7402, 2))
+      yield* claim(inbound, reported(7401, 1))
+      release(inbound)
+      yield* claim((yield* makeInbound).inbound, reported(7402, 2))
     }).pipe(Effect.provide(Own))
   )
 
   it.effect("[SE10] gives a name at once to a node that restarts at the same address", () =>
     Effect.gen(function* () {
-      const { refuses, use } = yield* Names
+      const { rejectionReason, claim } = yield* NameRegistry
       const first = yield* makeInbound
-      yield* use(first.inbound, reported(7401, 1))
-      assert.isUndefined(refuses(reported(7401, 2)))
-      yield* use((yield* makeInbound).inbound, reported(7401, 2))
+      yield* claim(first.inbound, reported(7401, 1))
+      assert.isUndefined(rejectionReason(reported(7401, 2)))
+      yield* claim((yield* makeInbound).inbound, reported(7401, 2))
       assert.isTrue(first.isClosed())
-      assert.include(refuses(reported(7401, 1)), "127.0.0.1:7401 already uses this name")
+      assert.include(rejectionReason(reported(7401, 1)), "127.0.0.1:7401 already uses this name")
     }).pipe(Effect.provide(Own))
   )
 
   it.effect("a named node refuses a node of the first release, which would dial the name", () =>
     Effect.gen(function* () {
-      const { notKnown, refuses } = yield* Names
-      assert.isUndefined(refuses(reportOf("new", { protocol: { min: 1, max: 2 } })))
-      assert.include(refuses(reportOf("old", { protocol: { min: 1, max: 1 } })), "until all nodes")
-      assert.strictEqual((yield* Effect.flip(notKnown))._tag, "NamesNotKnown")
+      const { unsupported, rejectionReason } = yield* NameRegistry
+      assert.isUndefined(rejectionReason(reportOf("new", { protocol: { min: 1, max: 2 } })))
+      assert.include(
+        rejectionReason(reportOf("old", { protocol: { min: 1, max: 1 } })),
+        "until all nodes"
+      )
+      assert.strictEqual((yield* Effect.flip(unsupported))._tag, "NamesNotKnown")
     }).pipe(Effect.provide(Own))
   )
 
@@ -115,7 +118,7 @@ const makeInbound = Effect.gen(function* () {
   const told: Array<string> = []
   let isClosed = false
   const inbound = {
-    heardMs: () => Number(atMs) / 1e6,
+    lastReceivedMs: () => Number(atMs) / 1e6,
     connection: {
       remote: "a node",
       receive: Effect.never,
@@ -130,12 +133,12 @@ const makeInbound = Effect.gen(function* () {
 })
 
 const addressIn = (head: Uint8Array, body: Uint8Array): string => {
-  const frame = Wire.decode(Wire.headsOf(2), Uint8Array.from([...head, ...body]))
+  const frame = Wire.decode(Wire.headCodecOf(2), Uint8Array.from([...head, ...body]))
   assert(frame._tag === "Success" && frame.success._tag === "Node")
   return (frame.success.info as UpdateInfo).address
 }
 
-const Own = Names.layer({ cluster: "test", self: reportOf("own") }).pipe(
+const Own = NameRegistry.layer({ cluster: "test", self: reportOf("own") }).pipe(
   Layer.provide(NodeTable.layer),
   Layer.provide([Halt.layer, MemoryTransport.layer])
 )

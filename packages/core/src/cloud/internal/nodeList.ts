@@ -1,5 +1,5 @@
 /**
- * Keeps a large cloud (more than `meshMax` nodes) from connecting every node to every other.
+ * Keeps a large cloud (more than `fullMeshMax` nodes) from connecting every node to every other.
  *
  * ```
  *   replica ──report──> leader <──reports──> other members
@@ -19,11 +19,11 @@ import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { callNode } from "../NodeCall.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
-import { meshMax } from "../../log/membership/pure/PollTargets.ts"
+import { fullMeshMax } from "../../log/membership/pure/PollTargets.ts"
 import { DescribeCollection } from "../../database/DatabaseServices.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as Sha256 from "../../sha256.ts"
-import { pause } from "../../sharedTimer.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
@@ -33,49 +33,49 @@ const pollTimeout = "2 seconds"
 /** The most reports per reply. Each is up to 64 KiB. */
 const reportsMax = 32
 
-/** `standing` summarizes a report: the node's name, start time, state, role and number of services. */
-const RosterEntry = Schema.Struct({ node: NodeId, standing: Schema.String })
+/** `routingKey` summarizes a report: the node's name, start time, state, role and number of services. */
+const ListedNode = Schema.Struct({ node: NodeId, standing: Schema.String })
 type Views = ReadonlyMap<NodeId, NodeView>
 
 /**
- * Returns the reports of the nodes in `lacking`, and the roster (`up`) unless the caller's `digest` is
+ * Returns the reports of the nodes in `missing`, and the roster (`up`) unless the caller's `digest` is
  * current.
  */
-export class ReadRoster extends Service.make("distri/ReadRoster", {
+export class ListNodes extends Service.make("distri/ReadRoster", {
   payload: Schema.Struct({
     digest: Schema.String,
     lacking: Schema.Array(NodeId).check(Schema.isMaxLength(reportsMax))
   }),
   success: Schema.Struct({
     digest: Schema.String,
-    up: Schema.optionalKey(Schema.Array(RosterEntry)),
+    up: Schema.optionalKey(Schema.Array(ListedNode)),
     reports: Schema.Array(UpdateInfo)
   }),
   access: "internal",
   repeat: "read"
 }) {}
 
-export const layer = ReadRoster.toLayer((request) =>
+export const layer = ListNodes.toLayer((request) =>
   Effect.map(NodeTable, ({ nodes }) => {
     const views = SubscriptionRef.getUnsafe(nodes)
-    const { digest, up } = rosterOf(views)
+    const { digest, up } = nodeListOf(views)
     const found = request.lacking.map((node) => views.get(node))
     const reports = found.flatMap((view) => (view?.status === "up" ? [view.info] : []))
     return { digest, reports, ...(digest !== request.digest && { up }) }
   })
 )
 
-const rosterOf = memoize((views: Views) => {
+const nodeListOf = memoize((views: Views) => {
   const up = Array.from(views.values())
     .filter(({ status }) => status === "up")
-    .map(({ info }) => ({ node: info.node, standing: UpdateInfo.standing(info) }))
+    .map(({ info }) => ({ node: info.node, standing: UpdateInfo.routingKey(info) }))
   const hash = Sha256.make()
-  hash.update(new TextEncoder().encode(up.map(({ standing }) => standing).join("\n")))
+  hash.update(new TextEncoder().encode(up.map(({ standing: routingKey }) => routingKey).join("\n")))
   return { up, digest: Base64.encode(hash.digest()) }
 })
 
 /** Selects the connected nodes that get this node's reports. `all` also dials every known address. */
-export type Audience = "all" | ((node: NodeId) => boolean)
+export type Recipients = "all" | ((node: NodeId) => boolean)
 
 /** Polls the leader's roster until the scope closes. Returns an effect that computes the current audience. */
 export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
@@ -83,13 +83,13 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const pool = yield* ConnectionPool
   const member = yield* LogMember
   const table = yield* NodeTable
-  const fetchRoster = makeFetchRoster(ownNode, pool, table)
+  const fetchNodeList = makeFetchNodeList(ownNode, pool, table)
   const views = () => SubscriptionRef.getUnsafe(table.nodes)
 
   const reportsToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
     if (role === "leader" || hasEarlierRelease(views())) return Effect.succeed(true)
-    if (views().size > meshMax) return Effect.succeed(false)
-    return Effect.map(pool.addresses, ({ size }) => size < meshMax)
+    if (views().size > fullMeshMax) return Effect.succeed(false)
+    return Effect.map(pool.addresses, ({ size }) => size < fullMeshMax)
   }
   // Also checks the reported role, because a former member's own member list is stale.
   const isMember =
@@ -98,18 +98,18 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
       [leader, ...voters, ...learners].includes(node) || views().get(node)?.info.role !== "replica"
 
   const poll = Effect.gen(function* () {
-    yield* pause(pollEveryMs)
+    yield* coarseSleep(pollEveryMs)
     const status = yield* member.status
     if (status.leader === undefined || status.leader === ownNode || (yield* reportsToAll(status)))
       return
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
-    if (yield* Effect.isFailure(fetchRoster(status.leader))) return
+    if (yield* Effect.isFailure(fetchNodeList(status.leader))) return
     // Keep the connections to all members, because a replica may copy entries from any of them.
     yield* pool.keepOnly?.(isMember(yield* member.status)) ?? Effect.void
   })
   yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
 
-  return Effect.gen(function* (): Effect.fn.Return<Audience> {
+  return Effect.gen(function* (): Effect.fn.Return<Recipients> {
     const status = yield* member.status
     const { leader, role } = status
     if (yield* reportsToAll(status)) return "all"
@@ -132,24 +132,24 @@ const isEarlierRelease = memoize(
 )
 
 /** Returns a function that fetches the roster from the leader and updates the node table. */
-const makeFetchRoster = (
+const makeFetchNodeList = (
   ownNode: NodeId,
   pool: ConnectionPool["Service"],
   table: NodeTable["Service"]
 ) => {
   let digest = ""
-  let lacking: ReadonlyArray<NodeId> = []
-  let up: ReadonlyArray<typeof RosterEntry.Type> = []
-  // Compares `standing` too, so that the roster does not keep a report from before a node's restart marked as
+  let missing: ReadonlyArray<NodeId> = []
+  let up: ReadonlyArray<typeof ListedNode.Type> = []
+  // Compares `routingKey` too, so that the roster does not keep a report from before a node's restart marked as
   // up.
-  const isKnown = ({ node, standing }: typeof RosterEntry.Type) => {
+  const isKnown = ({ node, standing: routingKey }: typeof ListedNode.Type) => {
     const view = SubscriptionRef.getUnsafe(table.nodes).get(node)
-    return view !== undefined && UpdateInfo.standing(view.info) === standing
+    return view !== undefined && UpdateInfo.routingKey(view.info) === routingKey
   }
   return Effect.fnUntraced(function* (leader: string) {
-    const request = callNode(pool.node(leader))(ReadRoster, {
+    const request = callNode(pool.connectToNode(leader))(ListNodes, {
       digest,
-      lacking: lacking.slice(0, reportsMax)
+      lacking: missing.slice(0, reportsMax)
     })
     const reply = yield* Effect.timeout(request, pollTimeout)
     for (const report of reply.reports) yield* table.report(report)
@@ -159,11 +159,11 @@ const makeFetchRoster = (
       up = reply.up.filter(({ node }) => node !== ownNode)
       digest = reply.digest
     }
-    lacking = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
+    missing = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
     for (const { node } of up) {
-      if (lacking.includes(node)) continue
-      const revived = table.heard?.(node)
-      if (revived !== undefined) yield* revived
+      if (missing.includes(node)) continue
+      const markUp = table.heard?.(node)
+      if (markUp !== undefined) yield* markUp
     }
   })
 }
