@@ -26,7 +26,7 @@ import type { Proof } from "../transport/Proof.ts"
 export type AccessKind = "internal" | "public" | "database"
 
 /**
- * Whether the client may retry a call whose outcome is unknown.
+ * A service's idempotency level: whether the client may retry a call whose outcome is unknown.
  *
  * - `read` or `pure`: the handler has no side effects, so a retry is safe. The client treats both alike.
  * - `keyed`: the handler writes to the database, and the idempotency key makes the write take effect once.

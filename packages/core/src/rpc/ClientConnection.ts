@@ -134,7 +134,7 @@ export type OpenError =
 /**
  * Dials `address`, performs the handshake, and reads frames until the scope or the connection closes.
  *
- * Only nodes set `ours.node`. `onReport` receives the reports that the remote node sends about itself and other
+ * Only nodes set `hello.node`. `onReport` receives the reports that the remote node sends about itself and other
  * nodes. `onHeartbeat` receives the remote node's heartbeats.
  *
  * @category constructors

@@ -8,8 +8,8 @@
  *
  * The copy may be stale. After downtime, this node could reject a node that has since been allowed again,
  * possibly the leader that would deliver the update. Each node's hello (its handshake frame) therefore
- * includes its database version as `seen`, unless its own copy lists it as refused. The receiver ignores an
- * entry for that node from that version or earlier, because the entry must have been removed since.
+ * includes its database version as `seen`, unless it is on its own copy of the list. If the receiver's entry
+ * for that node dates from that version or earlier, the entry must have been removed since, and is ignored.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -35,7 +35,10 @@ export class DenyList {
   /** Opens when another node rejects this node because of the deny list. */
   readonly selfDenied = Latch.makeUnsafe(false)
 
-  /** Whether `name` is refused. `remoteVersion` comes from that node's hello, and overrides entries up to its version. */
+  /**
+   * Whether `name` is refused. `remoteVersion` comes from that node's hello, and overrides entries up to its
+   * version.
+   */
   has(name: string, remoteVersion?: LogVersion): boolean {
     const version = this.#deniedAtVersion.get(name)
     if (version === undefined || remoteVersion === undefined) return version !== undefined

@@ -1,7 +1,7 @@
 /**
  * Wraps the handler of a service in its codecs: request bytes in, reply bytes out.
  *
- * Unless the handler is interrupted, every outcome becomes an `Response`: a result, the service's typed error,
+ * Unless the handler is interrupted, every outcome becomes a `Response`: a result, the service's typed error,
  * or an `RpcError`.
  */
 import * as Cause from "effect/Cause"
@@ -55,7 +55,7 @@ export interface Endpoint {
   /** An encoded description of the service's schemas, which is sent to a caller whose fingerprint differs. */
   readonly shape: () => Uint8Array
   /**
-   * Runs the handler and calls `onEnd` with the answer, or with `undefined` if the handler was interrupted.
+   * Runs the handler and calls `onEnd` with the response, or with `undefined` if the handler was interrupted.
    * `onEnd` may be called before `start` returns. If the handler needs a fiber, returns the fiber.
    */
   readonly start: (
@@ -180,7 +180,7 @@ const notAnEffectMessage = ({ _tag }: Service.Any, result: unknown): string => {
 
 /**
  * Runs a handler in a new fiber. If the handler causes an uncaught error, such as an unhandled promise
- * rejection, the fiber is interrupted and `defectResponse` turns that error into the answer.
+ * rejection, the fiber is interrupted and `defectResponse` turns that error into the response.
  */
 const forkHandler = (
   context: Context.Context<never>,

@@ -130,7 +130,11 @@ export const reject = (connection: Connection, why: Rejection): Effect.Effect<vo
   return Effect.ignore(send(connection, { refused, why }))
 }
 
-/** The result of a handshake. `earlyFrames` holds the frames that arrived together with the hello. @category models */
+/**
+ * The result of a handshake. `earlyFrames` holds the frames that arrived together with the hello.
+ *
+ * @category models
+ */
 export interface Negotiated {
   readonly remoteHello: Hello
   readonly limits: ConnectionLimits

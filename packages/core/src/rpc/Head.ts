@@ -43,7 +43,7 @@ const Count = Schema.Number.check(
  * - `tolerant`: `TolerantCodec`, for a node whose schemas differ from the caller's.
  *
  * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need none, but a
- * streaming call puts its `Flow` (`codec/Parts.ts`) there. A node of a release without streams sees a wrong
+ * streaming call puts its `StreamKind` (`codec/Parts.ts`) there. A node of a release without streams sees a wrong
  * fingerprint and rejects the call, so it never receives a stream frame that it cannot decode.
  *
  * @category schemas
@@ -113,8 +113,9 @@ export const ReplyHead = Schema.Struct({
 export type ReplyHead = typeof ReplyHead.Type
 
 /**
- * The head codec of one protocol version. `put` functions write to `Bytes.buffer` at `position` and return the end
- * offset. `take` functions read the range passed to `Bytes.open`, and throw if the head is malformed.
+ * The head codec of one protocol version. `write` functions write to `Bytes.buffer` at `position` and return
+ * the end offset. `read` functions read the range passed to `Bytes.setInput`, and throw if the head is
+ * malformed.
  */
 export interface HeadCodec {
   readonly writeRequest: (position: number, head: RequestHead) => number

@@ -263,7 +263,7 @@ const samplePeriodically = Effect.fnUntraced(function* <A>(
   return () => last
 })
 
-/** `Admission` keeps a lane for each service: a queue with its own limits. */
+/** `Admission` keeps a bulkhead for each service: its own queue and concurrency limit. */
 const bulkheadOptionsOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
   { cores, memory }: Load["Service"]

@@ -156,7 +156,10 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   yield* Effect.raceFirst(serving, Effect.andThen(untilDenied, disconnect))
 })
 
-/** `seen` is the database version that the caller has applied. Ignored for clients, which have no database. */
+/**
+ * The database version that the caller has applied, from its hello. Ignored for clients, which have no
+ * database.
+ */
 const appliedVersionOf = ({ _tag }: Identity, seen: LogVersion | undefined) =>
   _tag === "Node" ? seen : undefined
 

@@ -277,7 +277,7 @@ export const decode = (
   }
 }
 
-/** Decodes the frequent frames. Call `Bytes.open` on the head first. */
+/** Decodes the frequent frames. Call `Bytes.setInput` on the head first. */
 const decodeFrequent = (
   headCodec: HeadCodec,
   _tag: "Request" | "Reply" | "Items" | "Credit",

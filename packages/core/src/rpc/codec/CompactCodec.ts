@@ -1,10 +1,10 @@
 /**
  * Encodes the typed bodies of requests and replies.
  *
- * The general form supports every schema. The compact form is smaller and several times faster, and supports
- * schemas made of the types listed at `compact`. Whether a schema has a compact form, and its layout, depend
- * only on what `Fingerprint.ts` hashes: a caller and a node with the same fingerprint always agree on the
- * bytes.
+ * Effect's `SchemaBinary` supports every schema. The compact encoding is smaller and several times faster,
+ * and supports schemas made of the types listed at `compact`. Whether a schema has a compact encoding, and
+ * its layout, depend only on what `Fingerprint.ts` hashes: a caller and a node with the same fingerprint
+ * always agree on the bytes.
  */
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import * as Effect from "effect/Effect"
@@ -38,7 +38,7 @@ const { toCodecDirect } = SchemaBinary as unknown as {
 }
 
 /**
- * The general form: the default mode of Effect's `SchemaBinary`.
+ * The default mode of Effect's `SchemaBinary`.
  *
  * @category constructors
  * @since 0.1.0
@@ -49,7 +49,7 @@ export const schemaBinary = (schema: Schema.Top): Codec => {
 }
 
 /**
- * The compact form, or `undefined` if the schema has an unsupported part.
+ * The compact codec, or `undefined` if the schema has an unsupported part.
  *
  * Supports numbers, strings, booleans, `Uint8Array`, `Void`, literals, structs, records with string keys,
  * arrays, tuples, and unions that are discriminated by type or by one literal property. Also supports classes

@@ -66,7 +66,7 @@ export const schemaMismatch = (
     ...(started && { started })
   })
 
-/** A `Difference` by role: `writerType` describes the writer's type, and `readerType` the reader's. */
+/** A `Difference` between the side that writes a value and the side that reads it. */
 interface Mismatch extends Pick<Difference, "path" | "severity"> {
   readonly writerType: string
   readonly readerType: string

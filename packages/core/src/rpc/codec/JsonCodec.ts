@@ -2,7 +2,7 @@
  * Turns plain bytes and parameters into a service's payload, and its result back into bytes.
  *
  * This is what lets `sendDataWithParams(data, "AddDocument", ["catalog"])` reach a typed service
- * without its types. A payload that is a `Uint8Array` passes as it is; anything else is JSON.
+ * without its types. A payload that is a `Uint8Array` passes unchanged; anything else is JSON.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

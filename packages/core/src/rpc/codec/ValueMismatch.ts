@@ -5,8 +5,8 @@ import type * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 
 /**
- * The reader's schema rejects the value at `path`. `writerType` describes the value, and `readerType` the expected
- * type.
+ * The reader's schema rejects the value at `path`. `writerType` describes the value, and `readerType` the
+ * expected type.
  *
  * @category errors
  */

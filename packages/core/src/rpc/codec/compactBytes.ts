@@ -1,5 +1,5 @@
 /**
- * Writes and reads the primitives of the compact form, the binary encoding of `CompactCodec.ts`.
+ * Writes and reads the primitives of the binary encoding of `CompactCodec.ts`.
  *
  * The first byte of a number selects its encoding:
  *

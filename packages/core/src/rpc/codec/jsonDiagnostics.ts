@@ -46,8 +46,8 @@ export function* roundingIssue(
   )
   const path =
     segments.length === 0 ? "" : `${truncate(segments.join("").replace(/^\./, ""), 200)}: `
-  const excerpted = truncate(literal, 48)
-  return `${path}${excerpted} would become ${Number(literal)}, since whole numbers are exact only up to 2^53; write it as text: "${excerpted}"`
+  const shortLiteral = truncate(literal, 48)
+  return `${path}${shortLiteral} would become ${Number(literal)}, since whole numbers are exact only up to 2^53; write it as text: "${shortLiteral}"`
 }
 
 /**

@@ -1,6 +1,4 @@
-/**
- * The writer and reader for each kind of value in the compact form, the binary encoding of `CompactCodec.ts`.
- */
+/** The writer and reader for each kind of value in the binary encoding of `CompactCodec.ts`. */
 import type * as SchemaAST from "effect/SchemaAST"
 import { fail, type Reader, type Writer } from "./compactBytes.ts"
 

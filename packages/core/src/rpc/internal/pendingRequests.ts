@@ -15,8 +15,8 @@ import type { ConnectionLimits } from "../Handshake.ts"
 import * as Wire from "../Wire.ts"
 
 /**
- * A lone request sends a body up to this size without waiting for `Proceed`, since the connection would be idle
- * for that round trip. A node of any release drops the chunks of a request that it has rejected.
+ * If no other request is in flight, a body up to this size is sent without waiting for the node's `Proceed`
+ * frame, which saves a round trip. If the node rejects the request, it drops the chunks.
  */
 const eagerMaxBytes = 1024 * 1024
 
@@ -65,7 +65,10 @@ export class PendingRequests {
    * frame.
    */
   readonly #probes = new IdTable<Deferred.Deferred<Wire.LoadHead, RequestLost>>()
-  /** The count and total body size of the sent, unanswered requests that count toward `limits` (`countsTowardLimits`). */
+  /**
+   * The count and total body size of the sent, unanswered requests that count toward `limits`
+   * (`countsTowardLimits`).
+   */
   #inFlight = 0
   #inFlightBytes = 0
   #isFlushScheduled = false

@@ -339,7 +339,7 @@ export const makeAdmit = (options: {
     }
     const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
-    // A caller that does not rely on equal schemas sends its `flow` (which directions stream) instead.
+    // With raw bytes or the tolerant encoding, the caller sends its stream kind as the fingerprint.
     if (callerFingerprint !== endpoint.fingerprint && callerFingerprint !== endpoint.streamKind) {
       const refused = refuse(mismatchError(endpoint, head.target))
       return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused

@@ -51,7 +51,7 @@ export const run = Effect.fnUntraced(function* (
   const failAfterDrain = Effect.gen(function* () {
     const failure = new RpcFailure(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (input !== undefined) {
-      // Fail at the handler's next pull, so that the caller learns how many items were processed.
+      // Fail when the handler next reads its input, so that the caller learns how many items were processed.
       duplex.abort(Effect.fail(failure))
       yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }

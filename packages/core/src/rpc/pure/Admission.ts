@@ -3,12 +3,12 @@
  *
  *            refused                drained, expired, cancelled
  *               ^                               ^
- *   arrive -----+--> uploading --> queued ------+--> running --> finished
+ *   admit ------+--> uploading --> queued ------+--> running --> finished
  *
- * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a lane with its own FIFO queue and
+ * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a bulkhead, its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
- * Stats live here because this state machine checks that they add up (CL21). `AdmissionState.ts` defines
- * lanes, tickets, accounts, and `always` and `isSheddable` services.
+ * Stats live here because this state machine checks that they add up (CL21). A service with the option
+ * `always` is exempt from load shedding; all others are sheddable.
  *
  * **Gotchas**
  *
@@ -46,7 +46,7 @@ export type Command =
       readonly reason: "Draining" | "DeadlineExceeded"
     }
 
-/** Counts a request that was refused before it came to a lane: unknown service, not authorized. */
+/** Counts a request that was refused before admission: unknown service, not authorized. */
 export const recordRefusal = (state: State, reason: RpcError["_tag"]): void => {
   state.counters.received++
   countRefusal(state, reason)
@@ -124,7 +124,7 @@ export const completeUpload = (state: State, id: number, nowMs: number): Readonl
 }
 
 /**
- * Records that a handler ended, and starts the next request in its lane. `ok` is false if the handler crashed
+ * Records that a handler ended, and starts the next request in its bulkhead. `ok` is false if the handler crashed
  * or was interrupted.
  */
 export const finish = (
@@ -250,7 +250,7 @@ export const isIdle = (state: State): boolean => {
   return true
 }
 
-/** Interrupts every counted handler that still runs: the last resort of a drain. */
+/** Interrupts every sheddable handler that still runs: the last resort of a drain. */
 export const stop = (state: State): ReadonlyArray<Command> => {
   state.mode = "stopped"
   const commands: Array<Command> = []

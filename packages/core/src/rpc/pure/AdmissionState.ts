@@ -141,7 +141,7 @@ export interface State {
   readonly bulkheads: ReadonlyMap<string, Bulkhead>
   readonly requests: Map<number, AdmittedRequest>
   /**
-   * Resource usage by connection. Each connection has three accounts: for `always` services, for long polls
+   * Resource usage by connection. Each connection has three entries: for `always` services, for long polls
    * and streams, and for other requests. One kind at its limit therefore does not block the others.
    */
   readonly usages: Map<number, ConnectionUsage>
@@ -233,7 +233,7 @@ export const checkInvariants = (state: State): void => {
   )
 }
 
-/** Whether the lane has capacity to start a request with a body of `bytes` now. */
+/** Whether the bulkhead has capacity to start a request with a body of `bytes` now. */
 export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
   bulkhead.running < bulkhead.concurrency &&
   (bulkhead.running === 0 ||
@@ -242,18 +242,18 @@ export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
 
 const noUsage: ConnectionUsage = { requests: 0, bytes: 0, replyBytes: 0, progressMs: 0 }
 
-/** The account of `connection` for the lane's kind of request. */
+/** The usage of `connection` for the bulkhead's kind of request. */
 export const usageOf = (
   { usages }: State,
   bulkhead: Bulkhead,
   connection: number
 ): ConnectionUsage => usages.get(usageKey(bulkhead, connection)) ?? noUsage
 
-/** When a chunk was last received or sent on `connection`, across all three accounts. */
+/** When a chunk was last received or sent on `connection`, for any kind of request. */
 export const lastProgressMs = ({ usages }: State, connection: number): number =>
   Math.max(...[0, 1, 2].map((kind) => usages.get(connection * 3 + kind)?.progressMs ?? 0))
 
-/** Adds a request to its connection's account (`sign` 1), or removes it (-1). */
+/** Adds a request to its connection's usage (`sign` 1), or removes it (-1). */
 export const updateUsage = (
   { usages }: State,
   { bytes, connection, bulkhead }: Pick<AdmittedRequest, "bytes" | "connection" | "bulkhead">,
