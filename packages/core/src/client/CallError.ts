@@ -33,8 +33,8 @@ export class CloudUnreachable extends Schema.TaggedError<CloudUnreachable>()("Cl
  * The connection broke after the request was sent, and the client could not safely retry. The call may or may
  * not have run. If `idempotencyKey` is set, a retry with that key takes effect only once.
  *
- * `before`: another node that was lost earlier while it handled the same call. The client does not try a
- * third node, because the call itself may be crashing them.
+ * If `before` is set, that node was lost during an earlier attempt of the same call. The client then does not
+ * try a third node, because the call itself may be crashing them.
  *
  * @category errors
  * @since 0.1.0

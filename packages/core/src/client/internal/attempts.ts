@@ -2,7 +2,7 @@
  * Runs the attempts of one call until a node replies, `RetryPolicy` gives up, or the deadline passes.
  *
  * ```
- *   begin ──▶ selectNode ──▶ attempt ──▶ answered ──▶ result
+ *   start ──▶ selectNode ──▶ attempt ──▶ onReply ───▶ result
  *                 ▲             ▼
  *                 └─────── retryOrFail ──▶ error
  * ```
@@ -40,14 +40,16 @@ export interface SharedState {
   readonly deadlines: Deadlines
   readonly budget: RetryBudget.RetryBudget
   readonly nowMs: () => number
-  /** From 0 to 1. */
+  /** Returns a number in [0, 1), for jitter. */
   readonly random: () => number
+  /** The highest database version in any reply so far. */
   seen: SeenVersion.SeenVersion
 }
 
 /** The parameters of a call, which are the same for all its attempts. */
 export interface CallParams {
   readonly service: string
+  /** Whether the service is safe to retry. */
   readonly repeat: Repeat
   readonly call: CallSpec
   readonly idempotencyKey: string | undefined
@@ -85,7 +87,10 @@ export class Call<A, E> implements Request, Expirable {
   #isSent = false
   /** The slow step in progress, if any. */
   #fiber: Fiber.Fiber<unknown, unknown> | undefined
-  /** Set once an attempt may have run. Replaces later rejections, which would imply that the call never ran. */
+  /**
+   * Set once an attempt may have run. The call then fails with this error even if a later attempt is
+   * rejected, because a rejection would imply that the call never ran.
+   */
   #unknownOutcome: CallError | undefined
   #lastError: CallError | undefined
   #firstLostNode: NodeId | undefined
@@ -158,7 +163,7 @@ export class Call<A, E> implements Request, Expirable {
     if (this.#isDone) return ticket?.done({ _tag: "Refused" })
     this.#ticket = ticket
     const { request, payload, codec } = this.#params.call
-    // `request` has the compact encoding. A node that does not take it needs the payload encoded again.
+    // `request` has the compact encoding. A node that does not accept it needs another encoding.
     if (codec === undefined || codec.acceptsCompact(connection))
       return this.#send(connection, request)
     this.#fork(Effect.result(codec.encode(payload, connection)), (encoded) => {

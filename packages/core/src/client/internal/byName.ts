@@ -1,7 +1,7 @@
 /**
  * Implements the untyped calls of `Client` (`sendData` and its variants): a service name and raw bytes.
  *
- * `call.ts` runs each call, and describes `request` (the encoded request) and `unknownOutcome`.
+ * `call.ts` runs each call.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -45,8 +45,7 @@ export const make = (runCall: RunCall): Calls => {
         )
       if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
       const { codecs, target: defaultTarget } = cachedTarget(service)
-      // An untyped call has no schema to fingerprint, so it sends its flow: the directions in which it
-      // streams.
+      // An untyped call has no schema to fingerprint, so the field carries its stream kind instead.
       const target: EncodedRequest["target"] =
         params.length === 0 && streamKind === undefined
           ? defaultTarget
@@ -88,6 +87,7 @@ export const make = (runCall: RunCall): Calls => {
   } as Calls
 }
 
+/** `unknownOutcome` is set if an earlier attempt of the call may have run. */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)
   const error = parseJson(reply.body)

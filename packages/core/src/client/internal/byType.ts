@@ -1,7 +1,7 @@
 /**
  * Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas.
  *
- * `call.ts` runs each call, and describes `request` (the encoded request) and `unknownOutcome`.
+ * `call.ts` runs each call.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -62,6 +62,7 @@ export const make = (runCall: RunCall): Calls => {
   } as Calls
 }
 
+/** `unknownOutcome` is set if an earlier attempt of the call may have run. */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   const decoded = codecs.decode(reply)
   return unknownOutcome === undefined

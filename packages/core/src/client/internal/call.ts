@@ -34,14 +34,13 @@ const defaultTimeoutMs = 30_000
 const timeoutMaxMs = 600_000
 
 /**
- * What to send. `request` is the encoded request, with the codecs for its reply. `rpc/ClientConnection.ts`
- * describes `countsTowardLimits` and `opened`.
+ * What to send: the encoded request, with the codecs for its reply.
  */
 export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen"> {
   readonly request: EncodedRequest
   /**
-   * Whether the service is safe to retry. Absent in an untyped call (`sendData`), which uses what the nodes
-   * report.
+   * Whether the service is safe to retry. Absent in an untyped call (`sendData`), which takes it from the
+   * nodes' service lists.
    */
   readonly repeat?: Repeat | undefined
   /** Encodes `payload` again for a node that needs a different encoding. */
@@ -50,7 +49,7 @@ export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen">
 }
 
 /**
- * Converts a reply into the result of the call. `request` is the request as it was last sent. If an earlier
+ * Converts a reply into the result of the call. `request` has the encoding of the last attempt. If an earlier
  * attempt may have run, `unknownOutcome` is the error of that attempt.
  */
 export type DecodeReply<A, E> = (
@@ -179,7 +178,10 @@ const checkHead = (
     : new InvalidPayload({ service: service.slice(0, nameMaxLength), issue })
 }
 
-/** Write errors that describe a single attempt. Any other result is the same for all attempts of a write. */
+/**
+ * Write errors that apply to one attempt only. The database stores any other result, and returns it to every
+ * retry.
+ */
 const attemptErrors: ReadonlyArray<string> = [
   "Unavailable",
   "Overloaded",

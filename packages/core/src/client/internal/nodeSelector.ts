@@ -148,9 +148,8 @@ const hasSeveralReadyNodes = (table: NodeTable["Service"]): boolean => {
 }
 
 /**
- * Finds a connected node that lists only the services that this client may call (`tellsPart`), and does not
- * list `service`. The request is sent there anyway: the node's rejection gives the reason, which saves
- * dialling other nodes.
+ * Finds a connected node that may be hiding `service`, because it lists only the services that this client
+ * may call. The request is sent there anyway: its rejection says whether the service is missing or forbidden.
  */
 const findFilteringNode = (
   service: string,
@@ -227,7 +226,7 @@ const combineDialErrors = (
   service: string,
   failedDials: ReadonlyArray<Unreachable>
 ): CloudUnreachable | NotAuthorized | VersionMismatch => {
-  // `HelloRefused`: the node rejected the handshake. `passes`: that rejection is temporary.
+  // A handshake rejection is temporary if its field `passes` is set.
   const refused = failedDials.find(
     ({ error }) => error._tag === "HelloRefused" && error.passes !== true
   )?.error

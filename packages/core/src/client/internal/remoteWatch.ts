@@ -23,8 +23,8 @@ type Failure = WatchError | CallError
 
 /**
  * - `pinnedNode`: the node to long-poll. It is cleared after a failure or an empty long poll. Placement then
- *   chooses again, so that watches spread to new nodes over time. Without a pinned node, a poll does not wait
- *   for changes.
+ *   chooses again, so that watches spread to new nodes over time. A poll without a pinned node returns
+ *   immediately, and pins the node that replied.
  * - `failures`: the number of consecutive failed polls, on any node.
  */
 interface PollState {

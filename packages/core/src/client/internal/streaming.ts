@@ -50,8 +50,7 @@ const openStream = Effect.fnUntraced(function* ({
   let stream: OpenStream | undefined
   yield* Effect.addFinalizer(() => Effect.sync(() => stream?.cancel()))
   const { codecs, target } = yield* open((opened) => (stream = opened))
-  // `duplex` carries the items in both directions. `last` is the node's final reply, or `undefined` if the
-  // connection is lost.
+  // `duplex` carries the items in both directions.
   const { cancel, duplex, finalReply, node } = stream!
   const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
@@ -96,9 +95,7 @@ const openStream = Effect.fnUntraced(function* ({
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
 
-/**
- * The method of a client or a peer that calls a service with this flow: the directions in which it streams.
- */
+/** The method of `Client` and `Peer` that calls a service of this stream kind. */
 const methodFor = (streamKind: Parts.StreamKind | undefined) =>
   streamKind === undefined ? "call" : streamKind === "a stream in" ? "upload" : "stream"
 

@@ -2,9 +2,9 @@
  * Decides what a call does after a failed attempt: try another node, wait, or give up.
  *
  * If the request certainly did not start, the call tries another node at once, at no cost to the retry budget
- * (`RetryBudget.ts`). If the request may have started, the call is retried only if its service is safe to
- * repeat, and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while
- * handling a call, no third node is tried: the handler may be crashing them.
+ * (`RetryBudget.ts`). If the request may have started, the call is retried only if its service is idempotent,
+ * and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling
+ * a call, no third node is tried: the handler may be crashing them.
  *
  * Pure: time and randomness arrive as numbers.
  */
@@ -19,7 +19,7 @@ export type NodeOutcome =
    * - `Aborted`: the node started the request, then asked the client to try another node.
    */
   | { readonly _tag: "Failed"; readonly reason: "NotSent" | "NodeLost" | "Aborted" }
-  /** The node was full and did not start the request. */
+  /** The node was overloaded and did not start the request. */
   | { readonly _tag: "Overloaded"; readonly retryAfterMs: number }
   /**
    * The node did not start the request. `permanent`: it lacks the service, or has an incompatible definition
@@ -31,7 +31,7 @@ export type Outcome =
   | NodeOutcome
   /**
    * No node was left to try. `permanent`: waiting cannot help. `retryAfterMs`: if nodes were skipped
-   * because they are full, the time until the first of them has room.
+   * because they are overloaded, the time until the first accepts requests again.
    */
   | {
       readonly _tag: "NoNodeAvailable"
@@ -50,7 +50,7 @@ export type Decision =
   | { readonly _tag: "Ambiguous" }
 
 export interface State {
-  /** Whether the service is safe to repeat. All values but `once` are. */
+  /** The service's idempotency level. It is safe to retry unless the level is `once`. */
   readonly repeat: Repeat
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
