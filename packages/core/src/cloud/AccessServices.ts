@@ -2,8 +2,9 @@
  * The services that manage the deny list of client and node names. Callers need the cloud key: the secret
  * that the nodes share, and that signs the keys of clients.
  *
- * Each refused name is a document in the collection `distri--refused`. When a node applies that write, it
- * closes the connections of that name, and rejects new ones until the name is allowed again (SE4).
+ * To refuse a name is to put it on the list. Each such name is a document in the collection
+ * `distri--refused`. When a node applies that write, it closes the connections of that name, and rejects new
+ * ones until the name is allowed again (SE4).
  */
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -139,8 +140,8 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
                 },
                 { timeout }
               )
-              // Writes twice: storing the second entry also persists that the first is committed, so a node
-              // that restarts alone still applies the refusal.
+              // A node persists the commit index only with the next entry. The second write is that entry, so
+              // a node that restarts without a quorum still knows that the first was committed.
               yield* Effect.andThen(write, write)
             },
             Effect.tapErrorTag("Unavailable", redirectUnavailable)

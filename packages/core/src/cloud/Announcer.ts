@@ -10,9 +10,9 @@
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
  *
- * A connected node receives a third node's report only if `UpdateInfo.standing` (the fields that affect
- * placement) has changed. The leader forwards all reports. Other nodes forward a few, enough to find the
- * leader or the node that will start a new cloud's log.
+ * A connected node receives a third node's report only if a field that affects placement has changed. The
+ * leader forwards all reports. Other nodes forward a few, enough to find the leader or the node that will
+ * start a new cloud's log.
  *
  * One timer serves all subscribers, one group (bucket) at a time: thousands of sends in one tick would delay
  * requests.
@@ -95,7 +95,7 @@ export const make = Effect.fnUntraced(function* (
       buckets[(current + bucketsAhead) % bucketCount]!.size === 0
     )
       bucketsAhead++
-    // If no other bucket is in use, the wait need not be precise, so it uses the coarse timer of `pause`.
+    // If no other bucket is in use, the wait need not be precise, so it uses the cheaper shared timer.
     const wait = bucketsAhead === bucketCount ? coarseSleep : Effect.sleep
     return Effect.map(wait(bucketsAhead * bucketMs), () => {
       current = (current + bucketsAhead) % bucketCount

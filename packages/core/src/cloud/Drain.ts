@@ -104,7 +104,7 @@ const leaveLog = Effect.fnUntraced(function* ({
     )
 })
 
-/** Logs `why()` if the wrapped effect takes longer than `after`. */
+/** Logs `message()` if the wrapped effect takes longer than `after`. */
 const logIfSlow =
   (message: () => string, after: Duration.Input = slowHandlersAfter) =>
   <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>

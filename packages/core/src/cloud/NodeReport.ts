@@ -130,7 +130,7 @@ export const initial = (node: NodeId, address: Address, startedAtMs: number): Up
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: {
-  /** The initial report, from `initial`. */
+  /** The result of `initial`. */
   readonly self: UpdateInfo
   /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity: number | undefined

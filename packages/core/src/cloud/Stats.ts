@@ -10,11 +10,11 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
 
 /**
  * - `received`: requests for the application's services and the database, counted on the node that got them.
- * - `accepted`: those it admitted. `refused`: the others, by reason.
- * - `completed`: typed service errors included. `failed`: ended in a defect or at the deadline.
- * - `cancelled`: given up by the caller. `handedBack`: not started when the node began to drain, so the
+ * - `accepted`: the admitted requests. `refused`: the rejected ones, by reason.
+ * - `completed`: ended with a result or a typed error. `failed`: ended in a defect or at the deadline.
+ * - `cancelled`: cancelled by the caller. `handedBack`: not started when the node began to drain, so the
  *   client was told to try another node.
- * - `outages`: times the node left `ready` without being asked to.
+ * - `outages`: how often the node stopped being `ready`, other than to drain.
  * - `taskTimeMs`: handler time of the completed requests.
  *
  * @category schemas

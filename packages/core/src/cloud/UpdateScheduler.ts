@@ -7,8 +7,8 @@
  * **Gotchas**
  *
  * - `broadcast` is interrupted after one second, or when an urgent report is due, so slow connections do not
- *   block the scheduler. A report normally omits an unchanged list of collections, but the next one then
- *   includes it.
+ *   block the scheduler. The report after an interrupted broadcast includes the list of collections, which is
+ *   otherwise omitted if unchanged.
  * - The scheduler does not handle new connections. The `Announcer` sends them a full report.
  */
 import * as Clock from "effect/Clock"

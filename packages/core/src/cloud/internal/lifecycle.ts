@@ -66,8 +66,8 @@ export const startNode = Effect.fnUntraced(function* (
 
   const announceState = yield* Reporting.startReporting(report, yield* NodeList.start(node))
   yield* report.setState("catchingUp")
-  // Startup aborts on a fatal error (`halt`), if another process has this node's name (`taken`), or if
-  // another node's release does not support names (`notKnown`).
+  // Startup aborts on a fatal error, if another process has this node's name, or if
+  // another node's release does not support node names.
   yield* Effect.raceAllFirst([
     Effect.andThen(catchUp, awaitDenyList),
     halt.stopped,
@@ -132,7 +132,7 @@ const reportHalt = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
 const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
-/** Removes a stopping node from the voters (`end`), as `leaveOnStop` or its default requires. */
+/** Removes a stopping node from the voters, as `leaveOnStop` or its default requires. */
 const leaveIfNeeded = (
   { leaveForShutdown, status }: LogMember["Service"],
   node: string,

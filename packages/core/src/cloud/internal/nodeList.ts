@@ -3,12 +3,12 @@
  *
  * ```
  *   replica ──report──> leader <──reports──> other members
- *           <──roster──
+ *           <───list───
  * ```
  *
  * Members are the voters and learners. Every node sends its report (`UpdateInfo`) to the leader. The other
- * nodes poll the leader each second for the roster, the list of nodes that are up, and rely on it for nodes
- * they are not connected to. If the roster is unchanged, the reply is only its hash (`digest`).
+ * nodes poll the leader each second for the list of nodes that are up, and rely on it for nodes
+ * they are not connected to. If the node list is unchanged, the reply is only its hash (`digest`).
  */
 import * as Base64 from "@distri/store/value/Base64"
 import * as Effect from "effect/Effect"
@@ -27,18 +27,21 @@ import { coarseSleep } from "../../sharedTimer.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-/** The coarse timer of `pause` rounds this up to a second. */
+/** `coarseSleep` rounds this up to a second. */
 const pollEveryMs = 750
 const pollTimeout = "2 seconds"
 /** The most reports per reply. Each is up to 64 KiB. */
 const reportsMax = 32
 
-/** `routingKey` summarizes a report: the node's name, start time, state, role and number of services. */
+/**
+ * `standing` is the report's `UpdateInfo.routingKey`: the node's name, start time, state, role and number of
+ * services.
+ */
 const ListedNode = Schema.Struct({ node: NodeId, standing: Schema.String })
 type Views = ReadonlyMap<NodeId, NodeView>
 
 /**
- * Returns the reports of the nodes in `missing`, and the roster (`up`) unless the caller's `digest` is
+ * Returns the reports of the nodes in `lacking`, and the node list (`up`) unless the caller's `digest` is
  * current.
  */
 export class ListNodes extends Service.make("distri/ReadRoster", {
@@ -77,7 +80,10 @@ const nodeListOf = memoize((views: Views) => {
 /** Selects the connected nodes that get this node's reports. `all` also dials every known address. */
 export type Recipients = "all" | ((node: NodeId) => boolean)
 
-/** Polls the leader's roster until the scope closes. Returns an effect that computes the current audience. */
+/**
+ * Polls the leader's node list until the scope closes. Returns an effect that computes the current
+ * recipients.
+ */
 export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const { guard } = yield* Halt
   const pool = yield* ConnectionPool
@@ -117,21 +123,21 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   })
 })
 
-/** A node of an earlier release has no roster, and expects reports from every node. */
+/** A node of an earlier release has no node list, and expects reports from every node. */
 const hasEarlierRelease = memoize((views: Views) =>
   Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlierRelease(info))
 )
 
 /**
  * Reports omit internal services, so this checks for `DescribeCollection`, which was released with the
- * roster. The initial report of a process lists no services at all.
+ * node list. The initial report of a process lists no services at all.
  */
 const isEarlierRelease = memoize(
   ({ services }: UpdateInfo) =>
     services.length > 0 && !services.some(({ name }) => name === DescribeCollection._tag)
 )
 
-/** Returns a function that fetches the roster from the leader and updates the node table. */
+/** Returns a function that fetches the node list from the leader and updates the node table. */
 const makeFetchNodeList = (
   ownNode: NodeId,
   pool: ConnectionPool["Service"],
@@ -140,8 +146,7 @@ const makeFetchNodeList = (
   let digest = ""
   let missing: ReadonlyArray<NodeId> = []
   let up: ReadonlyArray<typeof ListedNode.Type> = []
-  // Compares `routingKey` too, so that the roster does not keep a report from before a node's restart marked as
-  // up.
+  // Compares `routingKey` too, so that a report from before a node's restart counts as missing.
   const isKnown = ({ node, standing: routingKey }: typeof ListedNode.Type) => {
     const view = SubscriptionRef.getUnsafe(table.nodes).get(node)
     return view !== undefined && UpdateInfo.routingKey(view.info) === routingKey

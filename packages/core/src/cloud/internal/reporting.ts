@@ -100,8 +100,7 @@ export const startReporting = Effect.fnUntraced(function* (
     Effect.andThen(
       // In a large cloud, load changes wait for the regular report, once a second.
       isLargeCloud() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
-      // An idle node uses `pause`, a shared timer that may fire up to 500 ms late, so new load may be
-      // reported slightly later.
+      // An idle node samples on the shared timer, which may fire up to 500 ms late.
       (load.inFlight + load.queued > 0 ? Effect.sleep : coarseSleep)(sampleLoadEveryMs)
     )
   ).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)

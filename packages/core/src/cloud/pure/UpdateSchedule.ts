@@ -12,7 +12,7 @@ const intervalMaxMs = 1_000
 /** A smaller relative change in load does not trigger a report. */
 const loadChangeRatioMin = 0.1
 
-/** What happened in the node. @category models */
+/** A change in the node that may need a report. @category models */
 export type Signal =
   | { readonly _tag: "LoadChanged"; readonly load: LoadInfo }
   | { readonly _tag: "ServiceChanged" }
@@ -27,7 +27,7 @@ export interface State {
   readonly urgency: "none" | "soon" | "now"
 }
 
-/** The first report goes at once, with the collections. @category constructors */
+/** The first report is sent immediately, with the collections. @category constructors */
 export const initial: State = {
   sentAtMs: Number.NEGATIVE_INFINITY,
   sentLoad: undefined,
