@@ -46,7 +46,7 @@ export const JoinRequest = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
-  /** True: the caller is leaving, and calls only to locate the log. False: it withdraws an earlier leave. */
+  /** If true, the caller is leaving and must not become a member. If false, it withdraws an earlier `true`. */
   leaves: Schema.optionalKey(Schema.Boolean),
   /** Set if the caller holds data of this log, and therefore cannot join a different one. */
   log: Schema.optionalKey(LogId)

@@ -37,8 +37,8 @@ export type Caller = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallFailed>
 
 /**
- * Identifies nodes by name. `addresses` and `callAddress` use network addresses instead, because a node's name is unknown
- * until it has replied.
+ * Identifies nodes by name. `addresses` and `callAddress` use network addresses instead, because a node's
+ * name is unknown until it has replied.
  *
  * @category services
  * @since 0.1.0

@@ -6,8 +6,7 @@
  * slow.
  *
  * Non-members poll the leader with `JoinLog` requests, which makes them candidates for membership (not for
- * an election). An incarnation is a node with one particular storage: a node that starts with empty storage
- * is a new one.
+ * an election). A member's id names an incarnation of a node: each start with empty storage is a new incarnation.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"

@@ -1,6 +1,6 @@
 /**
- * Finds the cloud's log and joins it, or founds a new cloud, by polling the other nodes (here called peers)
- * with `JoinLog` requests.
+ * Finds the cloud's log and joins it, or founds (creates) a new cloud, by polling the other nodes (here
+ * called peers) with `JoinLog` requests.
  *
  * The node whose name sorts first founds the cloud, but only after every known address has replied that it
  * has no log. An unreachable node therefore never causes a second cloud. The other nodes join when a reply
@@ -32,11 +32,11 @@ import { nodeOf, voterCountFor } from "./pure/VoterPolicy.ts"
 const eagerPollMs = 150
 const pollMs = 500
 /**
- * For this long after a start, polls state that this node is staying: before a restart, it may have
- * announced that it is leaving.
+ * For this long after a start, polls withdraw the request to leave that this node may have made before it
+ * restarted.
  */
 const rejoinMs = 3000
-/** If every address refuses connections for this long, this node considers itself alone. */
+/** If every address refuses connections for this long, this node considers itself isolated. */
 const isolatedAfterMs = 2000
 /** The delay before the first warning about a stalled bootstrap, and between later warnings. */
 const warnEveryMs = 5000
@@ -91,7 +91,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
   let discovery: Discovery = toDiscovery([], [])
-  /** The times of the first and the latest consecutive round in which every address refused. */
+  /** The start and end of the current period in which every address has refused connections. */
   let refusedMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {

@@ -1,9 +1,9 @@
 /**
  * Owns this node's Raft state and drives the pure state machine of `@distri/raft`.
  *
- * Messages, proposals, reads and ticks are queued. A *turn* is one synchronous call that steps Raft with the
- * queued input, passes the output to `OutputHandler`, and then replies to waiting callers. A *reader*
- * consumes committed entries, as the database does. A *peer* is another Raft member.
+ * Messages, proposals, reads and ticks are queued. One *iteration* of the loop is a synchronous call that
+ * steps Raft with the queued input, passes the output to `OutputHandler`, and then replies to waiting
+ * callers. A *reader* consumes committed entries, as the database does. A *peer* is another Raft member.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -34,7 +34,7 @@ import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { LogClock } from "./pure/LogClock.ts"
 import { checkHeartbeat } from "./pure/staleFolder.ts"
 
-/** Bounds the length of a turn, so that replies are not delayed for long. */
+/** Bounds the length of an iteration, so that replies are not delayed for long. */
 const eventsPerIterationMax = 1024
 const inboxMax = 4096
 /** While this many writes wait for the disk, entries and snapshots from the leader are dropped. */
@@ -229,7 +229,10 @@ export class RaftNode {
     if (this.#monitor.requestCommitIndex()) this.#loop.schedule()
   }
 
-  /** Answers the `requestCommitIndex` of `node`: sends the commit index that `PeerSenders` was delaying. */
+  /**
+   * Called when the follower `node` asks for the commit index: sends the commit index that `PeerSenders` was
+   * delaying.
+   */
   flushTo(node: string): void {
     this.#options.senders.cancelDelay(node)
     this.#loop.schedule()
@@ -250,7 +253,7 @@ export class RaftNode {
       this.#options.clock.observe(message)
       this.#inbox.push({ _tag: "Received", message })
     }
-    // A follower defers the turn, so that entries share a disk write. A leader gains nothing by waiting.
+    // A follower defers the iteration, so that entries share a disk write. A leader gains nothing by waiting.
     if (this.isLeader) this.#loop.runNow()
     else this.#loop.schedule()
   }
@@ -265,7 +268,7 @@ export class RaftNode {
     return this.proposeAll([proposal])[0]
   }
 
-  /** Like `propose` for each element, within one turn. */
+  /** Like `propose` for each element, within one iteration. */
   proposeAll(
     proposals: ReadonlyArray<Proposal>
   ): ReadonlyArray<Overloaded | Unavailable | undefined> {

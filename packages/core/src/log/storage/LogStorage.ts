@@ -72,12 +72,12 @@ export class LogStorage extends Context.Service<
     /** The random id that the storage got when it was created: 16 hexadecimal digits. */
     readonly incarnation: string
 
-    /** The contents at the time of opening. Undefined if the storage was empty and belonged to no log. */
+    /** The log that was recovered on opening. Undefined if `begin` has never been called on this storage. */
     readonly begun: StoredLog | undefined
 
     /**
-     * Assigns the storage to `log`, and durably stores `restored` as the initial state. Call it once.
-     * `MemoryStorage` allows another call if it has stored nothing of the previous log.
+     * Initializes the storage: assigns it to `log`, and durably stores `restored` as the initial state. Call
+     * it once. `MemoryStorage` allows another call if it has stored nothing of the previous log.
      */
     readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void, StorageFailed>
 

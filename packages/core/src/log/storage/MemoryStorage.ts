@@ -68,7 +68,7 @@ export const make = Effect.fnUntraced(function* (options: Options = {}) {
 
 interface MemorySnapshot {
   readonly stored: StoredSnapshot
-  /** The data, in the pieces in which it was written. */
+  /** The data, in the chunks in which it was written. */
   readonly chunks: ReadonlyArray<Uint8Array>
 }
 
@@ -131,7 +131,7 @@ const makeSnapshots = (maxBytes: number) => {
   }
 }
 
-/** The pieces without the first `offset` bytes. */
+/** The chunks without the first `offset` bytes. */
 export function* chunksFrom(
   chunks: ReadonlyArray<Uint8Array>,
   offset: number

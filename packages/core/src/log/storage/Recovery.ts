@@ -86,8 +86,8 @@ export interface OpenedFolder {
 
 /**
  * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, moves
- * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). `injectedBugs` are
- * deliberate bugs, which only tests enable.
+ * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). Only tests set
+ * `injectedBugs`.
  */
 export const openFolder = Effect.fnUntraced(function* (
   folder: Folder,

@@ -1,6 +1,6 @@
 /**
  * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete. It is
- * named after the snapshot's `reference`, and holds pieces, each after a 4-byte checksum, and a footer
+ * named after the snapshot's `reference`, and holds chunks, each after a 4-byte checksum, and a footer
  * (`pure/SnapshotLayout.ts`).
  *
  * A snapshot is written before the log record that refers to it, so the latest few unreferenced files are
@@ -171,7 +171,7 @@ const failUnreadable = (
 const toRemoveError = (cause: DiskFailed) =>
   new StorageFailed({ what: "a snapshot could not be removed", cause })
 
-/** The writer syncs after this many pieces, because one long sync would delay the syncs of the log. */
+/** The writer syncs after this many chunks, because one long sync would delay the syncs of the log. */
 const unsyncedChunksMax = 32
 
 /** Writes the temporary file `tempName`, syncs it, and renames it to `name`. On failure, removes `tempName`. */

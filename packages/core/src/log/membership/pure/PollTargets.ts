@@ -24,7 +24,7 @@ const rendezvousCount = 3
 const rotationMs = 3000
 const perRotation = 2
 /**
- * Replaces `rotationMs` while the subset replies: its nodes are probably about to elect a leader or found
+ * The longer interval, used while the subset replies: its nodes are probably about to elect a leader or found
  * the cloud.
  */
 const slowRotationMs = 20_000
@@ -48,7 +48,7 @@ export interface PollState {
   readonly silentMs: number
 }
 
-/** Whether the responder holds data of `log`. If the reply omits `hasLogData`, assumes that it does. */
+/** Whether the responder holds data of `log`. If the reply omits `holds`, assumes that it does. */
 export const hasLogData = (reply: JoinResponse, log: string): boolean =>
   reply.log === log && reply.holds !== false
 

@@ -22,8 +22,7 @@ export interface Member {
   /** The time since the member's last message. */
   readonly silentMs: number
   /**
-   * `silentMs`, capped at the time for which this leader has had the member. Silence from before the
-   * election, or from before a learner was added, is not held against the member.
+   * The part of `silentMs` that this leader has observed: since its election, or since the member was added.
    */
   readonly observedSilentMs: number
 }

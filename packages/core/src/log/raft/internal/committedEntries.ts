@@ -36,7 +36,7 @@ export class CommittedEntries {
   }
 
   /**
-   * The first readable index. A cloud's initial empty snapshot, at index 1, reads as an entry without a
+   * The first readable index. A cloud's initial empty snapshot, at index 1, is served as an entry without a
    * command.
    */
   get firstIndex(): LogIndex {

@@ -39,7 +39,7 @@ export interface CompletedWrite {
 export class GroupCommit {
   readonly #storage: LogStorage["Service"]
   readonly #onDurable: (durable: CompletedWrite) => void
-  /** Deliberate bugs, which only tests enable. */
+  /** Empty except in tests. */
   readonly #injectedBugs: InjectedBugs
   readonly #nowMs: () => number
   readonly #slowAfterMs: number

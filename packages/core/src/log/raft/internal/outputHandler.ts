@@ -1,7 +1,7 @@
 /**
  * Carries out Raft's output for `RaftNode`: sends messages, queues disk writes, publishes committed
- * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside `RaftNode`'s turn,
- * the synchronous call that processes all queued input.
+ * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside an iteration of
+ * `RaftNode`'s loop, the synchronous call that processes all queued input.
  *
  * A *read* is a request for the index that a linearizable read must wait for. A *reader* consumes committed
  * entries, as the database does. A *batch* is one write that Raft asks for.
@@ -34,16 +34,16 @@ interface Options {
   /** Whether the log is stored only in memory. */
   readonly isMemory: boolean
   readonly nowMs: () => number
-  /** Steps Raft immediately, whereas `RaftNode.input` queues the event for the next turn. */
+  /** Steps Raft immediately, whereas `RaftNode.enqueue` queues the event for the next iteration. */
   readonly step: (event: Event) => void
 }
 
 export class OutputHandler {
   readonly #node: RaftNode
   readonly #options: Options
-  /** Batches that have become durable since the last turn. */
+  /** Batches that have become durable since the last iteration. */
   #durable: Array<CompletedWrite> = []
-  /** The entries committed and the reads confirmed in this turn, kept until `sendReplies`. */
+  /** The entries committed and the reads confirmed in this iteration, kept until `sendReplies`. */
   #commits: ReadonlyArray<Entry> = []
   #reads: Array<Output["reads"][number]> = []
 
@@ -147,13 +147,13 @@ export class OutputHandler {
   }
 
   /**
-   * Whether to wake the readers in this turn. On a follower, applying entries would delay the
+   * Whether to wake the readers in this iteration. On a follower, applying entries would delay the
    * acknowledgement that the leader waits for. So readers wait until the disk is idle, but at most until
    * the next tick.
    */
   shouldWakeReaders(hadTick: boolean): boolean {
     const isUrgent = this.#node.isLeader || hadTick || this.#reads.length > 0
-    // A completed disk write triggers another turn.
+    // A completed disk write triggers another iteration.
     return isUrgent || this.#node.committed.unread >= unreadMax || this.#node.disk.isIdle
   }
 

@@ -40,7 +40,7 @@ interface Outbox {
   isDue: boolean
   /** Whether a background fiber is still sending earlier frames, or waiting after a failure. */
   isBlocked: boolean
-  /** When the last entries were posted, and whether more are likely to come soon. */
+  /** When the last entries were queued, and whether more are likely to come soon. */
   lastEntriesAtMs: number
   expectsMore: boolean
   /** The deadline for sending a delayed commit index. `Infinity` if there is none. */

@@ -1,7 +1,8 @@
 /**
- * Schedules the turns of `RaftNode`, and coalesces calls of `schedule` into one turn.
+ * The event loop of `RaftNode`: runs an iteration when there is input, and coalesces calls of `schedule` into
+ * one iteration.
  *
- * A turn processes the queued Raft messages, proposals and reads in one synchronous call. Each asynchronous
+ * An iteration processes the queued Raft messages, proposals and reads in one synchronous call. Each asynchronous
  * step inside it would add an event loop tick to the latency of every write.
  */
 import * as Effect from "effect/Effect"
@@ -20,7 +21,7 @@ export class RaftLoop {
     this.#defer = defer
   }
 
-  /** Enables turns until interrupted. Dies if a turn throws. */
+  /** Enables iterations until interrupted. Dies if an iteration throws. */
   readonly run: Effect.Effect<never> = Effect.callback((resume) => {
     this.#fail = (defect) => resume(Effect.die(defect))
     this.#isScheduled = false
@@ -36,7 +37,7 @@ export class RaftLoop {
     this.#defer(this.#runIteration)
   }
 
-  /** Runs a turn immediately. If one is running or already scheduled, behaves like `schedule`. */
+  /** Runs an iteration immediately. If one is running or already scheduled, behaves like `schedule`. */
   runNow(): void {
     if (this.#isScheduled || this.#isIterating) this.schedule()
     else this.#runIteration()

@@ -87,8 +87,8 @@ export const make = (options: Options): Log => {
 const remoteLeader = ({ raftNode, discovery, id }: Options): Target | undefined => {
   const current = raftNode()
   if (current === undefined) return undefined
-  const local = current.hasLeader ? current.view.leader : undefined
-  const node = local === undefined ? discovery().leader : nodeOf(local)
+  const raftLeader = current.hasLeader ? current.view.leader : undefined
+  const node = raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
   return node === undefined || node === nodeOf(id) ? undefined : { node, log: current.log as LogId }
 }
 
@@ -127,24 +127,26 @@ const barrier = (options: Options): Log["barrier"] =>
 
 /** The newest snapshot. A node that no leader replicates to also asks a member. */
 const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
-  Effect.flatMap(options.local.snapshots.latest, (local) => {
+  Effect.flatMap(options.local.snapshots.latest, (localRef) => {
     const { raftNode, remote } = options
     const current = raftNode()
     const target = randomMember(options)
-    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(local)
+    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(localRef)
     return Effect.flatMap(remote.latestSnapshot(target), (remoteRef) => {
       if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
       if (Option.isSome(remoteRef)) current.markHasReplicaData()
-      return Effect.succeed(newerSnapshot(local, remoteRef))
+      return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })
   })
 
 const newerSnapshot = (
-  local: Option.Option<SnapshotRef>,
+  localRef: Option.Option<SnapshotRef>,
   remoteRef: Option.Option<SnapshotRef>
 ): Option.Option<SnapshotRef> => {
-  if (Option.isNone(local)) return remoteRef
-  return Option.isSome(remoteRef) && remoteRef.value.index > local.value.index ? remoteRef : local
+  if (Option.isNone(localRef)) return remoteRef
+  return Option.isSome(remoteRef) && remoteRef.value.index > localRef.value.index
+    ? remoteRef
+    : localRef
 }
 
 interface LocalOptions {
@@ -190,8 +192,7 @@ export const makeLocal = (options: LocalOptions): Log => {
             propose(raftNode, data, id, nowMs() + Duration.toMillis(deadline))
           ).pipe(
             Effect.tapErrorTag("Overloaded", () =>
-              // `compactionNeeded` triggers compaction. If the cause is too many pending appends, compaction would only
-              // add load.
+              // Compact only a full log. With too many pending appends, compaction would only add load.
               options.raftNode()?.isFull === true ? compactionNeeded.release : Effect.void
             )
           ),

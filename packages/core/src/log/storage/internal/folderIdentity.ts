@@ -1,9 +1,9 @@
 /**
  * Reads and writes the `identity` file, which ties a data folder to a cloud, a node and an incarnation (a
- * random id; under a new one, Raft treats the node as a new member). Also sets a damaged log aside, by
+ * random id; under a new one, Raft treats the node as a new member). Also quarantines a damaged log, by
  * moving its files to the subfolder `damaged-<n>`.
  *
- * Setting aside first writes a new incarnation, atomically, and only then moves the files. A crash in
+ * `quarantine` first writes a new incarnation, atomically, and only then moves the files. A crash in
  * between therefore never leaves an empty log under an incarnation that has voted, which could then vote
  * twice in one term.
  */

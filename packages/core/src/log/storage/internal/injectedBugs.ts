@@ -17,7 +17,7 @@ export interface InjectedBugs {
   readonly failedSyncRetried?: boolean
 }
 
-/** Wraps `disk` with the mutations that affect disk operations. */
+/** Wraps `disk` with the bugs that affect disk operations. */
 export const injectDiskBugs = (
   disk: Disk["Service"],
   injectedBugs: InjectedBugs

@@ -3,7 +3,7 @@
  * padding up to the next 4 KiB page. The header's fields, by offset:
  *
  * ```
- *  0 magic   4 format, kind   8 number   16 length of the body   20 checksum of the record before
+ *  0 magic   4 format, kind   8 sequence   16 length of the body   20 checksum of the record before
  * 24 checksum of the header up to here   28 checksum of the header up to here, and the body
  * ```
  *

@@ -1,6 +1,6 @@
 /**
- * The layout of a snapshot file: pieces of 256 KiB, each preceded by its 4-byte checksum, and then a footer.
- * A reader can start at any offset and still detects corruption before it returns a piece.
+ * The layout of a snapshot file: chunks of 256 KiB, each preceded by its 4-byte checksum, and then a footer.
+ * A reader can start at any offset and still detects corruption before it returns a chunk.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
 import {
@@ -32,8 +32,8 @@ export const fileBytes = (bytes: number): number =>
   bytes + 4 * Math.ceil(bytes / chunkBytes) + footerBytes
 
 /**
- * Locates the piece that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length` are
- * the piece's range in the file, including its checksum.
+ * Locates the chunk that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length` are
+ * the chunk's range in the file, including its checksum.
  */
 export const chunkAt = (
   offset: number,
@@ -45,8 +45,8 @@ export const chunkAt = (
 }
 
 /**
- * Writes the checksum into the first four bytes of `chunk`. The piece's number seeds the checksum, so a
- * piece at the wrong position fails verification.
+ * Writes the checksum into the first four bytes of `chunk`. The chunk's index seeds the checksum, so a
+ * chunk at the wrong position fails verification.
  */
 export const writeChunkChecksum = (chunk: Uint8Array, index: number): void => {
   const checksum = Crc32c.of(chunk.subarray(4), index)
