@@ -32,7 +32,7 @@ import { NodeTable } from "./NodeTable.ts"
 
 /** The identity of this process, and the first addresses to dial. @category models */
 export interface ConnectionPoolOptions {
-  /** Addresses to begin with. One that answers is enough. */
+  /** The initial addresses. One reachable node is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
   /** Sent in the handshake: the cloud's name (`cluster`), and the node's name if this process is a node. */
   readonly hello: Pick<Hello, "cluster" | "node">

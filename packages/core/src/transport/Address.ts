@@ -98,12 +98,12 @@ export const checked = (address: Address): Effect.Effect<Address> =>
 const parseAll = (
   texts: ReadonlyArray<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
-  const items = texts.flatMap((text) =>
+  const tokens = texts.flatMap((text) =>
     typeof text === "string" ? text.split(/[\s,;]+/).filter((part) => part !== "") : [text]
   )
-  return items.length === 0
+  return tokens.length === 0
     ? Result.fail(new InvalidAddress({ text: texts.join(), issue: "there is none" }))
-    : Result.all(items.map(parse))
+    : Result.all(tokens.map(parse))
 }
 
 /**

@@ -26,7 +26,7 @@ export interface ByteSocket {
   readonly resume: () => void
   /** Stops reading. Bytes that were already read may still be delivered. */
   readonly pause: () => void
-  /** Writes all pieces, in order. If it returns `false`, the next write must wait for `onDrain`. */
+  /** Writes all buffers, in order. If it returns `false`, the next write must wait for `onDrain`. */
   readonly write: (buffers: Arr.NonEmptyReadonlyArray<Uint8Array>) => boolean
   /** Half-closes the socket once all pending bytes are written. */
   readonly end: () => void

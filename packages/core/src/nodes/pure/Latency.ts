@@ -24,14 +24,14 @@ const peakRatioMax = 10
 interface Entry {
   valueMs: number
   atMs: number
-  /** `sampleCount` of the service when this was sampled. */
+  /** The value of `Latencies.sampleCount` at this node's last sample. */
   atSample: number
   /** The entry's index in `sorted`, or -1 before the next sort. */
   rank: number
 }
 
 /**
- * The samples of one service. Only this module looks inside.
+ * The samples of one service. Opaque to other modules.
  *
  * @category models
  */

@@ -6,7 +6,7 @@
  * the receiver's monotonic clock, plus its age when it was forwarded.
  *
  * ```
- *   up ──3 s silent, or own connection broke──> suspect ──10 s silent──> down ──10 min──> forgotten
+ *   up ──3 s silent, or connection was lost───> suspect ──10 s silent──> down ──10 min──> forgotten
  *    ^                                             │                      │
  *    └───────────────── a newer report ────────────┴──────────────────────┘
  * ```

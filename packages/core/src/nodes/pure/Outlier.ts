@@ -1,9 +1,9 @@
 /**
- * Outlier detection: ejects a node that keeps failing from placement, and later tests it with one request,
- * the trial.
+ * Outlier detection, a circuit breaker per node: placement skips (ejects) a node that keeps failing. Later
+ * the breaker is half-open, and lets one trial request through.
  *
  * ```
- *   healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> on trial
+ *   healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> half-open
  *    ^                                ^                                                           │
  *    └── a success, in any state      └──────────────────────────────────────── a failure ────────┘
  * ```
@@ -60,7 +60,7 @@ export const recordFailure = (outlier: Outlier, nowMs: number): void => {
   outlier.isHalfOpen = false
 }
 
-/** The request was rejected or cancelled. If the node was on trial, the next request is a new trial. */
+/** The request was rejected or cancelled. If it was a trial, the next request is a new one. */
 export const recordInconclusive = (outlier: Outlier, nowMs: number): void => {
   if (!outlier.isHalfOpen) return
   outlier.isHalfOpen = false

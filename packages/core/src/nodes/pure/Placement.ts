@@ -66,7 +66,7 @@ interface ChoiceRequest extends Request {
   readonly exclude: ReadonlySet<NodeId>
 }
 
-/** Chooses a node. The request counts as in flight only after `begin` or `recordStart`. */
+/** Chooses a node. The request counts as in flight only after `startRequest` or `recordStart`. */
 export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { nowMs, random, service } = request
   NodeStats.prune(state, nowMs)
