@@ -5,7 +5,7 @@
  * printed with its stack.
  */
 import { release } from "@distri/core"
-import { printable } from "@distri/core/peer/pure/printable"
+import { sanitize } from "@distri/core/peer/pure/sanitize"
 import { KeyFileDamaged } from "@distri/node/KeyFile"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -90,7 +90,7 @@ const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
  * Formats an error without control characters, because part of the message may come from another process.
  */
 export const errorLine = (error: unknown): string =>
-  `error: ${error instanceof Error ? error.message : error}`.split("\n").map(printable).join("\n  ")
+  `error: ${error instanceof Error ? error.message : error}`.split("\n").map(sanitize).join("\n  ")
 
 const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, " ")
 

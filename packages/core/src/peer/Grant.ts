@@ -29,7 +29,8 @@ import { defineStatement } from "./Signed.ts"
 const Bytes = Schema.Uint8ArrayFromBase64
 
 /**
- * A peer's signed name and X25519 public key (`exchange`), for which owners wrap resource keys (PE8).
+ * A peer's signed name and X25519 key-exchange public key (`exchange`), for which owners wrap resource keys
+ * (PE8).
  *
  * @category schemas
  */
@@ -78,33 +79,33 @@ type KeyBinding = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
 
 const label = "distri/grant/1"
 
-/** Wraps `key` for the holder of the X25519 public key `exchange`. @category functions */
+/** Wraps `key` for the holder of the X25519 public key `viewerKey`. @category functions */
 export const wrap = Effect.fnUntraced(function* (
   binding: KeyBinding,
   key: Envelope.ContentKey,
-  exchange: Uint8Array
+  viewerKey: Uint8Array
 ) {
-  const secret = yield* randomBytes(32)
+  const privateKey = yield* randomBytes(32)
   const share = yield* randomBytes(32)
-  const wrappingKey = yield* deriveWrappingKey(binding, secret, exchange, share)
+  const wrappingKey = yield* deriveWrappingKey(binding, privateKey, viewerKey, share)
   const wrapped = yield* seal(wrappingKey, label, Redacted.value(key))
-  return { share, wrapped, ephemeral: yield* publicKeyOf(secret) }
+  return { share, wrapped, ephemeral: yield* publicKeyOf(privateKey) }
 })
 
 /**
- * Decrypts the resource's key. Fails unless both the viewer's private key `exchange` and the share are
+ * Decrypts the resource's key. Fails unless both the viewer's private key `viewerKey` and the share are
  * right.
  *
  * @category functions
  */
 export const unwrap = Effect.fnUntraced(function* (
   terms: Terms,
-  exchange: Secret,
+  viewerKey: Secret,
   share: Uint8Array
 ) {
   const wrappingKey = yield* deriveWrappingKey(
     terms,
-    Redacted.value(exchange),
+    Redacted.value(viewerKey),
     terms.ephemeral,
     share
   )
@@ -121,20 +122,20 @@ const deriveWrappingKey = Effect.fnUntraced(function* (
 ) {
   const { deriveSharedSecret } = yield* KeyAgreement.KeyAgreement
   const { derive } = yield* Kdf.Kdf
-  const agreedSecret = yield* deriveSharedSecret(
+  const sharedSecret = yield* deriveSharedSecret(
     yield* KeyAgreement.privateKey(x25519, ownPrivateKey),
     yield* KeyAgreement.publicKey(x25519, otherPublicKey)
   )
   const info = utf8(label + owner + viewer + contentId)
-  return yield* derive(Kdf.hkdfSha256, concat([agreedSecret, share]), {
+  return yield* derive(Kdf.hkdfSha256, concat([sharedSecret, share]), {
     salt: utf8(id),
     info,
     length: 32
   })
 })
 
-const publicKeyOf = Effect.fnUntraced(function* (secret: Uint8Array) {
+const publicKeyOf = Effect.fnUntraced(function* (privateKey: Uint8Array) {
   const { publicKeyOf } = yield* KeyAgreement.KeyAgreement
-  const key = yield* KeyAgreement.privateKey(x25519, secret)
+  const key = yield* KeyAgreement.privateKey(x25519, privateKey)
   return yield* KeyAgreement.toBytes(yield* publicKeyOf(key))
 })

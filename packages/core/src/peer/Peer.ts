@@ -221,7 +221,7 @@ const make = Effect.fnUntraced(function* (
   const disk = yield* Disk
   yield* disk.makeDirectory(folder)
   yield* disk.lock(folder)
-  const id = yield* stayEnrolled
+  const id = yield* keepCredentialFresh
   const owner = { id, files: yield* OwnFiles.open(`${folder}/own`) }
 
   const rendezvous = yield* Rendezvous.make(options)
@@ -242,7 +242,7 @@ const make = Effect.fnUntraced(function* (
   )
   const calls = Connections.makeCallMethods({
     ...connections,
-    to: (other) => withServices(connections.to(other))
+    get: (other) => withServices(connections.get(other))
   })
   const peer: Peer["Service"] = Peer.of({
     id,
@@ -308,7 +308,7 @@ const makeListOperations = (call: Client["Service"]["call"]) => {
  * Renews this peer's credential (its certificate) now and every 5 minutes, because the key with which the
  * cloud signs credentials may be rotated. Returns the peer's id.
  */
-const stayEnrolled = Effect.gen(function* () {
+const keepCredentialFresh = Effect.gen(function* () {
   const { call } = yield* Client
   const keys = yield* PeerKeys
   const card = yield* cardOf(keys)

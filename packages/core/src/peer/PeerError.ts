@@ -5,7 +5,7 @@
  * byte arrays) in the cloud's catalog. A view is one counted access to a resource.
  */
 import * as Schema from "effect/Schema"
-import { printable } from "./pure/printable.ts"
+import { sanitize } from "./pure/sanitize.ts"
 
 /**
  * The string is not a valid invite for this cloud.
@@ -310,8 +310,10 @@ export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("Peer
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {
-    // `why` may come from the other peer, so truncate and sanitize it.
-    const tried = this.tried.map(({ way, why }) => `${way}: ${printable(why.slice(0, 200))}`)
+    // `reason` may come from the other peer, so truncate and sanitize it.
+    const tried = this.tried.map(
+      ({ way: route, why: reason }) => `${route}: ${sanitize(reason.slice(0, 200))}`
+    )
     return `cannot reach the peer ${this.peer} (${tried.join("; ")}); check that it is online, and try again`
   }
 }

@@ -18,12 +18,12 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { buildInNode } from "../cloud/Extension.ts"
 import { Overloaded } from "../rpc/RpcError.ts"
-import { answerPeer, connectPeer } from "./cloud/calls.ts"
+import { answerPeer, connectPeer } from "./cloud/signalling.ts"
 import { publish } from "./cloud/catalog.ts"
-import { caller, Directory, monotonicMs } from "./cloud/Directory.ts"
+import { currentPeer, Directory, monotonicMs } from "./cloud/Directory.ts"
 import { changeGrant, createGrant, findGrant, takeView } from "./cloud/grants.ts"
 import { followCalls, followGrants, followRequests, listCatalog, listPeers } from "./cloud/lists.ts"
-import { enrol, findPeer, renew } from "./cloud/members.ts"
+import { enrol, findPeer, renew } from "./cloud/enrolment.ts"
 import * as Relay from "./cloud/relay.ts"
 import { denyRequest, requestViews } from "./cloud/requests.ts"
 import { Vault } from "./cloud/Vault.ts"
@@ -103,15 +103,15 @@ export class PeerServices extends Services {
 }
 
 /** Counts the calls of each peer on this node, in fixed windows of a minute. */
-const makeRateLimiter = (what: RateLimited["what"], perMinute: number) => {
+const makeRateLimiter = (limit: RateLimited["what"], perMinute: number) => {
   let window = { endMs: -Infinity, counts: new Map<PeerId, number>() }
   return Effect.gen(function* () {
-    const { id } = yield* caller
+    const { id } = yield* currentPeer
     const nowMs = yield* monotonicMs
     if (nowMs >= window.endMs) window = { endMs: nowMs + 60_000, counts: new Map() }
     const count = window.counts.get(id) ?? 0
     if (count >= perMinute)
-      return yield* new RateLimited({ what, retryAfterMs: window.endMs - nowMs })
+      return yield* new RateLimited({ what: limit, retryAfterMs: window.endMs - nowMs })
     window.counts.set(id, count + 1)
   })
 }
@@ -126,16 +126,16 @@ const longPollsMax = 64
 const makeLongPollLimiter = () => {
   const counts = new Map<PeerId, number>()
   return <A, E, R>(poll: Effect.Effect<A, E, R>) =>
-    Effect.flatMap(caller, ({ id }) => {
-      const add = (change: number) =>
-        Effect.sync(() => counts.set(id, (counts.get(id) ?? 0) + change).get(id)!)
+    Effect.flatMap(currentPeer, ({ id }) => {
+      const adjust = (delta: number) =>
+        Effect.sync(() => counts.set(id, (counts.get(id) ?? 0) + delta).get(id)!)
       return Effect.acquireUseRelease(
-        add(1),
+        adjust(1),
         (count): Effect.Effect<A, E | Overloaded, R> =>
           count > longPollsMax
             ? Effect.fail(new Overloaded({ reason: "connection", retryAfterMs: 1000 }))
             : poll,
-        () => add(-1)
+        () => adjust(-1)
       )
     })
 }

@@ -21,7 +21,7 @@ import { Address } from "../transport/Address.ts"
 import { ExpiresMs } from "./Grant.ts"
 import * as Errors from "./PeerError.ts"
 import { PeerId } from "../transport/PeerId.ts"
-import type { Ended } from "./pure/Quota.ts"
+import type { TerminalState } from "./pure/Quota.ts"
 import {
   CatalogEntry,
   Content,
@@ -46,7 +46,7 @@ const grantEndedErrors = [Errors.Exhausted, Errors.Revoked, Errors.Expired] as c
 const contentErrors = [Errors.NoSuchResource, Errors.ContentReplaced] as const
 
 /** The error for using a grant that has ended. */
-export const grantEndedError = (state: Ended) =>
+export const grantEndedError = (state: TerminalState) =>
   new { exhausted: Errors.Exhausted, revoked: Errors.Revoked, expired: Errors.Expired }[state]()
 
 /** What any of these services may fail with. @category errors */
@@ -55,8 +55,8 @@ export type DatabaseError = (typeof databaseErrors)[number]["Type"]
 /** What any operation of a peer may fail with. @category errors @since 0.1.0 */
 export type CloudError = CallError | DatabaseError
 
-const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...own: Own) =>
-  Schema.Union([...own, ...databaseErrors])
+const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...errors: Own) =>
+  Schema.Union([...errors, ...databaseErrors])
 
 const baseOptions = { repeat: "pure", bodyBytesMax: 8192 } as const
 const peerOnlyOptions = {
@@ -97,7 +97,7 @@ export class Renew extends Service.make("distri/Renew", {
   error: withDatabaseErrors(Errors.NameInUse, ...signatureErrors)
 }) {}
 
-/** Finds a peer by id or by name. `edition` counts the changes of its catalog. */
+/** Finds a peer by id or by name. `edition` is the version of its catalog. */
 export class FindPeer extends Service.make("distri/FindPeer", {
   ...baseOptions,
   payload: Schema.String,
@@ -132,15 +132,15 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
  * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
  * of a database batch, which holds at most 100.
  */
-export const publishMax = 96
+export const publishBatchMax = 96
 
-/** Changes the caller's catalog, if that is still at `edition`. */
+/** Changes the caller's catalog, if its version still equals `edition`. */
 export class Publish extends Service.make("distri/Publish", {
   ...peerOnlyOptions,
   payload: Schema.Struct({
     edition: Schema.Natural,
-    put: Schema.Array(Content).check(Schema.isMaxLength(publishMax)),
-    remove: Schema.Array(ResourceName).check(Schema.isMaxLength(publishMax))
+    put: Schema.Array(Content).check(Schema.isMaxLength(publishBatchMax)),
+    remove: Schema.Array(ResourceName).check(Schema.isMaxLength(publishBatchMax))
   }),
   error: withDatabaseErrors(Conflict, Errors.UnknownPeer, Errors.PeerLimitReached),
   bodyBytesMax: 64 * 1024
@@ -160,7 +160,7 @@ export class DenyRequest extends Service.make("distri/DenyRequest", {
 }) {}
 
 /**
- * Finds a grant. `changes` counts the owner's changes to it. `contentId` identifies the currently
+ * Finds a grant. `changes` is its revision. `contentId` identifies the currently
  * published version of the resource, or is `null` if the resource was withdrawn.
  */
 export class FindGrant extends Service.make("distri/FindGrant", {
@@ -178,14 +178,14 @@ export class FindGrant extends Service.make("distri/FindGrant", {
   error: withDatabaseErrors(Errors.NoSuchGrant)
 }) {}
 
-const Share = Schema.Uint8Array.check(
+const KeyShare = Schema.Uint8Array.check(
   Schema.makeFilter(({ length }) => length === 32 || "a share has 32 bytes")
 )
 
 /** Stores a grant. `replaces` must be the viewer's current grant for this resource, or `null` if none. */
 export class CreateGrant extends Service.make("distri/CreateGrant", {
   ...peerOnlyOptions,
-  payload: Schema.Struct({ terms: Signed, share: Share, replaces: Schema.NullOr(GrantId) }),
+  payload: Schema.Struct({ terms: Signed, share: KeyShare, replaces: Schema.NullOr(GrantId) }),
   error: withDatabaseErrors(
     Conflict,
     Errors.UnknownPeer,
@@ -196,7 +196,7 @@ export class CreateGrant extends Service.make("distri/CreateGrant", {
   )
 }) {}
 
-/** Changes a grant, if its change counter still equals `changes`. */
+/** Changes a grant, if its revision still equals `changes`. */
 export class ChangeGrant extends Service.make("distri/ChangeGrant", {
   ...peerOnlyOptions,
   payload: Schema.Struct({
@@ -217,7 +217,7 @@ export class ChangeGrant extends Service.make("distri/ChangeGrant", {
 export class TakeView extends Service.make("distri/TakeView", {
   ...peerOnlyOptions,
   payload: Schema.Struct({ grant: GrantId, nonce: RandomId }),
-  success: Schema.Struct({ share: Share, used: Schema.Natural, remaining: Schema.Natural }),
+  success: Schema.Struct({ share: KeyShare, used: Schema.Natural, remaining: Schema.Natural }),
   error: withDatabaseErrors(
     Errors.NoSuchGrant,
     Errors.GrantUnusable,
@@ -234,14 +234,14 @@ export const Addresses = Schema.Array(Address).check(Schema.isMaxLength(addresse
  * One peer's request to connect to another. `session` identifies the attempt, and is unrelated to write
  * sessions. `addresses` are those of `from`. `relay` is the node that forwards frames if dialling fails.
  */
-export const Call = Schema.Struct({
+export const ConnectRequest = Schema.Struct({
   session: RandomId,
   from: PeerId,
   to: PeerId,
   relay: Address,
   addresses: Addresses
 })
-export type Call = typeof Call.Type
+export type ConnectRequest = typeof ConnectRequest.Type
 
 /**
  * Asks the peer `to` for a connection. `answer` is `null` if that peer does not respond within 5 s.
@@ -270,8 +270,8 @@ export class AnswerPeer extends Service.make("distri/AnswerPeer", {
 }) {}
 
 /** The relay's first frame to both peers, once both are connected. Any other string is a rejection reason. */
-export const paired = "paired"
-export const tooManyRelayed = "the caller has too many relayed connections (relaysOfPeerMax)"
+export const pairedFrame = "paired"
+export const relayLimitReason = "the caller has too many relayed connections (relaysOfPeerMax)"
 
 /**
  * The definition of a service that long-polls a list. Without `after` the service returns the whole list;
@@ -290,28 +290,28 @@ const longPollOf = <Item extends Schema.Top>(item: Item) => ({
   }),
   error: withDatabaseErrors()
 })
-const Position = Schema.Struct({ after: Schema.optional(ResumeToken) })
-const RolePosition = Schema.Struct({
-  ...Position.fields,
+const WatchPosition = Schema.Struct({ after: Schema.optional(ResumeToken) })
+const RoleWatchPosition = Schema.Struct({
+  ...WatchPosition.fields,
   role: Schema.Literals(["owner", "viewer"])
 })
 
 export class FollowRequests extends Service.make("distri/FollowRequests", {
   ...longPollOf(ResourceRequest),
-  payload: RolePosition
+  payload: RoleWatchPosition
 }) {}
 
 export class FollowGrants extends Service.make("distri/FollowGrants", {
   ...longPollOf(GrantStatus),
-  payload: RolePosition
+  payload: RoleWatchPosition
 }) {}
 
 export class FollowCalls extends Service.make("distri/FollowCalls", {
-  ...longPollOf(Call),
-  payload: Position
+  ...longPollOf(ConnectRequest),
+  payload: WatchPosition
 }) {}
 
-export const pieceMaxBytes = 1024 * 1024
+export const chunkMaxBytes = 1024 * 1024
 
 /** Served by an owner: returns a byte range of the encrypted resource that `terms` grants to the caller. */
 export class ReadResource extends Service.make("distri/ReadResource", {
@@ -319,7 +319,7 @@ export class ReadResource extends Service.make("distri/ReadResource", {
   payload: Schema.Struct({
     terms: Signed,
     offset: Schema.Natural,
-    length: Schema.Natural.check(Schema.isLessThanOrEqualTo(pieceMaxBytes))
+    length: Schema.Natural.check(Schema.isLessThanOrEqualTo(chunkMaxBytes))
   }),
   success: Schema.Uint8Array,
   error: Schema.Union([Errors.NoSuchGrant, Errors.ContentDamaged]),

@@ -12,11 +12,11 @@ import { isClientName } from "../transport/Proof.ts"
 import { contentMaxBytes } from "./Envelope.ts"
 import { InvalidName } from "./PeerError.ts"
 import { PeerId } from "../transport/PeerId.ts"
-import { printable } from "./pure/printable.ts"
+import { sanitize } from "./pure/sanitize.ts"
 
 const findNameIssue = (name: string): string | undefined => {
   if (name === "" || utf8Bytes(name) > 200) return "it must have 1 to 200 bytes"
-  if (printable(name) !== name) return "it contains a control character"
+  if (sanitize(name) !== name) return "it contains a control character"
   if (/[/\\]|^\.\.?$/.test(name)) return "it is a path; use the name of the file alone"
   return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
 }
@@ -39,7 +39,7 @@ export const PeerName = Schema.String.check(
 export const Note = Schema.String.check(
   Schema.makeFilter(
     (note) =>
-      (utf8Bytes(note) <= 500 && printable(note) === note) ||
+      (utf8Bytes(note) <= 500 && sanitize(note) === note) ||
       "a note has at most 500 bytes, and no control characters"
   )
 )

@@ -30,8 +30,8 @@ export type Signed = typeof Signed.Type
 const spkiPrefix = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
 
 /** The id of the public key in the statement. Does not verify the signature. @category getters */
-export const signerOf = ({ by }: Pick<Signed, "by">): PeerId =>
-  PeerId.make(Base64Url.encode(sha256(concat([spkiPrefix, by]))))
+export const signerOf = ({ by: publicKey }: Pick<Signed, "by">): PeerId =>
+  PeerId.make(Base64Url.encode(sha256(concat([spkiPrefix, publicKey]))))
 
 /** Defines one kind of statement. @category constructors */
 export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
@@ -62,14 +62,18 @@ export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) =>
 const sign = Effect.fnUntraced(function* (seed: Uint8Array, payload: Uint8Array) {
   const { publicKeyOf, sign } = yield* Signature.Signature
   const key = yield* Signature.privateKey(Signature.ed25519, seed)
-  const by = yield* Signature.toBytes(yield* publicKeyOf(key))
-  return { payload, by, signature: yield* sign(key, payload) } satisfies Signed
+  const publicKey = yield* Signature.toBytes(yield* publicKeyOf(key))
+  return { payload, by: publicKey, signature: yield* sign(key, payload) } satisfies Signed
 }, Effect.orDie)
 
 const hasValidSignature = Effect.fnUntraced(
-  function* ({ by, payload, signature }: Signed) {
+  function* ({ by: publicKey, payload, signature }: Signed) {
     const { verify } = yield* Signature.Signature
-    return yield* verify(yield* Signature.publicKey(Signature.ed25519, by), signature, payload)
+    return yield* verify(
+      yield* Signature.publicKey(Signature.ed25519, publicKey),
+      signature,
+      payload
+    )
   },
   Effect.orElseSucceed(() => false)
 )

@@ -15,8 +15,8 @@ it("[PE1] [PE5] `used` counts the views, a repeated change is a no-op, and an en
       let given = 0
       for (const [nowMs, event] of all.entries()) {
         const state = Quota.stateOf(quota, nowMs)
-        const next: Quota.Quota | Quota.Ended =
-          event === "view" ? Quota.view(quota, nowMs) : Quota.change(quota, event, nowMs)
+        const next: Quota.Quota | Quota.TerminalState =
+          event === "view" ? Quota.consumeView(quota, nowMs) : Quota.change(quota, event, nowMs)
         if (state !== "active")
           assert.oneOf<unknown>(next, event === "view" ? [state] : [state, quota])
         else if (typeof next === "string") assert.fail(`an active grant is ${next}`)

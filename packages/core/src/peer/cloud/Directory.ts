@@ -33,13 +33,13 @@ import { PeerIdentity } from "../../rpc/Access.ts"
 import { redirectAmbiguous, redirectUnavailable } from "../../database/internal/redirect.ts"
 import { ExpiresMs } from "../Grant.ts"
 import { PeerId } from "../../transport/PeerId.ts"
-import { Addresses, Call, type DatabaseError } from "../Protocol.ts"
+import { Addresses, ConnectRequest, type DatabaseError } from "../Protocol.ts"
 import { CatalogEntry, GrantId, GrantStatus, PeerName, ResourceRequest } from "../Records.ts"
 import { Signed } from "../Signed.ts"
 
 const _id = Schema.String
-/** The database deletes the document when the log reaches this time. */
-const until = Schema.NullOr(Schema.DateTimeUtcFromDate)
+/** The database deletes the document at this time, by the timestamps of the replicated log. */
+const expiresAt = Schema.NullOr(Schema.DateTimeUtcFromDate)
 const indexOn = <const Key extends string>(key: Key, unique = false) => ({
   name: key,
   keys: [key] as const,
@@ -53,7 +53,7 @@ const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array
 export type SealedShare = typeof SealedShare.Type
 
 export const collections = {
-  /** `edition` counts the changes to the peer's published resources. */
+  /** `edition` is the version of the peer's catalog: it counts the changes to its published resources. */
   peers: Collection.make(`${systemPrefix}peers`, {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
     indexes: [indexOn("name", true)]
@@ -67,9 +67,13 @@ export const collections = {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
     indexes: [indexOn("owner")]
   }),
-  /** Viewers' requests for grants. `_id` equals the `slot` of the grant asked for. */
+  /** Viewers' requests for grants. `_id` is `hashParts(owner, viewer, name)`. */
   requests: Collection.make(`${systemPrefix}requests`, {
-    document: Schema.Struct({ _id, ...Struct.omit(ResourceRequest.fields, ["id"]), until }),
+    document: Schema.Struct({
+      _id,
+      ...Struct.omit(ResourceRequest.fields, ["id"]),
+      until: expiresAt
+    }),
     indexes: [indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
@@ -87,16 +91,16 @@ export const collections = {
         isRevoked: Schema.Boolean,
         expiresMs: ExpiresMs
       }),
-      /** Counts the owner's changes to the grant. */
+      /** The grant's revision: it counts the owner's changes. */
       changes: Schema.Natural,
-      until
+      until: expiresAt
     }),
     indexes: [indexOn("slot", true), indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
   /** The shares of active grants. */
   shares: Collection.make(`${systemPrefix}shares`, {
-    document: Schema.Struct({ _id: GrantId, share: SealedShare, until }),
+    document: Schema.Struct({ _id: GrantId, share: SealedShare, until: expiresAt }),
     expires: "until"
   }),
   /**
@@ -108,13 +112,21 @@ export const collections = {
       share: SealedShare,
       used: Schema.Natural,
       remaining: Schema.Natural,
-      until
+      until: expiresAt
     }),
     expires: "until"
   }),
-  /** Connection requests between peers. `_id` is `Call.session`, and `answer` the callee's addresses. */
+  /**
+   * Connection requests between peers. `_id` is `ConnectRequest.session`, and `answer` the callee's
+   * addresses.
+   */
   calls: Collection.make(`${systemPrefix}calls`, {
-    document: Schema.Struct({ _id, ...Call.fields, answer: Schema.NullOr(Addresses), until }),
+    document: Schema.Struct({
+      _id,
+      ...ConnectRequest.fields,
+      answer: Schema.NullOr(Addresses),
+      until: expiresAt
+    }),
     expires: "until"
   }),
   /** The data keys of `Vault`, each encrypted once with each of `CloudKeys.sealing`. */
@@ -134,13 +146,13 @@ export class Directory extends Context.Service<
     /** The name of the cloud. */
     readonly cloud: string
     /** Waits until the collections exist. */
-    readonly created: Effect.Effect<void>
+    readonly awaitCollections: Effect.Effect<void>
     /** Applies all of the operations, or none. */
     readonly commit: (...operations: ReadonlyArray<Operation>) => Effect.Effect<unknown, WriteError>
     /** The timestamp of the last applied log entry. Documents expire by this clock. */
-    readonly appliedMs: Effect.Effect<number>
-    /** The time that the log would give an entry now. This node's own clock may be far from it. */
-    readonly nowMs: Effect.Effect<number, WriteError>
+    readonly appliedTimeMs: Effect.Effect<number>
+    /** The timestamp that a new log entry would get. This node's own clock may be far from it. */
+    readonly logTimeMs: Effect.Effect<number, WriteError>
   }
 >()("@distri/core/peer/Directory") {
   static readonly layer = Layer.effect(
@@ -158,13 +170,13 @@ export class Directory extends Context.Service<
       return Directory.of({
         ...(clients as unknown as Pick<Directory["Service"], keyof Collections>),
         cloud: local.info.cluster,
-        created: Fiber.join(creationFiber),
+        awaitCollections: Fiber.join(creationFiber),
         commit: (...all) =>
           Effect.flatMap(Effect.all(all), (operations) =>
             documents.execute({ _tag: "Batch", operations })
           ),
-        appliedMs: time,
-        nowMs: extrapolateClock(readLogTime)
+        appliedTimeMs: time,
+        logTimeMs: extrapolateClock(readLogTime)
       })
     })
   )
@@ -186,16 +198,16 @@ const extrapolateClock = <E>(clock: Effect.Effect<number, E>) => {
 
 export const dayMs = 24 * 60 * 60_000
 
-/** The `until` value for a document that should expire in `ms` milliseconds. */
+/** The `until` field for a document that should expire in `ms` milliseconds. */
 export const expiresIn = (ms: number) =>
-  Directory.use(({ nowMs }) => Effect.map(nowMs, (now) => DateTime.makeUnsafe(now + ms)))
+  Directory.use(({ logTimeMs }) => Effect.map(logTimeMs, (now) => DateTime.makeUnsafe(now + ms)))
 
 /** Unwraps the result of a `get` to the document found, or undefined. */
 export const orUndefined = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
   Effect.map(get, Option.getOrUndefined)
 
 /** The calling peer. The service's `callers` rule has already rejected callers without a client key. */
-export const caller = Effect.flatMap(PeerIdentity, (identity) =>
+export const currentPeer = Effect.flatMap(PeerIdentity, (identity) =>
   identity._tag === "Client" ? Effect.succeed(identity) : Effect.die("the caller has no client key")
 )
 
@@ -217,7 +229,7 @@ export const transaction = <A, E, R>(
 
 /** Backs off if this node can retry the transaction. Otherwise redirects the caller, or fails. */
 const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
-  const pause = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
+  const backoff = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
   switch (error._tag) {
     case "BatchRefused":
       return beforeRetry(error.reason)
@@ -229,9 +241,11 @@ const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Dire
     case "CursorExpired":
     case "ResumeExpired":
     case "SlowConsumer":
-      return pause
+      return backoff
     case "CollectionNotFound":
-      return Directory.use(({ created }) => Effect.andThen(created, pause)).pipe(
+      return Directory.use(({ awaitCollections }) =>
+        Effect.andThen(awaitCollections, backoff)
+      ).pipe(
         Effect.timeoutOrElse({
           duration: "5 seconds",
           orElse: () => beforeRetry(new Unavailable({ reason: "Joining" }))

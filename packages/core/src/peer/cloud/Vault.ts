@@ -20,7 +20,7 @@ import type { ReadError, WriteError } from "../../database/DatabaseError.ts"
 import { randomBytes, seal, unseal } from "../internal/bytes.ts"
 import type { GrantId } from "../Records.ts"
 import { Directory, type SealedShare, type Stored } from "./Directory.ts"
-import { cloudKeys } from "./members.ts"
+import { cloudKeys } from "./enrolment.ts"
 
 type VaultEffect<A> = Effect.Effect<
   A,
@@ -43,7 +43,7 @@ export class Vault extends Context.Service<
 }
 
 const make = Effect.gen(function* () {
-  const { created, keys } = yield* Directory
+  const { awaitCollections, keys } = yield* Directory
   /** One key per line of the cloud key file. */
   const masterKeys = (yield* cloudKeys).sealing.map(Redacted.value)
   const dataKeys = new Map<string, Uint8Array>()
@@ -56,14 +56,14 @@ const make = Effect.gen(function* () {
 
   const loadKey = Effect.fnUntraced(function* ({ _id, sealed }: Stored<"keys">) {
     const attempts = masterKeys.flatMap((masterKey) =>
-      sealed.map((one) => unseal(masterKey, _id, one))
+      sealed.map((ciphertext) => unseal(masterKey, _id, ciphertext))
     )
     const key = yield* Effect.option(Effect.firstSuccessOf(attempts))
     if (Option.isSome(key)) dataKeys.set(_id, key.value)
   })
 
   const loadKeys = Effect.flatMap(keys.read(), ({ found }) =>
-    Effect.forEach(found, (one) => loadKey(one.document))
+    Effect.forEach(found, (stored) => loadKey(stored.document))
   )
 
   const getOrCreateDataKey = Effect.gen(function* () {
@@ -77,7 +77,7 @@ const make = Effect.gen(function* () {
   })
 
   const resealKeys = Effect.gen(function* () {
-    yield* created
+    yield* awaitCollections
     yield* loadKeys
     for (const [id, key] of dataKeys) yield* keys.replace(yield* sealDataKey(id, key))
   })

@@ -6,20 +6,20 @@ import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
-import { caller, Directory, orUndefined, transaction } from "./Directory.ts"
-import { getPeer } from "./members.ts"
+import { currentPeer, Directory, orUndefined, transaction } from "./Directory.ts"
+import { getPeer } from "./enrolment.ts"
 
-/** Changes the caller's entries. `edition` counts such changes; an outdated one fails with `Conflict`. */
+/** Changes the caller's entries. Fails with `Conflict` unless `edition` is the catalog's current version. */
 export const publish = Effect.fnUntraced(function* ({
-  edition,
+  edition: catalogVersion,
   put,
   remove
 }: Payload<typeof Publish>) {
   const { commit, peers, requests, resources } = yield* Directory
   const { resourcesMax } = yield* PeerLimits
-  const { id: owner, name: ownerName } = yield* caller
+  const { id: owner, name: ownerName } = yield* currentPeer
   const { document, rev } = yield* getPeer(owner)
-  if (document.edition !== edition) return yield* new Conflict()
+  if (document.edition !== catalogVersion) return yield* new Conflict()
   const added = new Map(put.map((content) => [hashParts(owner, content.name), content]))
   const touchedIds = [...added.keys(), ...remove.map((name) => hashParts(owner, name))]
   const untouchedCount = yield* resources.count({ owner, _id: { $nin: touchedIds } })

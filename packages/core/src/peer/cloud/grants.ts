@@ -36,7 +36,7 @@ import * as Quota from "../pure/Quota.ts"
 import type { GrantId, GrantStatus } from "../Records.ts"
 import { getCatalogEntry } from "./catalog.ts"
 import {
-  caller,
+  currentPeer,
   dayMs,
   Directory,
   orUndefined,
@@ -45,7 +45,7 @@ import {
   type Stored,
   transaction
 } from "./Directory.ts"
-import { getPeer } from "./members.ts"
+import { getPeer } from "./enrolment.ts"
 import { Vault } from "./Vault.ts"
 
 type Grant = Stored<"grants">
@@ -56,9 +56,9 @@ const endedGrantTtlMs = 30 * dayMs
 const replyTtlMs = 2 * 60_000
 
 export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof CreateGrant>) {
-  const { cloud, commit, grants, nowMs, requests, shares } = yield* Directory
+  const { cloud, commit, grants, logTimeMs, requests, shares } = yield* Directory
   const { grantsMax } = yield* PeerLimits
-  const { _id: owner, name: ownerName } = (yield* getPeer((yield* caller).id)).document
+  const { _id: owner, name: ownerName } = (yield* getPeer((yield* currentPeer).id)).document
   const terms = yield* Terms.verify(payload.terms, owner, cloud)
   const { contentId, expiresMs, id: _id, name, viewer, views } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
@@ -69,7 +69,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   if (existing?.document.slot === slot) return
   if (existing !== undefined || previousId !== payload.replaces) return yield* new Conflict()
   yield* checkContentUnchanged(terms)
-  if (expiresMs !== null && expiresMs <= (yield* nowMs)) return yield* new Expired()
+  if (expiresMs !== null && expiresMs <= (yield* logTimeMs)) return yield* new Expired()
   if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
@@ -88,42 +88,42 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
 }, transaction)
 
 export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof ChangeGrant>) {
-  const { appliedMs } = yield* Directory
-  const found = yield* getGrantAs("owner", change.grant)
-  const { changes, quota: before } = found.document
-  const quota = Quota.change(before, change, yield* appliedMs)
+  const { appliedTimeMs } = yield* Directory
+  const stored = yield* getGrantAs("owner", change.grant)
+  const { changes: revision, quota: oldQuota } = stored.document
+  const quota = Quota.change(oldQuota, change, yield* appliedTimeMs)
   if (typeof quota === "string") return yield* grantEndedError(quota)
-  if (quota !== before) {
-    if (changes !== change.changes) return yield* new Conflict()
-    yield* commitQuota(found, { quota, changes: changes + 1 })
+  if (quota !== oldQuota) {
+    if (revision !== change.changes) return yield* new Conflict()
+    yield* commitQuota(stored, { quota, changes: revision + 1 })
   }
-  return statusOf({ ...found.document, quota }, yield* appliedMs)
+  return statusOf({ ...stored.document, quota }, yield* appliedTimeMs)
 }, transaction)
 
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
-  const { appliedMs, shares, views } = yield* Directory
-  const _id = hashParts((yield* caller).id, grant, nonce)
+  const { appliedTimeMs, shares, views } = yield* Directory
+  const _id = hashParts((yield* currentPeer).id, grant, nonce)
   // The order of these reads matters. If the share is gone, the grant, read later, shows why. If a retry
   // with this nonce has meanwhile used the last view on another node, the final read finds its reply.
   const share = (yield* orUndefined(shares.get(grant)))?.document.share
-  const found = yield* getGrantAs("viewer", grant)
+  const stored = yield* getGrantAs("viewer", grant)
   const storedReply = yield* orUndefined(views.get(_id))
-  if (storedReply !== undefined) return yield* makeViewReply(found.document, storedReply.document)
+  if (storedReply !== undefined) return yield* makeViewReply(stored.document, storedReply.document)
 
-  const quota = Quota.view(found.document.quota, yield* appliedMs)
+  const quota = Quota.consumeView(stored.document.quota, yield* appliedTimeMs)
   if (typeof quota === "string") return yield* grantEndedError(quota)
   if (share === undefined) return yield* new NoSuchGrant()
-  yield* checkContentUnchanged(found.document)
+  yield* checkContentUnchanged(stored.document)
   const { limit, used } = quota
   const view = { _id, share, used, remaining: limit - used, until: yield* expiresIn(replyTtlMs) }
-  const reply = yield* makeViewReply(found.document, view)
-  yield* commitQuota(found, { quota }, views.operations.add(view))
+  const reply = yield* makeViewReply(stored.document, view)
+  yield* commitQuota(stored, { quota }, views.operations.add(view))
   return reply
 }, transaction)
 
 export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof FindGrant>) {
-  const { appliedMs, grants, resources } = yield* Directory
-  const { id } = yield* caller
+  const { appliedTimeMs, grants, resources } = yield* Directory
+  const { id } = yield* currentPeer
   const grant =
     typeof selector === "string"
       ? (yield* orUndefined(grants.get(selector)))?.document
@@ -131,7 +131,7 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
   if (grant?.owner !== id && grant?.viewer !== id) return yield* new NoSuchGrant()
   const entry = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
   return {
-    status: statusOf(grant, yield* appliedMs),
+    status: statusOf(grant, yield* appliedTimeMs),
     terms: grant.terms,
     changes: grant.changes,
     contentId: entry?.document.contentId ?? null
@@ -159,29 +159,29 @@ export const statusOf = (grant: Grant, nowMs: number): GrantStatus => {
 
 /** The grant, if the caller has this role in it (PE4). */
 const getGrantAs = Effect.fnUntraced(function* (role: "owner" | "viewer", id: GrantId) {
-  const found = yield* orUndefined((yield* Directory).grants.get(id))
-  return found?.document[role] === (yield* caller).id ? found : yield* new NoSuchGrant()
+  const stored = yield* orUndefined((yield* Directory).grants.get(id))
+  return stored?.document[role] === (yield* currentPeer).id ? stored : yield* new NoSuchGrant()
 })
 
 /** Commits a new quota. The share expires with the grant, and is deleted when the grant ends (PE6). */
 const commitQuota = Effect.fnUntraced(function* (
   { document: { _id }, rev }: Found<Grant>,
   fields: Pick<Grant, "quota"> & Partial<Pick<Grant, "changes">>,
-  ...more: ReadonlyArray<Operation>
+  ...otherOperations: ReadonlyArray<Operation>
 ) {
-  const { appliedMs, commit, grants, shares } = yield* Directory
+  const { appliedTimeMs, commit, grants, shares } = yield* Directory
   const { expiresMs } = fields.quota
-  const isActive = Quota.stateOf(fields.quota, yield* appliedMs) === "active"
-  const until = isActive
+  const isActive = Quota.stateOf(fields.quota, yield* appliedTimeMs) === "active"
+  const expiresAt = isActive
     ? toDateTime(expiresMs, endedGrantTtlMs)
     : yield* expiresIn(endedGrantTtlMs)
   yield* commit(
-    grants.operations.update(_id, { set: { ...fields, until: toDate(until) } }, { ifRev: rev }),
+    grants.operations.update(_id, { set: { ...fields, until: toDate(expiresAt) } }, { ifRev: rev }),
     // The update and the delete both fail if the share has expired since it was read.
     isActive
       ? shares.operations.update(_id, { set: { until: toDate(toDateTime(expiresMs)) } })
       : shares.operations.delete(_id),
-    ...more
+    ...otherOperations
   )
 })
 

@@ -15,7 +15,7 @@ import { waitMaxMs } from "../../database/WatchPoll.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import type * as Protocol from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
-import { caller, collections, Directory, transaction } from "./Directory.ts"
+import { currentPeer, collections, Directory, transaction } from "./Directory.ts"
 import { statusOf } from "./grants.ts"
 
 const pageSize = 500
@@ -47,10 +47,10 @@ const toPageReply = <D extends { readonly _id: string }, A>(
   next: next && found.at(-1)?.document._id
 })
 
-type RolePosition = Payload<typeof Protocol.FollowGrants>
+type RoleWatchPosition = Payload<typeof Protocol.FollowGrants>
 
-export const followRequests = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
-  const { id } = yield* caller
+export const followRequests = Effect.fnUntraced(function* ({ after, role }: RoleWatchPosition) {
+  const { id } = yield* currentPeer
   const filter = role === "owner" ? { owner: id, state: "open" } : { viewer: id }
   return yield* pollChanges(collections.requests, filter, after, (request) => ({
     id: request._id,
@@ -58,14 +58,19 @@ export const followRequests = Effect.fnUntraced(function* ({ after, role }: Role
   }))
 }, transaction)
 
-export const followGrants = Effect.fnUntraced(function* ({ after, role }: RolePosition) {
-  return yield* pollChanges(collections.grants, { [role]: (yield* caller).id }, after, statusOf)
+export const followGrants = Effect.fnUntraced(function* ({ after, role }: RoleWatchPosition) {
+  return yield* pollChanges(
+    collections.grants,
+    { [role]: (yield* currentPeer).id },
+    after,
+    statusOf
+  )
 }, transaction)
 
 export const followCalls = Effect.fnUntraced(function* ({
   after
 }: Payload<typeof Protocol.FollowCalls>) {
-  const filter = { to: (yield* caller).id, answer: null }
+  const filter = { to: (yield* currentPeer).id, answer: null }
   return yield* pollChanges(collections.calls, filter, after, (call) =>
     Struct.omit(call, ["_id", "answer", "until"])
   )
@@ -82,14 +87,14 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   toItem: (document: S["Type"], nowMs: number) => A
 ) {
   const { documents, poll } = yield* Database
-  const { appliedMs } = yield* Directory
+  const { appliedTimeMs } = yield* Directory
   const decode = Schema.decodeUnknownSync(document)
   const itemOf = (fields: Fields | undefined) =>
-    Effect.map(appliedMs, (ms) => toItem(decode(fields), ms))
+    Effect.map(appliedTimeMs, (ms) => toItem(decode(fields), ms))
   // This linearizable read makes a partitioned node redirect the peer, instead of reporting no changes.
   yield* documents.count(collection)
 
-  const polled =
+  const reply =
     after &&
     (yield* poll({ collection, filter, after, waitMs: waitMaxMs }).pipe(
       Effect.catchTag(
@@ -98,15 +103,18 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
       )
     ))
   const changes: Array<ListChange<A>> = []
-  if (polled) {
-    for (const { after, before, kind } of polled.events)
+  if (reply) {
+    for (const { after, before, kind } of reply.events)
       changes.push({ kind, item: yield* itemOf(after ?? before) })
-    return { changes, token: polled.token }
+    return { changes, token: reply.token }
   }
 
   const start = documents.watch({ collection, filter, from: "start" })
   const events = yield* Stream.runCollect(Stream.takeUntil(start, ({ kind }) => kind === "ready"))
-  const found = events.filter((event) => event.kind === "initial")
-  changes.push({ kind: "list", items: yield* Effect.forEach(found, (one) => itemOf(one.document)) })
+  const initial = events.filter((event) => event.kind === "initial")
+  changes.push({
+    kind: "list",
+    items: yield* Effect.forEach(initial, (event) => itemOf(event.document))
+  })
   return { changes, token: events.find((event) => event.kind === "ready")!.token }
 })

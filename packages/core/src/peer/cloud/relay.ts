@@ -1,9 +1,9 @@
 /**
  * Passes frames between two peers that cannot dial each other.
  *
- * Both peers send the id of their connection request (`Call.session`) in the handshake. The relay accepts
- * only the two identities in that call, so knowing the id is not enough. The peers encrypt end to end, and
- * the node sees only frame sizes (PE12).
+ * Both peers send the id of their connection request (`ConnectRequest.session`) in the handshake. The relay
+ * accepts only the two identities in that request, so knowing the id is not enough. The peers encrypt end to
+ * end, and the node sees only frame sizes (PE12).
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -13,14 +13,14 @@ import type { Connection } from "../../transport/Transport.ts"
 import { utf8 } from "../internal/bytes.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
-import { type Call, paired, tooManyRelayed } from "../Protocol.ts"
+import { type ConnectRequest, pairedFrame, relayLimitReason } from "../Protocol.ts"
 import { Directory, orUndefined, monotonicMs } from "./Directory.ts"
 
 const pairTimeout = "5 seconds"
 const idleMaxMs = 60_000
 
-interface RelayedCall {
-  /** The peer that asked for the connection. The call counts towards its `relaysOfPeerMax`. */
+interface RelaySession {
+  /** The peer that asked for the connection. The session counts towards its `relaysOfPeerMax`. */
   readonly caller: PeerId
   /** The peer that connected first. Its fiber forwards both directions. */
   readonly first: PeerId
@@ -33,26 +33,27 @@ export const layer = Layer.effect(
   Effect.gen(function* () {
     const { calls } = yield* Directory
     const limits = yield* PeerLimits
-    const relayedCalls = new Map<string, RelayedCall>()
+    const sessions = new Map<string, RelaySession>()
 
     const waitAndForward = Effect.fnUntraced(function* (
-      call: Call,
+      request: ConnectRequest,
       first: PeerId,
       connection: Connection
     ) {
-      const ofSameCaller = Array.from(relayedCalls.values()).filter(
-        ({ caller }) => caller === call.from
+      const callerSessions = Array.from(sessions.values()).filter(
+        ({ caller }) => caller === request.from
       )
-      if (ofSameCaller.length >= limits.relaysOfPeerMax) return yield* Effect.fail(tooManyRelayed)
-      if (relayedCalls.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
+      if (callerSessions.length >= limits.relaysOfPeerMax)
+        return yield* Effect.fail(relayLimitReason)
+      if (sessions.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
       const second = Deferred.makeUnsafe<Connection>()
       const ended = Deferred.makeUnsafe<void>()
-      relayedCalls.set(call.session, { caller: call.from, first, second, ended })
+      sessions.set(request.session, { caller: request.from, first, second, ended })
       yield* Effect.addFinalizer(() => {
-        relayedCalls.delete(call.session)
+        sessions.delete(request.session)
         return Deferred.succeed(ended, undefined)
       })
-      // A peer sends nothing until the relay sends `paired`, so `receive` ends only if the peer disconnects.
+      // A peer sends nothing until the relay sends `pairedFrame`, so `receive` ends only if the peer disconnects.
       const leftOrTimedOut = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
       const other = yield* Effect.raceFirst(
         Deferred.await(second),
@@ -63,19 +64,21 @@ export const layer = Layer.effect(
 
     return Effect.fnUntraced(
       function* (connection: Connection, peer: PeerId, id: string) {
-        const call = (yield* Effect.mapError(orUndefined(calls.get(id)), ({ message }) => message))
-          ?.document
-        if (call?.from !== peer && call?.to !== peer)
+        const request = (yield* Effect.mapError(
+          orUndefined(calls.get(id)),
+          ({ message }) => message
+        ))?.document
+        if (request?.from !== peer && request?.to !== peer)
           return yield* Effect.fail("this peer has no such call")
-        const relayedCall = relayedCalls.get(id)
-        if (relayedCall === undefined) return yield* waitAndForward(call, peer, connection)
-        const isOther = relayedCall.first !== peer || call.from === call.to
-        if (!isOther || !(yield* Deferred.succeed(relayedCall.second, connection)))
+        const session = sessions.get(id)
+        if (session === undefined) return yield* waitAndForward(request, peer, connection)
+        const isSecondPeer = session.first !== peer || request.from === request.to
+        if (!isSecondPeer || !(yield* Deferred.succeed(session.second, connection)))
           return yield* Effect.fail("this peer is in the call already")
-        yield* Deferred.await(relayedCall.ended)
+        yield* Deferred.await(session.ended)
       },
       (relaying, connection) =>
-        relaying.pipe(Effect.catch((why) => Effect.ignore(connection.send(utf8(why)))))
+        relaying.pipe(Effect.catch((reason) => Effect.ignore(connection.send(utf8(reason)))))
     )
   })
 )
@@ -88,24 +91,24 @@ export const forward = Effect.fnUntraced(function* (
 ) {
   let bytes = 0
   /** The time by which the frames so far would have been sent at the allowed rate. */
-  let dueMs = yield* monotonicMs
+  let sendAtMs = yield* monotonicMs
 
   const pump = Effect.fnUntraced(function* (from: Connection, to: Connection) {
-    yield* to.send(utf8(paired))
+    yield* to.send(utf8(pairedFrame))
     while (bytes < limits.relayBytesMax) {
       for (const frame of yield* from.receive) {
         const nowMs = yield* monotonicMs
         bytes += frame.length
-        dueMs =
-          Math.max(dueMs, nowMs) +
+        sendAtMs =
+          Math.max(sendAtMs, nowMs) +
           (1000 * Math.max(frame.length, frameCostBytes)) / limits.relayBytesPerSecond
-        if (dueMs > nowMs + burstMs) yield* Effect.sleep(dueMs - nowMs - burstMs)
+        if (sendAtMs > nowMs + burstMs) yield* Effect.sleep(sendAtMs - nowMs - burstMs)
         yield* to.send(frame)
       }
     }
   })
   const untilIdle = Effect.gen(function* () {
-    while ((yield* monotonicMs) < dueMs + idleMaxMs) yield* Effect.sleep("5 seconds")
+    while ((yield* monotonicMs) < sendAtMs + idleMaxMs) yield* Effect.sleep("5 seconds")
   })
   yield* Effect.ignore(Effect.raceAllFirst([pump(one, other), pump(other, one), untilIdle]))
 })

@@ -9,24 +9,24 @@ import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts
 import { PeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"
 import { getCatalogEntry } from "./catalog.ts"
-import { caller, dayMs, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
+import { currentPeer, dayMs, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
 import { findGrantInSlot, statusOf } from "./grants.ts"
 
 export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof RequestViews>) {
-  const { appliedMs, commit, requests } = yield* Directory
+  const { appliedTimeMs, commit, requests } = yield* Directory
   const { requestsMax } = yield* PeerLimits
-  const { id: viewer, name: viewerName } = yield* caller
+  const { id: viewer, name: viewerName } = yield* currentPeer
   const { contentId, ownerName } = yield* getCatalogEntry(payload.owner, payload.name)
   const _id = hashParts(payload.owner, viewer, payload.name)
   const grant = yield* findGrantInSlot(_id)
   // A grant for an older version of the resource does not prevent a new request.
   if (grant?.contentId === contentId) {
-    const { remaining } = statusOf(grant, yield* appliedMs)
+    const { remaining } = statusOf(grant, yield* appliedTimeMs)
     if (remaining > 0) return yield* new AlreadyGranted({ remaining })
   }
   if ((yield* requests.count({ viewer, state: "open", _id: { $ne: _id } })) >= requestsMax)
     return yield* new PeerLimitReached({ what: "open requests", max: requestsMax })
-  const until = yield* expiresIn(30 * dayMs)
+  const expiresAt = yield* expiresIn(30 * dayMs)
   const openRequest = {
     ...payload,
     _id,
@@ -34,7 +34,7 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
     viewer,
     viewerName,
     state: "open",
-    until
+    until: expiresAt
   } as const
   const isNew = (yield* orUndefined(requests.get(_id))) === undefined
   yield* commit(
@@ -48,9 +48,13 @@ export const denyRequest = Effect.fnUntraced(function* ({
   viewer
 }: Payload<typeof DenyRequest>) {
   const { commit, requests } = yield* Directory
-  const found = yield* orUndefined(requests.get(hashParts((yield* caller).id, viewer, name)))
-  if (found === undefined) return yield* new NoSuchRequest({ resource: name })
-  if (found.document.state === "denied") return
-  const denied = { ...found.document, state: "denied", until: yield* expiresIn(7 * dayMs) } as const
-  yield* commit(requests.operations.replace(denied, { ifRev: found.rev }))
+  const stored = yield* orUndefined(requests.get(hashParts((yield* currentPeer).id, viewer, name)))
+  if (stored === undefined) return yield* new NoSuchRequest({ resource: name })
+  if (stored.document.state === "denied") return
+  const denied = {
+    ...stored.document,
+    state: "denied",
+    until: yield* expiresIn(7 * dayMs)
+  } as const
+  yield* commit(requests.operations.replace(denied, { ifRev: stored.rev }))
 }, transaction)

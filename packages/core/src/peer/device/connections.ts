@@ -24,14 +24,14 @@ import { randomId } from "../internal/bytes.ts"
 import type { Path } from "../Operations.ts"
 import { PeerUnreachable } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
-import { ConnectPeer, tooManyRelayed } from "../Protocol.ts"
+import { ConnectPeer, relayLimitReason } from "../Protocol.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
 /** Allows a body of 16 MiB, plus 1 MiB of encoding overhead. */
 const replyMaxBytes = 17 * 1024 * 1024
 /** A connection without calls is closed after this time, which frees its slot at the relay. */
 const idleTimeout = "20 seconds"
-/** Attempts to connect. The second one asks for another relay. */
+/** The maximum number of connection attempts. The second asks for another relay. */
 const attemptsMax = 2
 
 export interface PeerConnection {
@@ -47,24 +47,24 @@ export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const scope = yield* Effect.scope
   const relayedPeers = new Set<PeerId>()
   /** Makes the next call reconnect. Running calls keep their connection. */
-  const drop = (peer: PeerId): Effect.Effect<void> =>
+  const invalidate = (peer: PeerId): Effect.Effect<void> =>
     Effect.suspend(() => {
       relayedPeers.delete(peer)
       return RcMap.invalidate(pool, peer)
     })
-  const dropRelayedConnections = Effect.suspend(() =>
-    Effect.forEach([...relayedPeers], drop, { discard: true })
+  const invalidateRelayed = Effect.suspend(() =>
+    Effect.forEach([...relayedPeers], invalidate, { discard: true })
   )
   const pool = yield* RcMap.make({
     lookup: (peer: PeerId) =>
-      connect(rendezvous, peer, dropRelayedConnections).pipe(
+      connect(rendezvous, peer, invalidateRelayed).pipe(
         Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayedPeers.add(peer))),
-        // `RcMap` would cache the failure. Forked, because `drop` interrupts this fiber.
-        Effect.tapError(() => Effect.forkIn(drop(peer), scope, { startImmediately: true }))
+        // `RcMap` would cache the failure. Forked, because `invalidate` interrupts this fiber.
+        Effect.tapError(() => Effect.forkIn(invalidate(peer), scope, { startImmediately: true }))
       ),
     idleTimeToLive: idleTimeout
   })
-  return { drop, to: (peer: PeerId) => RcMap.get(pool, peer) }
+  return { invalidate, get: (peer: PeerId) => RcMap.get(pool, peer) }
 })
 
 /**
@@ -72,50 +72,50 @@ export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
  * that completes the handshake, until the scope closes.
  */
 const connect = Effect.fnUntraced(function* (
-  { addresses, expect }: Rendezvous,
+  { addresses, register }: Rendezvous,
   peer: PeerId,
-  dropRelayedConnections: Effect.Effect<void>
+  invalidateRelayed: Effect.Effect<void>
 ) {
   const { call } = yield* Client
   const firstConnection = yield* Deferred.make<PeerConnection>()
   const released = Latch.makeUnsafe(false)
   yield* Effect.addFinalizer(() => released.open)
-  const use = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
+  const onConnection = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
     const name = rawConnection.proof?._tag === "Client" ? rawConnection.proof.name : peer
     const connection = yield* ClientConnection.openToPeer(rawConnection, name, replyMaxBytes)
     if (yield* Deferred.succeed(firstConnection, { name, path, connection }))
       yield* Effect.race(connection.closed, released.await)
   }, Effect.scoped)
 
-  const tried = new Map<string, string>()
+  const failureByRoute = new Map<string, string>()
   let name: string = peer
-  let avoid: Address | undefined
+  let failedRelay: Address | undefined
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const session = yield* randomId
-    const dial = yield* expect({ session, peer, side: "caller", use })
+    const dial = yield* register({ session, peer, side: "caller", onConnection })
     const signalReply: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
       session,
       to: peer,
       addresses: addresses(),
-      avoid
+      avoid: failedRelay
     })
     name = signalReply.name
     if (signalReply.answer === null) {
-      tried.set("through the cloud", "it did not answer")
+      failureByRoute.set("through the cloud", "it did not answer")
       break
     }
-    avoid = signalReply.answer.relay
+    failedRelay = signalReply.answer.relay
     const failures = yield* Effect.forkScoped(dial(signalReply.answer))
     // Wait before giving up: the other peer may have dialled this one, with its handshake still to come.
     const failed = Effect.tap(Fiber.join(failures), () => Effect.sleep("1 second"))
     const outcome = yield* Effect.race(Deferred.await(firstConnection), failed)
     if ("connection" in outcome) return outcome
-    for (const { way, why } of outcome) tried.set(way, why)
-    if (outcome.some(({ why }) => why === tooManyRelayed)) yield* dropRelayedConnections
+    for (const { way: route, why: reason } of outcome) failureByRoute.set(route, reason)
+    if (outcome.some(({ why: reason }) => reason === relayLimitReason)) yield* invalidateRelayed
   }
   return yield* new PeerUnreachable({
     peer: name,
-    tried: Array.from(tried, ([way, why]) => ({ way, why }))
+    tried: Array.from(failureByRoute, ([route, reason]) => ({ way: route, why: reason }))
   })
 })
 
@@ -124,19 +124,19 @@ const sendNegotiatingEncoding = (
   { connection }: PeerConnection,
   service: Service.Any,
   payload: unknown,
-  rest: { readonly remainingMs: number } & Pick<ClientConnection.Request, "onOpen">
+  options: { readonly remainingMs: number } & Pick<ClientConnection.Request, "onOpen">
 ) =>
   Effect.gen(function* () {
     const { encode, countsTowardLimits, renegotiate } = ServiceCodec.of(service)
     while (true) {
-      const form = yield* encode(payload, connection)
+      const request = yield* encode(payload, connection)
       const reply = yield* ClientConnection.sendRequest(connection, {
-        ...form,
-        ...rest,
+        ...request,
+        ...options,
         countsTowardLimits
       })
-      if (reply.head.refusal === undefined) return { form, reply }
-      if (!renegotiate(connection, form, reply)) return yield* reply.head.refusal
+      if (reply.head.refusal === undefined) return { form: request, reply }
+      if (!renegotiate(connection, request, reply)) return yield* reply.head.refusal
     }
   })
 
@@ -148,7 +148,7 @@ export const callOnConnection = <S extends Service.Any>(
   remainingMs: number
 ): Effect.Effect<Service.Success<S>, Service.Error<S> | RpcError | ClientConnection.RequestLost> =>
   sendNegotiatingEncoding(peerConnection, service, payload, { remainingMs }).pipe(
-    Effect.flatMap(({ form, reply }) => form.codecs.decode(reply)),
+    Effect.flatMap(({ form: request, reply }) => request.codecs.decode(reply)),
     Effect.timeoutOrElse({
       duration: remainingMs,
       orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started: true }))
@@ -171,15 +171,14 @@ export const makeCallMethods = (connections: Connections) => {
     Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
       Effect.map(
         sendWithReconnect(connections, [peer, service, fields, options], onOpen),
-        ({ form }) => form
+        ({ form: request }) => request
       )
     )
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
-    // `flow` is set if the service streams its input or output.
     if (ServiceCodec.of(args[1]).streamKind !== undefined) return yield* upload(...args)
-    const { form, reply } = yield* Effect.scoped(sendWithReconnect(connections, args))
-    return yield* form.codecs.decode(reply)
+    const { form: request, reply } = yield* Effect.scoped(sendWithReconnect(connections, args))
+    return yield* request.codecs.decode(reply)
   })
   return {
     call,
@@ -193,30 +192,34 @@ export const makeCallMethods = (connections: Connections) => {
  * effect.
  */
 const sendWithReconnect = Effect.fnUntraced(function* (
-  { drop, to }: Connections,
+  { invalidate, get }: Connections,
   [peer, service, payload, { timeout = "30 seconds" } = {}]: CallArguments,
   onOpen?: ClientConnection.Request["onOpen"]
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
   let started = false
-  type Exchanged = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
-  const attempt = (isLast: boolean): Effect.Effect<Exchanged, unknown, Scope.Scope> =>
-    Effect.flatMap(to(peer), (peerConnection) => {
+  type RoundTrip = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
+  const attempt = (isLast: boolean): Effect.Effect<RoundTrip, unknown, Scope.Scope> =>
+    Effect.flatMap(get(peer), (peerConnection) => {
       started = true
       return sendNegotiatingEncoding(peerConnection, service, payload, {
         remainingMs: timeoutMs,
         onOpen
       })
-    }).pipe(Effect.catchIf(isLost, (lost) => Effect.andThen(drop(peer), retryOrFail(lost, isLast))))
+    }).pipe(
+      Effect.catchIf(isLost, (lost) => Effect.andThen(invalidate(peer), retryOrFail(lost, isLast)))
+    )
   const retryOrFail = (
-    { message: why, node, started }: ClientConnection.RequestLost,
+    { message: reason, node, started }: ClientConnection.RequestLost,
     isLast: boolean
   ) => {
     if (started && repeat !== "read" && repeat !== "pure")
       return Effect.fail(new UnknownOutcome({ service: service._tag, node }))
     return isLast
-      ? Effect.fail(new PeerUnreachable({ peer: node, tried: [{ way: "connection", why }] }))
+      ? Effect.fail(
+          new PeerUnreachable({ peer: node, tried: [{ way: "connection", why: reason }] })
+        )
       : attempt(true)
   }
   return yield* Effect.timeoutOrElse(attempt(false), {

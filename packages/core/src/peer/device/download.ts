@@ -1,7 +1,7 @@
 /**
- * Fetches an encrypted resource from its owner, one byte range ("piece") per request.
+ * Fetches an encrypted resource from its owner, one chunk per request.
  *
- * Pieces are appended to a partial file on disk, so a download resumes after a disconnect or restart. The
+ * Chunks are appended to a partial file on disk, so a download resumes after a disconnect or restart. The
  * owner is not trusted: the file is accepted only if it matches the hash in the grant.
  */
 import * as Duration from "effect/Duration"
@@ -12,22 +12,22 @@ import type { DiskFile } from "../../log/storage/Disk.ts"
 import type { Terms } from "../Grant.ts"
 import type { AccessOptions, Viewed } from "../Operations.ts"
 import { ContentDamaged, PeerUnreachable } from "../PeerError.ts"
-import { pieceMaxBytes, ReadResource } from "../Protocol.ts"
+import { chunkMaxBytes, ReadResource } from "../Protocol.ts"
 import type { Signed } from "../Signed.ts"
 import type { Cache } from "./cache.ts"
 import { callOnConnection, type Connections, type PeerConnection } from "./connections.ts"
 
-/** The number of pieces requested concurrently. */
-const piecesInFlight = 4
-const pieceMinBytes = 16 * 1024
+/** The number of chunks requested concurrently. */
+const chunksInFlight = 4
+const chunkMinBytes = 16 * 1024
 /**
- * The target duration of one piece. The keepalive counts only complete frames as activity, so a large piece
+ * The target duration of one chunk. The keepalive counts only complete frames as activity, so a large chunk
  * on a slow link would look like a dead connection.
  */
-const pieceTargetMs = 1000
-/** The timeout for one piece. It allows for links down to 3 kB/s. */
-const pieceTimeoutMs = 30_000
-/** The download fails after this many consecutive connections that deliver no piece. */
+const chunkTargetMs = 1000
+/** The timeout for one chunk. It allows for links down to 3 kB/s. */
+const chunkTimeoutMs = 30_000
+/** The download fails after this many consecutive connections that deliver no chunk. */
 const emptyAttemptsMax = 3
 
 interface Download {
@@ -46,18 +46,18 @@ export const download = Effect.fnUntraced(function* (
   const { bytes: total, name, owner } = terms
   let path: Viewed["path"] = "local"
 
-  /** Downloads over one connection. Fails with `Broken` if a retry on a new connection may help. */
+  /** Downloads over one connection. Fails with `TransferFailed` if a retry on a new connection may help. */
   const append = Effect.fnUntraced(function* (partialFile: DiskFile, from: number) {
-    const peerConnection = yield* connections.to(owner)
+    const peerConnection = yield* connections.get(owner)
     path = peerConnection.path
     const report = (received: number) =>
       onProgress?.({ received, total, path: peerConnection.path })
     report(from)
-    yield* streamPieces(peerConnection, { signed, terms }, from).pipe(
+    yield* streamChunks(peerConnection, { signed, terms }, from).pipe(
       Stream.mapError((error) =>
         error._tag === "ContentDamaged"
           ? error
-          : ({ _tag: "Broken", link: peerConnection, why: error.message } as const)
+          : ({ _tag: "TransferFailed", peerConnection, reason: error.message } as const)
       ),
       Stream.runForEach(({ bytes, offset }) =>
         Effect.map(partialFile.writeAt(offset, bytes), () => report(offset + bytes.length))
@@ -68,14 +68,18 @@ export const download = Effect.fnUntraced(function* (
   const downloadRemainder = Effect.fnUntraced(function* (partialFile: DiskFile) {
     let emptyAttempts = 0
     for (let from = yield* partialFile.size; from < total; from = yield* partialFile.size) {
-      const broken = yield* Effect.catchTag(append(partialFile, from), "Broken", Effect.succeed)
-      if (broken === undefined) return
-      yield* connections.drop(owner)
+      const failure = yield* Effect.catchTag(
+        append(partialFile, from),
+        "TransferFailed",
+        Effect.succeed
+      )
+      if (failure === undefined) return
+      yield* connections.invalidate(owner)
       emptyAttempts = (yield* partialFile.size) > from ? 0 : emptyAttempts + 1
       if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
-          peer: broken.link.name,
-          tried: [{ way: path, why: broken.why }]
+          peer: failure.peerConnection.name,
+          tried: [{ way: path, why: failure.reason }]
         })
     }
   })
@@ -88,19 +92,19 @@ export const download = Effect.fnUntraced(function* (
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
 })
 
-/** Streams the rest of the file in order, and adapts the piece size to the speed of the link. */
-const streamPieces = (
+/** Streams the rest of the file in order, and adapts the chunk size to the speed of the link. */
+const streamChunks = (
   peerConnection: PeerConnection,
   { signed, terms }: Pick<Download, "signed" | "terms">,
   from: number
 ) => {
-  let size = pieceMinBytes
-  const fetchPiece = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
-    const [took, bytes] = yield* callOnConnection(
+  let size = chunkMinBytes
+  const fetchChunk = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
+    const [elapsed, bytes] = yield* callOnConnection(
       peerConnection,
       ReadResource,
       { terms: signed, ...range },
-      pieceTimeoutMs
+      chunkTimeoutMs
     ).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "Overloaded",
@@ -110,18 +114,18 @@ const streamPieces = (
       Effect.timed
     )
     if (bytes.length !== range.length) return yield* new ContentDamaged({ resource: terms.name })
-    const targetBytes = bytes.length * Math.min(4, pieceTargetMs / Duration.toMillis(took))
-    size = Math.min(Math.max(Math.floor(targetBytes), pieceMinBytes), pieceMaxBytes)
+    const targetBytes = bytes.length * Math.min(4, chunkTargetMs / Duration.toMillis(elapsed))
+    size = Math.min(Math.max(Math.floor(targetBytes), chunkMinBytes), chunkMaxBytes)
     return { bytes, offset: range.offset }
   })
   const ranges = Stream.unfold(from, (offset) => {
     const length = Math.min(size, terms.bytes - offset)
     return Effect.succeed(length > 0 ? ([{ offset, length }, offset + length] as const) : undefined)
   })
-  // Failures are emitted in order too, so that the pieces before a failed one are kept.
+  // Failures are emitted in order too, so that the chunks before a failed one are kept.
   return Stream.flattenEffect(
-    Stream.mapEffect(ranges, (range) => Effect.exit(fetchPiece(range)), {
-      concurrency: piecesInFlight
+    Stream.mapEffect(ranges, (range) => Effect.exit(fetchChunk(range)), {
+      concurrency: chunksInFlight
     })
   )
 }

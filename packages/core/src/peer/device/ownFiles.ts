@@ -1,7 +1,7 @@
 /**
  * Stores this peer's own resources on disk. `CONTENT_ID.dst` is the sealed (encrypted) file, and
- * `CONTENT_ID.json` describes it, with its name and key. The content id is the SHA-256 of the sealed file.
- * The description is written last and deleted first, so a crash never leaves a description without its
+ * `CONTENT_ID.json` holds its metadata: name, size and key. The content id is the SHA-256 of the sealed file.
+ * The metadata is written last and deleted first, so a crash never leaves metadata without its
  * file.
  */
 import * as Effect from "effect/Effect"
@@ -15,7 +15,7 @@ import { sha256Hex, textOf, utf8 } from "../internal/bytes.ts"
 import { Content } from "../Records.ts"
 
 /** `digest` is the SHA-256 of the plaintext. */
-const Description = Schema.fromJsonString(
+const Metadata = Schema.fromJsonString(
   Schema.Struct({ ...Content.fields, digest: Schema.String, key: Schema.Uint8ArrayFromBase64 })
 )
 
@@ -24,13 +24,13 @@ export type OwnFiles = Effect.Success<ReturnType<typeof open>>
 export const open = Effect.fnUntraced(function* (directory: string) {
   const disk = yield* Disk
   const folder = { disk, directory }
-  const descriptions = new Map<string, typeof Description.Type>()
+  const metadataById = new Map<string, typeof Metadata.Type>()
   yield* disk.makeDirectory(directory)
   for (const name of yield* disk.list(directory)) {
     const bytes = name.endsWith(".json") ? yield* readFile(folder, name) : undefined
     if (bytes === undefined) continue
-    const description = Schema.decodeOption(Description)(textOf(bytes))
-    if (Option.isSome(description)) descriptions.set(description.value.contentId, description.value)
+    const metadata = Schema.decodeOption(Metadata)(textOf(bytes))
+    if (Option.isSome(metadata)) metadataById.set(metadata.value.contentId, metadata.value)
     else yield* Effect.logWarning(`${pathOf(folder, name)} is damaged; publish its resource again`)
   }
 
@@ -44,20 +44,20 @@ export const open = Effect.fnUntraced(function* (directory: string) {
     /** Seals and durably stores `content`, unless an intact copy is already stored under this name. */
     put: Effect.fnUntraced(function* (name: string, content: Uint8Array) {
       const digest = sha256Hex(content)
-      for (const { bytes, contentId, ...own } of descriptions.values())
-        if (own.name === name && own.digest === digest && (yield* isIntact(contentId)))
+      for (const { bytes, contentId, ...stored } of metadataById.values())
+        if (stored.name === name && stored.digest === digest && (yield* isIntact(contentId)))
           return { name, contentId, bytes }
       const sealed = yield* Envelope.seal(content)
       const envelope = Envelope.toBytes(sealed)
       const entry: Content = { name, contentId: sha256Hex(envelope), bytes: envelope.length }
-      const description = { ...entry, digest, key: Redacted.value(sealed.key) }
-      yield* replaceFile(folder, `${description.contentId}.dst`, envelope)
+      const metadata = { ...entry, digest, key: Redacted.value(sealed.key) }
+      yield* replaceFile(folder, `${metadata.contentId}.dst`, envelope)
       yield* replaceFile(
         folder,
-        `${description.contentId}.json`,
-        utf8(Schema.encodeSync(Description)(description))
+        `${metadata.contentId}.json`,
+        utf8(Schema.encodeSync(Metadata)(metadata))
       )
-      descriptions.set(description.contentId, description)
+      metadataById.set(metadata.contentId, metadata)
       return entry
     }),
 
@@ -66,8 +66,8 @@ export const open = Effect.fnUntraced(function* (directory: string) {
      * could swap two content ids, and make the owner grant the wrong resource.
      */
     keyOf: ({ contentId, name }: Content): Envelope.ContentKey | undefined => {
-      const description = descriptions.get(contentId)
-      return description?.name === name ? Envelope.contentKey(description.key) : undefined
+      const metadata = metadataById.get(contentId)
+      return metadata?.name === name ? Envelope.contentKey(metadata.key) : undefined
     },
 
     read: (contentId: string, offset: number, length: number) =>
@@ -77,7 +77,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
       ),
 
     /** Lists the files of all other content ids. The reverse order puts each `.json` before its `.dst`. */
-    unused: (used: ReadonlySet<string>) =>
+    listUnused: (used: ReadonlySet<string>) =>
       Effect.map(disk.list(directory), (names) =>
         names
           .filter((name) => /^[\da-f]{64}\./.test(name) && !used.has(name.slice(0, 64)))
@@ -86,7 +86,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
 
     remove: (fileName: string) =>
       Effect.suspend(() => {
-        descriptions.delete(fileName.slice(0, 64))
+        metadataById.delete(fileName.slice(0, 64))
         return removeFile(folder, fileName)
       })
   }

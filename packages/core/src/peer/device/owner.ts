@@ -51,33 +51,33 @@ export const publish = Effect.fnUntraced(function* (
   if (typeof keep !== "function")
     return yield* invalidPayload("publishInfo", "keep is a function, such as () => true")
   const { call } = yield* Client
-  const wanted = new Map<string, Content>()
+  const desired = new Map<string, Content>()
   for (const [name, bytes] of yield* validateResources(resources))
-    wanted.set(name, yield* files.put(name, bytes))
+    desired.set(name, yield* files.put(name, bytes))
 
   const [changed, removed] = [new Set<string>(), new Set<string>()]
   /** Publishes one batch of changes. Returns whether the catalog is up to date. */
   const publishBatch = Effect.gen(function* () {
-    const { edition } = yield* call(Protocol.FindPeer, id)
+    const { edition: catalogVersion } = yield* call(Protocol.FindPeer, id)
     const catalog = yield* Stream.runCollect(
       streamPages((after) => call(Protocol.ListCatalog, { owner: id, after }))
     )
     const listed = new Set(catalog.map(({ contentId }) => contentId))
     const withdrawn = catalog
       .map(({ name }) => name)
-      .filter((name) => !wanted.has(name) && !keep(name))
-    const remove = withdrawn.slice(0, Protocol.publishMax)
-    const put = [...wanted.values()]
+      .filter((name) => !desired.has(name) && !keep(name))
+    const remove = withdrawn.slice(0, Protocol.publishBatchMax)
+    const put = [...desired.values()]
       .filter(({ contentId }) => !listed.has(contentId))
-      .slice(0, Protocol.publishMax)
+      .slice(0, Protocol.publishBatchMax)
     const isDone = put.length + remove.length === 0
-    const unused = isDone ? yield* files.unused(listed) : []
+    const unused = isDone ? yield* files.listUnused(listed) : []
     if (isDone && unused.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
-    // Publish even if only files remain to delete: that increments `edition`, the catalog's version, so the
+    // Publish even if only files remain to delete: that increments the catalog's version, so the
     // cloud rejects a delayed call that would list one of those files.
-    yield* call(Protocol.Publish, { edition, put, remove })
+    yield* call(Protocol.Publish, { edition: catalogVersion, put, remove })
     yield* Effect.forEach(unused, files.remove)
     return isDone
   })
@@ -86,7 +86,10 @@ export const publish = Effect.fnUntraced(function* (
 })
 
 const validateResources = Effect.fnUntraced(function* (resources: ReadonlyArray<ResourceSource>) {
-  if (!Array.isArray(resources) || !resources.every((one) => Predicate.isUint8Array(one?.bytes)))
+  if (
+    !Array.isArray(resources) ||
+    !resources.every((resource) => Predicate.isUint8Array(resource?.bytes))
+  )
     return yield* invalidPayload(
       "publishInfo",
       'it takes a list like [{ name: "cat.jpg", bytes }], with a Uint8Array as bytes'
@@ -131,12 +134,12 @@ export const grant = Effect.fnUntraced(function* (
 
       const { bytes, contentId } = entry
       const subject = { id: GrantId.make(yield* randomId), owner, viewer, name, contentId, bytes }
-      const { share, ...wrapping } = yield* Grant.wrap(subject, key, viewerKey).pipe(
+      const { share, ...wrappedKey } = yield* Grant.wrap(subject, key, viewerKey).pipe(
         Effect.mapError(() => new BadSignature({ kind: "card" }))
       )
       const terms = yield* Grant.Terms.sign(keys, {
         ...subject,
-        ...wrapping,
+        ...wrappedKey,
         views,
         expiresMs
       }).pipe(Effect.mapError(({ message }) => invalidPayload("grantResource", message)))
@@ -165,10 +168,10 @@ export const updateGrant = Effect.fnUntraced(function* (grant: GrantId, change: 
 })
 
 /**
- * Serves a piece of a file. The caller presents a grant signed by this peer, so the cloud is not
+ * Serves a byte range of a file. The caller presents a grant signed by this peer, so the cloud is not
  * consulted.
  */
-export const readPiece = Effect.fnUntraced(function* (
+export const readChunk = Effect.fnUntraced(function* (
   { files, id }: Owner,
   { length, offset, terms }: Payload<typeof Protocol.ReadResource>
 ) {
@@ -207,13 +210,13 @@ const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
 const checkOptions = <A extends object>(
   operation: string,
   options: A,
-  ...known: ReadonlyArray<keyof A>
+  ...allowed: ReadonlyArray<keyof A>
 ) =>
   Predicate.isObject(options) &&
   !Predicate.isDate(options) &&
-  Object.keys(options).every((key) => known.includes(key as keyof A))
+  Object.keys(options).every((key) => allowed.includes(key as keyof A))
     ? Effect.succeed<A>(options)
-    : Effect.fail(invalidPayload(operation, `its options are { ${known.join(", ")} }`))
+    : Effect.fail(invalidPayload(operation, `its options are { ${allowed.join(", ")} }`))
 
 const invalidPayload = (service: string, issue: string) => new InvalidPayload({ service, issue })
 

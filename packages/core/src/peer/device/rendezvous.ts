@@ -18,7 +18,7 @@ import type { Path, PeerOptions } from "../Operations.ts"
 import { IdentityMismatch, type PeerUnreachable } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerTransport } from "../PeerPlatform.ts"
-import { addressesMax, type Call, paired } from "../Protocol.ts"
+import { addressesMax, type ConnectRequest, pairedFrame } from "../Protocol.ts"
 import { isRoutable } from "../pure/isRoutable.ts"
 
 const relayDelay = "1 second"
@@ -32,7 +32,7 @@ export interface ConnectAttempt {
   /** The `"caller"` asked for the connection. Both sides dial. */
   readonly side: "caller" | "callee"
   /** Runs for each connection that is authenticated as `peer`. The connection is closed afterwards. */
-  readonly use: (connection: Connection, path: Path) => Effect.Effect<void, Error>
+  readonly onConnection: (connection: Connection, path: Path) => Effect.Effect<void, Error>
 }
 
 export type Rendezvous = Effect.Success<ReturnType<typeof make>>
@@ -53,21 +53,23 @@ export const make = Effect.fnUntraced(function* ({
     connection.limitNext?.(64)
     const [session, rest] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
-    if (attempt !== undefined) yield* attempt.use(yield* verifyPeer(rest, attempt), "direct")
+    if (attempt !== undefined)
+      yield* attempt.onConnection(yield* verifyPeer(rest, attempt), "direct")
   })
   const addresses = direct ? yield* startListener(listenAddress, advertise, accept) : () => []
 
   const dial = Effect.fnUntraced(function* (attempt: ConnectAttempt, address: Address.Address) {
     const connection = yield* verifyPeer(yield* transport.dial(address), attempt)
     yield* connection.send(utf8(attempt.session))
-    yield* attempt.use(connection, "direct")
+    yield* attempt.onConnection(connection, "direct")
   }, Effect.scoped)
 
   const dialRelay = Effect.fnUntraced(function* (attempt: ConnectAttempt, relay: Address.Address) {
-    const opening = Effect.flatMap(joinRelay(nodeTransport, relay, attempt.session), (carrier) =>
-      transport.tunnel(carrier, attempt.side)
+    const opening = Effect.flatMap(
+      joinRelay(nodeTransport, relay, attempt.session),
+      (relayConnection) => transport.tunnel(relayConnection, attempt.side)
     )
-    yield* attempt.use(
+    yield* attempt.onConnection(
       yield* verifyPeer(yield* Effect.timeout(opening, openTimeout), attempt),
       "relayed"
     )
@@ -85,33 +87,35 @@ export const make = Effect.fnUntraced(function* ({
    * Accepts connections from the other peer until the scope closes. Returns a function that dials the
    * other peer on all routes and, once all have ended, returns the reason for each failure.
    */
-  const expect = Effect.fnUntraced(function* (original: ConnectAttempt) {
+  const register = Effect.fnUntraced(function* (original: ConnectAttempt) {
     const connected = Latch.makeUnsafe(false)
     const attempt: ConnectAttempt = {
       ...original,
-      use: (...args) => Effect.andThen(connected.open, original.use(...args))
+      onConnection: (...args) => Effect.andThen(connected.open, original.onConnection(...args))
     }
     yield* Effect.acquireRelease(
       Effect.sync(() => pendingAttempts.set(attempt.session, attempt)),
       () => Effect.sync(() => pendingAttempts.delete(attempt.session))
     )
     return ({
-      addresses: theirs,
+      addresses: remoteAddresses,
       relay
-    }: Pick<Call, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
+    }: Pick<ConnectRequest, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
       const relayed = Effect.timeoutOrElse(connected.await, {
-        duration: direct && theirs.length > 0 ? relayDelay : 0,
+        duration: direct && remoteAddresses.length > 0 ? relayDelay : 0,
         orElse: () => dialRelay(attempt, relay)
       })
       const routes = [
-        ...theirs.filter(mayDial).map((address) => collectFailure(address, dial(attempt, address))),
+        ...remoteAddresses
+          .filter(mayDial)
+          .map((address) => collectFailure(address, dial(attempt, address))),
         collectFailure(`relay ${relay}`, relayed)
       ]
       return Effect.map(Effect.all(routes, { concurrency: "unbounded" }), Arr.flatten)
     }
   })
 
-  return { addresses, expect }
+  return { addresses, register }
 })
 
 /** Starts the listener. Returns a function that lists the addresses to advertise to other peers. */
@@ -160,23 +164,25 @@ export const joinRelay = Effect.fnUntraced(function* (
 ) {
   const connection = yield* nodeTransport.dial(relay)
   const { earlyFrames } = yield* Handshake.exchange(connection, { relay: session })
-  const [reply, carrier] = yield* readTextFrame(unread(connection, earlyFrames))
-  return reply === paired ? carrier : yield* new DialFailed({ address: relay, reason: reply })
+  const [reply, relayConnection] = yield* readTextFrame(pushBack(connection, earlyFrames))
+  return reply === pairedFrame
+    ? relayConnection
+    : yield* new DialFailed({ address: relay, reason: reply })
 })
 
 /** Reads the next frame as a string. Also returns a connection that delivers the frames after it. */
 export const readTextFrame = (connection: Connection) =>
   Effect.map(
     connection.receive,
-    ([first, ...rest]) => [textOf(first), unread(connection, rest)] as const
+    ([first, ...rest]) => [textOf(first), pushBack(connection, rest)] as const
   )
 
 /** Puts frames back, for the next `receive`. */
-const unread = (connection: Connection, frames: ReadonlyArray<Uint8Array>): Connection => {
+const pushBack = (connection: Connection, frames: ReadonlyArray<Uint8Array>): Connection => {
   if (frames.length === 0) return connection
-  const waiting = [...frames]
+  const buffered = [...frames]
   const receive = Effect.suspend(() => {
-    const next = waiting.splice(0)
+    const next = buffered.splice(0)
     return Arr.isArrayNonEmpty(next) ? Effect.succeed(next) : connection.receive
   })
   // The next frame is already decoded, so `limitNext` would limit the wrong frame.

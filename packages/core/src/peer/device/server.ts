@@ -20,7 +20,7 @@ import { ServiceLimits, Server } from "../../rpc/Server.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
-import { AnswerPeer, type Call, FollowCalls, ReadResource } from "../Protocol.ts"
+import { AnswerPeer, type ConnectRequest, FollowCalls, ReadResource } from "../Protocol.ts"
 import { eachItem } from "../Records.ts"
 import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
@@ -46,12 +46,12 @@ const drainTimeout = "2 seconds"
 export const start = Effect.fnUntraced(function* (
   services: RpcGroup.RpcGroup<never>,
   owner: Owner.Owner,
-  { addresses, expect }: Rendezvous
+  { addresses, register }: Rendezvous
 ) {
   const { call } = yield* Client
   const server = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
     Layer.provide([
-      ReadResource.toLayer((piece) => Owner.readPiece(owner, piece)),
+      ReadResource.toLayer((range) => Owner.readChunk(owner, range)),
       Layer.succeed(ServiceLimits, {
         ...defaultLimits,
         connectionMax: requestsMax,
@@ -67,12 +67,16 @@ export const start = Effect.fnUntraced(function* (
   const attempts = yield* FiberMap.make<string>()
 
   /** Sends this peer's addresses to the requesting peer, and dials it. `session` identifies the attempt. */
-  const acceptRequest = Effect.fnUntraced(function* ({ from: peer, session, ...routes }: Call) {
-    const dial = yield* expect({
+  const acceptRequest = Effect.fnUntraced(function* ({
+    from: peer,
+    session,
+    ...routes
+  }: ConnectRequest) {
+    const dial = yield* register({
       session,
       peer,
       side: "callee",
-      use: (connection) => serve(peer, connection)
+      onConnection: (connection) => serve(peer, connection)
     })
     // Continue after a failure: the answer may have reached the caller anyway.
     yield* Effect.ignore(
@@ -111,20 +115,20 @@ const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Servi
     onHeartbeat: constUndefined,
     onClose: constUndefined
   }
-  // All connections of one peer get the same connection number, so that they share one `requestsMax`.
+  // All connections of one peer get the same connection id, so that they share one `requestsMax`.
   const peers = new Map<
     PeerId,
-    { readonly number: number; readonly permits: Semaphore.Semaphore }
+    { readonly connectionId: number; readonly permits: Semaphore.Semaphore }
   >()
   return (peer: PeerId, connection: Connection) => {
     const peerState = peers.get(peer) ?? {
-      number: peers.size,
+      connectionId: peers.size,
       permits: Semaphore.makeUnsafe(connectionsMax)
     }
     peers.set(peer, peerState)
     return Effect.asVoid(
       peerState.permits.withPermitsIfAvailable(1)(
-        ServerConnection.serve(context, connection, peerState.number)
+        ServerConnection.serve(context, connection, peerState.connectionId)
       )
     )
   }

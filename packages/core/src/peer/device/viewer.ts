@@ -52,10 +52,10 @@ export const make = Effect.fnUntraced(function* (
   const view = Effect.fnUntraced(function* (
     owner: PeerId,
     name: string,
-    found: Success<typeof FindGrant>,
+    grant: Success<typeof FindGrant>,
     options: AccessOptions
   ) {
-    const { contentId, status, terms: signed } = found
+    const { contentId, status, terms: signed } = grant
     const terms = yield* Grant.Terms.verify(signed, owner, cloud)
     if (terms.owner !== owner || terms.viewer !== viewer || terms.name !== name)
       return yield* new BadSignature({ kind: "grant" })
@@ -100,7 +100,7 @@ export const make = Effect.fnUntraced(function* (
     const name = yield* parseResourceName(rawName)
     const lock = yield* RcMap.get(locks, hashParts(owner, name))
     return yield* lock.withPermit(
-      withGrant({ owner, viewer, name }, (found) => view(owner, name, found, options))
+      withGrant({ owner, viewer, name }, (grant) => view(owner, name, grant, options))
     )
   }, Effect.scoped)
 })
@@ -111,7 +111,7 @@ export const make = Effect.fnUntraced(function* (
  */
 const withGrant = Effect.fnUntraced(function* <A, R>(
   selector: { readonly owner: PeerId; readonly viewer: PeerId; readonly name: string },
-  use: (found: Success<typeof FindGrant>) => Effect.Effect<A, AccessError, R>
+  use: (grant: Success<typeof FindGrant>) => Effect.Effect<A, AccessError, R>
 ) {
   const { call } = yield* Client
   const { name, owner } = selector
@@ -123,10 +123,10 @@ const withGrant = Effect.fnUntraced(function* <A, R>(
   const find = Effect.tapErrorTag(call(FindGrant, selector), "NoSuchGrant", () => checkPublished)
   const before = yield* find
   return yield* Effect.catchTag(use(before), ["NoSuchGrant", "ContentDamaged"], (error) =>
-    Effect.flatMap(find, (now) =>
-      now.status.id === before.status.id && now.contentId === before.contentId
+    Effect.flatMap(find, (latest) =>
+      latest.status.id === before.status.id && latest.contentId === before.contentId
         ? Effect.fail(error)
-        : use(now)
+        : use(latest)
     )
   )
 })

@@ -20,7 +20,7 @@ export interface Quota {
   readonly expiresMs: number | null
 }
 
-export type Ended = "exhausted" | "revoked" | "expired"
+export type TerminalState = "exhausted" | "revoked" | "expired"
 
 /** A change by the owner. Omitted fields stay unchanged. */
 export interface Change {
@@ -30,7 +30,7 @@ export interface Change {
   readonly revoke?: boolean | undefined
 }
 
-export const stateOf = (quota: Quota, nowMs: number): "active" | Ended => {
+export const stateOf = (quota: Quota, nowMs: number): "active" | TerminalState => {
   invariant(quota.used <= quota.limit, "PE1: the views of a grant never exceed its limit")
   if (quota.isRevoked) return "revoked"
   if (quota.used === quota.limit) return "exhausted"
@@ -38,14 +38,14 @@ export const stateOf = (quota: Quota, nowMs: number): "active" | Ended => {
 }
 
 /** Returns the quota after one more view, or the reason why the grant has ended. */
-export const view = (quota: Quota, nowMs: number): Quota | Ended => {
+export const consumeView = (quota: Quota, nowMs: number): Quota | TerminalState => {
   const state = stateOf(quota, nowMs)
   return state === "active" ? { ...quota, used: quota.used + 1 } : state
 }
 
 /** Returns the changed quota, or the reason why the grant has ended. Returns `quota` itself for a no-op. */
-export const change = (quota: Quota, wanted: Change, nowMs: number): Quota | Ended => {
-  const { expiresMs = quota.expiresMs, revoke = false, views = quota.limit } = wanted
+export const change = (quota: Quota, requested: Change, nowMs: number): Quota | TerminalState => {
+  const { expiresMs = quota.expiresMs, revoke = false, views = quota.limit } = requested
   const state = stateOf(quota, nowMs)
   if (revoke) return state === "active" ? { ...quota, isRevoked: true } : quota
   const limit = Math.max(views, quota.used)

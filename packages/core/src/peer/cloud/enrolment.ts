@@ -22,7 +22,7 @@ import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"
 import { type Signed, signerOf } from "../Signed.ts"
-import { caller, Directory, orUndefined, transaction } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, transaction } from "./Directory.ts"
 
 export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
   keys === undefined
@@ -34,11 +34,11 @@ export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
     : Effect.succeed(keys)
 )
 
-export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payload<typeof Enrol>) {
-  const { commit, invites, nowMs } = yield* Directory
+export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Payload<typeof Enrol>) {
+  const { commit, invites, logTimeMs } = yield* Directory
   const { certify, readInvite } = yield* cloudKeys
   // Verify the invite first: an anonymous caller without one must cause no work in the log.
-  const invite = readInvite(line)
+  const invite = readInvite(token)
   if (invite === undefined) return yield* new InviteInvalid()
   const peer = { id: signerOf(card), name: invite.name }
   // Check the name before reading the invite, but report its error last. If another key has just taken
@@ -47,7 +47,7 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payloa
   const redemption = yield* orUndefined(invites.get(invite.id))
   if (redemption !== undefined && redemption.document.peer !== peer.id)
     return yield* new InviteUsed()
-  if (invite.expiresMs <= (yield* nowMs)) return yield* new InviteExpired()
+  if (invite.expiresMs <= (yield* logTimeMs)) return yield* new InviteExpired()
   const addOperations = yield* Effect.fromResult(cardResult)
   if (redemption === undefined)
     yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...addOperations)
@@ -57,7 +57,7 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: line }: Payloa
 export const renew = Effect.fnUntraced(function* (card: Signed) {
   const { commit } = yield* Directory
   const { certify } = yield* cloudKeys
-  const peer = yield* caller
+  const peer = yield* currentPeer
   const addOperations = yield* prepareAddCard(peer, card)
   if (addOperations.length > 0) yield* commit(...addOperations)
   return certify(peer.name, card.by)
@@ -87,6 +87,6 @@ export const getPeer = Effect.fnUntraced(function* (peer: string) {
 })
 
 export const findPeer = Effect.fnUntraced(function* (peer: string) {
-  const { card, edition } = (yield* getPeer(peer)).document
-  return { card, edition }
+  const { card, edition: catalogVersion } = (yield* getPeer(peer)).document
+  return { card, edition: catalogVersion }
 }, transaction)

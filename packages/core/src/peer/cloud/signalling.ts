@@ -1,9 +1,9 @@
 /**
  * Signalling: lets two peers exchange their addresses, whichever nodes they are connected to.
  *
- * A connection request (a `Call`) is a document that only its two peers see, and that expires after a few
- * seconds. There is no directory of addresses, because it would reveal every user's location to every
- * client.
+ * A `ConnectRequest` is a document in the collection `calls` that only its two peers see, and that expires
+ * after a few seconds. There is no directory of addresses, because it would reveal every user's location to
+ * every client.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -15,35 +15,35 @@ import { redirect } from "../../rpc/RequestContext.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
-import { caller, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
-import { getPeer } from "./members.ts"
+import { currentPeer, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
+import { getPeer } from "./enrolment.ts"
 
 const answerTimeout = "5 seconds"
-const callTtlMs = 10_000
+const requestTtlMs = 10_000
 
 /** Stores the request under its random id, `session`, and waits for the other peer's addresses. */
 export const connectPeer = Effect.fnUntraced(function* ({
-  avoid,
-  ...call
+  avoid: failedRelay,
+  ...request
 }: Payload<typeof ConnectPeer>) {
   const { calls } = yield* Directory
-  const { id: from } = yield* caller
-  const { name } = (yield* getPeer(call.to)).document
-  const _id = call.session
+  const { id: from } = yield* currentPeer
+  const { name } = (yield* getPeer(request.to)).document
+  const _id = request.session
   yield* (
     calls
       .add({
-        ...call,
+        ...request,
         _id,
         from,
-        relay: yield* chooseRelay(avoid),
+        relay: yield* chooseRelay(failedRelay),
         answer: null,
-        until: yield* expiresIn(callTtlMs)
+        until: yield* expiresIn(requestTtlMs)
       })
       // On a retry, the request is already stored.
       .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
   )
-  const found = yield* calls
+  const update = yield* calls
     .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
     .pipe(
       Stream.filter((event) => event.kind !== "ready"),
@@ -51,7 +51,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       Stream.timeout(answerTimeout),
       Stream.runHead
     )
-  const answered = Option.getOrUndefined(found)
+  const answered = Option.getOrUndefined(update)
   return {
     name,
     answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
@@ -63,19 +63,19 @@ export const answerPeer = Effect.fnUntraced(function* ({
   session
 }: Payload<typeof AnswerPeer>) {
   const { calls } = yield* Directory
-  const call = yield* orUndefined(calls.get(session))
-  if (call?.document.to === (yield* caller).id && call.document.answer === null)
-    yield* calls.update(session, { set: { answer: addresses } }, { ifRev: call.rev })
+  const request = yield* orUndefined(calls.get(session))
+  if (request?.document.to === (yield* currentPeer).id && request.document.answer === null)
+    yield* calls.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
 }, transaction)
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than
- * `avoid`, which has just failed. The leader comes last, because relaying shares a thread with the log.
+ * `failedRelay`. The leader comes last, because relaying shares a thread with the log.
  */
-const chooseRelay = Effect.fnUntraced(function* (avoid: Address.Address | undefined) {
+const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)
   const rankOf = ({ info }: NodeView) =>
-    info.role === "leader" ? 2 : Number(info.address === avoid)
+    info.role === "leader" ? 2 : Number(info.address === failedRelay)
   const best = (yield* Random.shuffle(nodeViews.values()))
     .filter(({ info, status }) => status === "up" && info.state === "ready")
     .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
