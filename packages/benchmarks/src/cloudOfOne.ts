@@ -26,8 +26,8 @@ export const serve = async <R extends Rpc.Any>(
 /** The clients of a process share one platform layer, so that the process's load is sampled only once. */
 const memoMap = Layer.makeMemoMapUnsafe()
 
-export const connect = (port: number): Promise<Client["Service"]> => {
+export const connect = (port: number, timeCalls = false): Promise<Client["Service"]> => {
   const seeds = [Address.make(`127.0.0.1:${port}`)]
-  const layer = Client.layer({ seeds }).pipe(Layer.provide(DistriNode.layer))
+  const layer = Client.layer({ seeds, timeCalls }).pipe(Layer.provide(DistriNode.layer))
   return ManagedRuntime.make(layer, { memoMap }).runPromise(Client)
 }

@@ -7,7 +7,7 @@ import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
 import { log } from "./log/log.ts"
 import { raft } from "./raft/raft.ts"
-import { checkedRequest, request } from "./request/request.ts"
+import { checkedRequest, request, tracedRequest } from "./request/request.ts"
 import { stream } from "./stream/stream.ts"
 import * as Summary from "./summary.ts"
 import { peer } from "./peer/peer.ts"
@@ -92,6 +92,7 @@ const benchmarks = [
   encrypt,
   request,
   checkedRequest,
+  tracedRequest,
   stream,
   idle({ clients: integerOption("clients"), windowMs }),
   idleCloud({ windowMs }),

@@ -8,7 +8,11 @@ import { messageOf } from "./Message.ts"
 
 const { schema, value } = messageOf(import.meta.url)
 
-class Echo extends Service.make("Echo", { payload: schema, success: schema, repeat: "pure" }) {}
+export class Echo extends Service.make("Echo", {
+  payload: schema,
+  success: schema,
+  repeat: "pure"
+}) {}
 
 export const serve = () => CloudOfOne.serve(Echo, Echo.toLayer(Effect.succeed))
 

@@ -21,6 +21,22 @@ export const request: Benchmark = {
   ]
 }
 
+const observed = (mode: string) => contenderUrl(import.meta.url, "observed", { mode })
+
+export const tracedRequest: Benchmark = {
+  name: "traced",
+  title: "Request and response, with traces and metrics",
+  inFlight: [64],
+  warmUpOperations,
+  metrics,
+  contenders: [
+    ["distri", contenderUrl(import.meta.url, "distri")],
+    ["in a span, no tracer", observed("span")],
+    ["timeCalls", observed("timeCalls")],
+    ["every call traced", observed("tracer")]
+  ]
+}
+
 const people = { message: "people" }
 
 /** The cost of schema checks: Distri checks every field at both ends, the others check nothing. */

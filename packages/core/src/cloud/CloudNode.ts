@@ -53,6 +53,7 @@ import { Load } from "../rpc/Load.ts"
 import * as Admission from "../rpc/pure/Admission.ts"
 import { CurrentDenyList, DenyList } from "../rpc/DenyList.ts"
 import { DatabaseVersion, ServiceLimits, Server } from "../rpc/Server.ts"
+import * as Tracing from "../rpc/Tracing.ts"
 import { NodeId, type NodeState } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import { type ListenFailed, type Transport, transportOf } from "../transport/Transport.ts"
@@ -186,7 +187,7 @@ export class CloudNode extends Context.Service<
     | NamesNotKnown,
     Rpc.ToHandler<Rpcs> | Transport | Load | SecureRandom.SecureRandom
     // `Layer.fresh`, so that two nodes in one program share nothing.
-  > => Layer.fresh(Layer.unwrap(assemble(group as never, options))) as never
+  > => Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options)))) as never
 }
 
 /** Listens first and then composes the layers, because with port 0 the address is not known earlier. */

@@ -9,6 +9,7 @@ import { type Unreachable, ConnectionPool } from "../nodes/ConnectionPool.ts"
 import { sendRequest, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
 import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
+import * as Tracing from "../rpc/Tracing.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
@@ -39,7 +40,7 @@ export const callNode =
         (error) => error instanceof VersionMismatch,
         () => Effect.fail(new CallFailed({ started: true }))
       )
-    }) as never
+    }).pipe((call) => Tracing.withCallSpan(call, service._tag)) as never
 
 const toConnectFailure = (error: OpenError | ReadonlyArray<Unreachable>) =>
   new CallFailed({

@@ -31,6 +31,7 @@ import type { Load } from "../rpc/Load.ts"
 import type { ResumeToken } from "../database/Documents.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import type * as Service from "../rpc/Service.ts"
+import * as Tracing from "../rpc/Tracing.ts"
 import type { InvalidAddress } from "../transport/Address.ts"
 import type { ListenFailed, Transport } from "../transport/Transport.ts"
 import * as Connections from "./device/connections.ts"
@@ -204,7 +205,10 @@ export class Peer extends Context.Service<
     Peer,
     PeerStartError,
     Rpc.ToHandler<Rpcs> | Client | Cryptography | Disk | Load | PeerKeys | PeerTransport | Transport
-  > => Layer.effect(Peer, make(options, (options.services ?? RpcGroup.make()) as never))
+  > =>
+    Tracing.detach(
+      Layer.effect(Peer, make(options, (options.services ?? RpcGroup.make()) as never))
+    )
 }
 
 const make = Effect.fnUntraced(function* (

@@ -12,6 +12,7 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as Tracing from "./Tracing.ts"
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 import type { VersionMismatch } from "./RpcError.ts"
 import type { Address } from "../transport/Address.ts"
@@ -344,37 +345,40 @@ export const sendRequest = (
     readonly onOpen?: Request["onOpen"]
   }
 ): Effect.Effect<Reply, RequestLost> =>
-  Effect.callback((resume) => {
-    const {
-      body,
-      countsTowardLimits = false,
-      canRetryElsewhere,
-      onOpen,
-      remainingMs,
-      target
-    } = request
-    const id = connection.send({
-      body,
-      countsTowardLimits,
-      canRetryElsewhere,
-      onOpen,
-      head: () => ({
-        target,
-        size: body.length,
+  Effect.withFiber(({ context }) =>
+    Effect.callback((resume) => {
+      const {
+        body,
+        countsTowardLimits = false,
+        canRetryElsewhere,
+        onOpen,
         remainingMs,
-        log: "",
-        seen: 0,
-        idempotencyKey: undefined
-      }),
-      onReply: (reply) => resume(Effect.succeed(reply)),
-      onLost: (lost) => {
-        connection.cancel(id!)
-        resume(Effect.fail(lost))
-      }
+        target
+      } = request
+      const id = connection.send({
+        body,
+        countsTowardLimits,
+        canRetryElsewhere,
+        onOpen,
+        head: () => ({
+          target,
+          size: body.length,
+          remainingMs,
+          log: "",
+          seen: 0,
+          idempotencyKey: undefined,
+          traceparent: Tracing.toTraceparent(Tracing.spanOf(context))
+        }),
+        onReply: (reply) => resume(Effect.succeed(reply)),
+        onLost: (lost) => {
+          connection.cancel(id!)
+          resume(Effect.fail(lost))
+        }
+      })
+      if (id !== undefined) return Effect.sync(() => connection.cancel(id))
+      return void resume(Effect.fail(new RequestLost({ node: connection.node, started: false })))
     })
-    if (id !== undefined) return Effect.sync(() => connection.cancel(id))
-    return void resume(Effect.fail(new RequestLost({ node: connection.node, started: false })))
-  })
+  )
 
 const upload = (
   connection: Connection,

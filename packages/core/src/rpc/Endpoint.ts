@@ -16,9 +16,11 @@ import * as Headers from "effect/http/Headers"
 import * as Rpc from "effect/rpc/Rpc"
 import { RequestId } from "effect/rpc/RpcMessage"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Tracer from "effect/Tracer"
 import type { Encoder } from "./Duplex.ts"
 import { isSuccessExit } from "./codec/bodies.ts"
 import { type LossCheck, lossCheckOf, noLossCheck } from "./codec/jsonLoss.ts"
+import * as Tracing from "./Tracing.ts"
 import type { Target } from "./Wire.ts"
 import { type Identity, PeerIdentity } from "./Access.ts"
 import * as Fingerprint from "./codec/Fingerprint.ts"
@@ -36,9 +38,9 @@ import type * as Service from "./Service.ts"
 import { optionsOf, type ServiceOptions } from "./Service.ts"
 import * as Shape from "./codec/Shape.ts"
 
-/** How a request ended. @category models */
+/** How a request ended. `error` is the typed error that `body` encodes. @category models */
 export type Response =
-  | { readonly outcome: "success" | "failure"; readonly body: Uint8Array }
+  | { readonly outcome: "success" | "failure"; readonly body: Uint8Array; readonly error?: unknown }
   | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
 
 /**
@@ -64,7 +66,8 @@ export interface Endpoint {
     request: Request,
     identity: Identity,
     onEnd: (response: Response | undefined) => void,
-    stream?: StreamHandler.ServerStream
+    stream?: StreamHandler.ServerStream,
+    span?: Tracer.Span
   ) => Fiber.Fiber<unknown, unknown> | undefined
 }
 
@@ -85,7 +88,7 @@ export const make = (
     throw new Error(
       `${service._tag} has no handler: provide ${service._tag}.toLayer((payload) => Effect.succeed(...)) to the layer of the node`
     )
-  const baseContext = Context.merge(context, registration.context)
+  const baseContext = Tracing.withoutSpan(Context.merge(context, registration.context))
   const codecFor = bodyCodecsOf(service)
   const handle = makeInvoke(service, registration)
   const { toResponse, withItemChecks } = makeEncoders(service, node, random)
@@ -102,7 +105,15 @@ export const make = (
     )
   }
 
-  const start: Endpoint["start"] = ({ mode, params }, body, request, identity, onEnd, stream) => {
+  const start: Endpoint["start"] = (
+    { mode, params },
+    body,
+    request,
+    identity,
+    onEnd,
+    stream,
+    span
+  ) => {
     const codec = codecFor(mode)
     const payload = codec.decode(body, params ?? noParams)
     const result = isSuccessExit(payload)
@@ -115,7 +126,9 @@ export const make = (
     }
     // Each request gets its own scope. The layer's scope would hold resources until the node stops.
     const scope = Scope.makeUnsafe()
-    const requestContext = baseContext.pipe(
+    const requestContext = (
+      span ? Context.add(baseContext, Tracer.ParentSpan, span) : baseContext
+    ).pipe(
       Context.add(Scope.Scope, scope),
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
@@ -272,7 +285,7 @@ const makeEncoders = (
     return Effect.matchCauseEffect(
       Effect.mapError(codec.failure(error), schemaViolation("error", error)),
       {
-        onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body }),
+        onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body, error }),
         onFailure: onDefect
       }
     )

@@ -3,7 +3,7 @@
  *
  * ```
  *   protocol 1   SchemaBinary of the head's schema
- *   protocol 2   request   target | size | remainingMs | seen | log | has key u8 | key
+ *   protocol 2   request   target | size | remainingMs | seen | log | has key u8 | key | traceparent, if any
  *                target    length u16be | mode and flags u8 | service | fingerprint | params
  *                reply     outcome u8 | size | load | refusal: length u16be, SchemaBinary
  *                load      inFlight | queued | meanMs | version | log
@@ -61,6 +61,7 @@ export type Target = typeof Target.Type & { encoded?: Uint8Array }
  * - `size`: the length of the body.
  * - `remainingMs`: the time until the deadline. It is relative because clocks differ between machines.
  * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's Raft log.
+ * - `traceparent`: the caller's span (`Tracing.ts`). Protocol 1 does not carry it.
  *
  * @category schemas
  */
@@ -75,6 +76,7 @@ export const RequestHead = Schema.Struct({
 /** @category models */
 export interface RequestHead extends Omit<typeof RequestHead.Type, "target"> {
   readonly target: Target
+  readonly traceparent?: string | undefined
 }
 
 /**
@@ -222,8 +224,11 @@ const refusalCodec = binaryCodec(RpcError)
 const noBytes = new Uint8Array()
 const outcomes = ["success", "failure", "refused", "open"] as const
 
+/** The byte before a `traceparent`, which tells it from the trailing fields of later releases. */
+const traceparentTag = 0x54
+
 const protocol2: HeadCodec = {
-  writeRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target }) => {
+  writeRequest: (start, { idempotencyKey, log, remainingMs, seen, size, target, traceparent }) => {
     target.encoded ??= encodeTarget(target)
     let position = Bytes.writePrefixed(start, target.encoded)
     position = Bytes.writeNumber(position, size)
@@ -231,7 +236,10 @@ const protocol2: HeadCodec = {
     position = Bytes.writeNumber(position, seen)
     position = Bytes.writeText(position, log)
     Bytes.buffer[position++] = idempotencyKey === undefined ? 0 : 1
-    return idempotencyKey === undefined ? position : Bytes.writeText(position, idempotencyKey)
+    if (idempotencyKey !== undefined) position = Bytes.writeText(position, idempotencyKey)
+    if (traceparent === undefined) return position
+    Bytes.buffer[position] = traceparentTag
+    return Bytes.writeText(position + 1, traceparent)
   },
   readRequest: () => {
     const target = targetCache.read(Bytes.readLength())
@@ -240,7 +248,8 @@ const protocol2: HeadCodec = {
     const seen = Bytes.readNumber()
     const log = readLogId()
     const idempotencyKey = Bytes.readByte() === 0 ? undefined : Bytes.readText(nameMaxLength)
-    return { target, size, remainingMs, log, seen, idempotencyKey }
+    const head = { target, size, remainingMs, log, seen, idempotencyKey }
+    return Bytes.readTag(traceparentTag) ? { ...head, traceparent: Bytes.readText(Infinity) } : head
   },
   writeReply: (start, { load, outcome, refusal, size }) => {
     Bytes.buffer[start] = outcomes.indexOf(outcome)

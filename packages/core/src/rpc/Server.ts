@@ -15,6 +15,7 @@ import * as Schedule from "effect/Schedule"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
+import * as ServerTelemetry from "./internal/serverTelemetry.ts"
 import { Load } from "./Load.ts"
 import type { ServiceInfo } from "./UpdateInfo.ts"
 import { Halt } from "../Halt.ts"
@@ -28,7 +29,6 @@ import {
   RequestTable
 } from "./internal/requestTable.ts"
 import * as Admission from "./pure/Admission.ts"
-import * as Histogram from "./pure/Histogram.ts"
 import type { Principal, Callers } from "./Access.ts"
 import * as Service from "./Service.ts"
 import type { ConnectionLimits } from "./Handshake.ts"
@@ -156,7 +156,7 @@ const make = Effect.fnUntraced(function* (
     ])
   )
   const state = Admission.make(bulkheadOptionsOf(endpoints, processLoad), yield* ServiceLimits)
-  const latencies = new Map(Array.from(endpoints.keys(), (name) => [name, Histogram.make()]))
+  const telemetry = yield* ServerTelemetry.make(node, endpoints.keys())
   const load = (service: string) =>
     Effect.map(version(), (version) => loadOf(state, service, version))
   const table = new RequestTable({
@@ -164,7 +164,7 @@ const make = Effect.fnUntraced(function* (
     state,
     nowMs,
     load: (service) => loadOf(state, service, versionNow(version(), fork)),
-    latencies,
+    telemetry,
     fork: (effect) => fork(halt.guard(effect))
   })
   yield* Effect.addFinalizer(() => table.interruptAll)
@@ -198,7 +198,7 @@ const make = Effect.fnUntraced(function* (
     },
     services: () => serviceInfosOf(endpoints, state),
     mayCall,
-    requestStats: () => requestStats(state, latencies),
+    requestStats: () => requestStats(state, telemetry),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
     awaitIdle: awaitIdle(state),
@@ -308,7 +308,7 @@ const loadOf = (
 
 const requestStats = (
   { counters, bulkheads, queued, running, longLived }: Admission.State,
-  latencies: ReadonlyMap<string, Histogram.Histogram>
+  { percentile }: ServerTelemetry.ServerTelemetry
 ): RequestStats => ({
   counters,
   queued,
@@ -319,7 +319,7 @@ const requestStats = (
     .map(({ completed, service }) => ({
       name: service,
       completed,
-      p50Ms: Histogram.percentile(latencies.get(service)!, 0.5),
-      p99Ms: Histogram.percentile(latencies.get(service)!, 0.99)
+      p50Ms: percentile(service, 0.5),
+      p99Ms: percentile(service, 0.99)
     }))
 })

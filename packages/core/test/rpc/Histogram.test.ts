@@ -11,7 +11,7 @@ it("a percentile is at most 10 percent too high, and never too low", () => {
         const histogram = Histogram.make()
         for (const value of values) Histogram.record(histogram, value)
         const truth = values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1]!
-        const found = Histogram.percentile(histogram, share)
+        const found = Histogram.percentile([histogram], share)
         assert.isTrue(
           found >= truth * 0.999_999 && found <= truth * 1.1001,
           `${found} for ${truth}`
@@ -22,5 +22,5 @@ it("a percentile is at most 10 percent too high, and never too low", () => {
 })
 
 it("without records, a percentile is 0", () => {
-  assert.strictEqual(Histogram.percentile(Histogram.make(), 0.99), 0)
+  assert.strictEqual(Histogram.percentile([Histogram.make()], 0.99), 0)
 })

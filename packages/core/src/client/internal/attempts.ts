@@ -13,6 +13,7 @@
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import type * as Tracer from "effect/Tracer"
 import { DatabaseServices } from "../../database/DatabaseServices.ts"
 import type { Ticket } from "../../nodes/Placement.ts"
 import type { Repeat } from "../../rpc/Access.ts"
@@ -24,6 +25,7 @@ import {
 } from "../../rpc/ClientConnection.ts"
 import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
+import { toTraceparent } from "../../rpc/Tracing.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -32,6 +34,7 @@ import * as RetryBudget from "../pure/RetryBudget.ts"
 import * as RetryPolicy from "../pure/RetryPolicy.ts"
 import * as SeenVersion from "../pure/SeenVersion.ts"
 import type { CallSpec, Deadlines, Expirable, DecodeReply } from "./call.ts"
+import { recordFailedAttempt } from "./clientTelemetry.ts"
 import type { NodeSelector, Selection } from "./nodeSelector.ts"
 
 /** The state that all calls of a client share. */
@@ -55,6 +58,7 @@ export interface CallParams {
   readonly idempotencyKey: string | undefined
   /** If set, the call goes to this node only and is not retried. */
   readonly node: Address | undefined
+  readonly span: Tracer.AnySpan | undefined
   readonly startMs: number
   readonly deadlineMs: number
 }
@@ -178,6 +182,8 @@ export class Call<A, E> implements Request, Expirable {
     this.body = request.body
     this.#connection = connection
     this.#isSent = false
+    if (this.#params.span?._tag === "Span")
+      this.#params.span.attribute("distri.node", connection.node)
     const id = connection.send(this)
     if (id === undefined) this.onLost(new RequestLost({ node: connection.node, started: false }))
     else this.#requestId = id
@@ -201,7 +207,8 @@ export class Call<A, E> implements Request, Expirable {
       remainingMs: Math.max(0, this.#params.deadlineMs - nowMs()),
       log: seen.log,
       seen: seen.version,
-      idempotencyKey: this.#params.idempotencyKey
+      idempotencyKey: this.#params.idempotencyKey,
+      traceparent: toTraceparent(this.#params.span)
     }
   }
 
@@ -269,6 +276,7 @@ export class Call<A, E> implements Request, Expirable {
 
   #retryOrFail({ error, node, outcome }: AttemptFailed): void {
     const { budget, nowMs, selector, random } = this.#shared
+    recordFailedAttempt(this.#context, node, error)
     if (outcome._tag === "Failed" && outcome.reason !== "NotSent") this.#unknownOutcome ??= error
     if (outcome._tag !== "NoNodeAvailable") this.#lastError = error
     // The caller chose the node, so there is no other node to try.

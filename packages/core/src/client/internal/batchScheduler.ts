@@ -5,9 +5,11 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import type { OperationTrace } from "./clientTelemetry.ts"
 
 /** One read or write. Several may share a request. */
 export interface Operation<Result> {
+  readonly trace: OperationTrace | undefined
   /** Delivers the result to the caller. Undefined once the operation is cancelled. */
   onResult: ((result: Result) => void) | undefined
   /** Interrupts the request that carries this operation, if all of its operations are cancelled. */

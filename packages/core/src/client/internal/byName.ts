@@ -68,6 +68,7 @@ export const make = (runCall: RunCall): Calls => {
     const openingArgs: CallArguments = [input ? new Uint8Array() : data, service, params, options]
     const streamKind = streamKindOf(input !== undefined, returnsStream)
     return Effect.succeed<Streaming.StreamingCall>({
+      service,
       input,
       timeout: options?.timeout,
       open: (onOpen) =>

@@ -21,6 +21,7 @@ import type { Reply, Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import type { EncodedRequest, ServiceCodec } from "../../rpc/codec/ServiceCodec.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import * as Tracing from "../../rpc/Tracing.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { nameMaxLength, paramsMaxLength } from "../../rpc/Wire.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -28,6 +29,7 @@ import type { CallError } from "../CallError.ts"
 import * as RetryBudget from "../pure/RetryBudget.ts"
 import * as SeenVersion from "../pure/SeenVersion.ts"
 import { Call, type SharedState } from "./attempts.ts"
+import { timed } from "./clientTelemetry.ts"
 import { makeNodeSelector } from "./nodeSelector.ts"
 
 const defaultTimeoutMs = 30_000
@@ -120,6 +122,7 @@ export const makeRunCall = Effect.gen(function* () {
           idempotencyKey ??
           (repeat === "keyed" ? `${keyPrefix}-${(++keyCounter).toString(36)}` : undefined),
         node,
+        span: Tracing.spanOf(context),
         startMs,
         deadlineMs: Math.min(startMs + timeoutMs, deadlineMs)
       }
@@ -145,8 +148,32 @@ export const makeRunCall = Effect.gen(function* () {
       return startCall(context, call, options, reported, startMs, timeoutMs, decode)
     })
   }
-  return runCall
+  return withSpans(runCall)
 })
+
+/** Runs a traced call in a client span. A stream already has one, from `streaming.ts`. */
+const withSpans =
+  (runCall: RunCall): RunCall =>
+  (context, call, options, decode) =>
+    Tracing.spanOf(context) === undefined || call.onOpen !== undefined
+      ? runCall(context, call, options, decode)
+      : Tracing.withCallSpan(
+          Effect.withFiber(({ context }) => runCall(context, call, options, decode)),
+          call.request.target.service
+        )
+
+/** Records the duration of calls, except streams and long polls. */
+export const withDurations =
+  (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
+  (context, call, options, decode) => {
+    const result = runCall(context, call, options, decode)
+    if (!call.countsTowardLimits) return result
+    const { service } = call.request.target
+    // The name in an untyped call may be user input, so only a known service gets its own series.
+    return timed(result, () =>
+      (call.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)) ? service : Tracing.other
+    )
+  }
 
 const noOptions: Options = {}
 

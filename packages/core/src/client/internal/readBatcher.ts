@@ -15,7 +15,9 @@ import type { Documents, Found, ReadOptions } from "../../database/Documents.ts"
 import { millisOf } from "../../millisOf.ts"
 import { GetDocument, GetDocuments } from "../../database/DatabaseServices.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import { withoutSpan } from "../../rpc/Tracing.ts"
 import type { CallError } from "../CallError.ts"
+import { traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { Call } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
@@ -35,7 +37,7 @@ interface Read extends Operation<ReadExit> {
 interface Batch {
   readonly collection: string
   readonly options: ReadOptions
-  /** The context of the fiber that started the first read. */
+  /** The context of the fiber that started the first read, without its span. */
   readonly context: Context.Context<never>
   /** If the reads were started inside a handler, the deadline of the request being handled. */
   readonly deadlineMs: number
@@ -50,7 +52,12 @@ export const make = (call: Call, nowMs: () => number): Documents<CallError>["get
   return (collection, id, options = noOptions) =>
     Effect.withFiber((fiber) =>
       Effect.callback((resume) => {
-        const read: Read = { id, onResult: resume, cancelRequest: undefined }
+        const read: Read = {
+          id,
+          trace: traceOf(fiber.context),
+          onResult: resume,
+          cancelRequest: undefined
+        }
         reads.begin(fiber, collection, options, read)
         return cancel(read)
       })
@@ -91,7 +98,8 @@ class ReadQueue {
       last.options.maxLag === options.maxLag &&
       last.options.timeout === options.timeout
     if (canJoin) return void last.reads.push(read)
-    const { context, currentDispatcher } = fiber
+    const { currentDispatcher } = fiber
+    const context = read.trace ? withoutSpan(fiber.context) : fiber.context
     if (this.#pending.length === 0)
       this.#scheduler.scheduleFlush((task) => currentDispatcher.scheduleTask(task, 0))
     const timeoutAtMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
@@ -119,7 +127,7 @@ class ReadQueue {
   }
 
   #request(batch: Batch, reads: ReadonlyArray<Read>): void {
-    const request = Effect.runForkWith(batch.context)(this.#fetch(batch, reads))
+    const request = Effect.runForkWith(batch.context)(traceBatch(this.#fetch(batch, reads), reads))
     this.#scheduler.track(request, reads, (exit) => this.#deliverResults(batch, reads, exit))
   }
 

@@ -32,6 +32,7 @@ import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
+import { traceOf } from "./clientTelemetry.ts"
 import * as ReadBatcher from "./readBatcher.ts"
 import * as WriteBatcher from "./writeBatcher.ts"
 
@@ -154,7 +155,9 @@ const makeExecute = Effect.fnUntraced(function* (
               ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
               : exit
           )
-        const cancel = write.begin(WriteSession.keyOf(ticket), encode(prepared, ticket), ms, onExit)
+        const key = WriteSession.keyOf(ticket)
+        const command = encode(prepared, ticket)
+        const cancel = write.begin(key, command, ms, onExit, traceOf(fiber.context))
         return Effect.suspend(() => {
           session.release(ticket, Exit.interrupt())
           return cancel

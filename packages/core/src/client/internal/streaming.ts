@@ -17,10 +17,12 @@ import type { Decoder } from "../../rpc/Duplex.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
+import * as Tracing from "../../rpc/Tracing.ts"
 import { StreamBroken } from "../CallError.ts"
 import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 
 export interface StreamingCall {
+  readonly service: string
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (
     onOpen: (stream: OpenStream) => void
@@ -32,13 +34,21 @@ export interface StreamingCall {
 
 /** The items of a service that returns a stream. */
 export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
-  Stream.unwrap(Effect.map(Effect.flatMap(call, openStream), ({ items }) => items))
+  Stream.unwrap(
+    Effect.flatMap(call, (call) => {
+      const items = Stream.unwrap(Effect.map(openStream(call), ({ items }) => items))
+      return Tracing.withStreamSpan(items, call.service)
+    })
+  )
 
 /** The result of a service that only takes a stream. */
 export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
-  Effect.flatMap(call, openStream).pipe(
-    Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
-    Effect.scoped
+  Effect.flatMap(call, (call) =>
+    openStream(call).pipe(
+      Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
+      Effect.scoped,
+      (result) => Tracing.withCallSpan(result, call.service)
+    )
   )
 
 const openStream = Effect.fnUntraced(function* ({
@@ -108,6 +118,7 @@ export const prepare = (
   send: (fields: unknown, onOpen: (stream: OpenStream) => void) => ReturnType<StreamingCall["open"]>
 ): Effect.Effect<StreamingCall, InvalidPayload> =>
   Effect.map(split(method, service, payload), ({ fields, input }): StreamingCall => ({
+    service: service._tag,
     input,
     timeout,
     open: (onOpen) => send(fields, onOpen)

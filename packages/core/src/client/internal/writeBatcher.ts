@@ -15,6 +15,7 @@ import { ExecuteAll } from "../../database/DatabaseServices.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import { resolveUnknownOutcome } from "./call.ts"
+import { type OperationTrace, traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
@@ -60,7 +61,11 @@ export const make = Effect.fnUntraced(function* (call: CallDetailed) {
   const begin = writes.begin.bind(writes)
   return Object.assign(
     (key: string, command: Uint8Array, timeoutMs: number) =>
-      Effect.callback<Written, Failure>((resume) => begin(key, command, timeoutMs, resume)),
+      Effect.withFiber(({ context }) =>
+        Effect.callback<Written, Failure>((resume) =>
+          begin(key, command, timeoutMs, resume, traceOf(context))
+        )
+      ),
     { begin }
   ) satisfies WriteBatcher
 })
@@ -88,13 +93,14 @@ class WriteQueue {
     key: string,
     command: Uint8Array,
     timeoutMs: number,
-    onResult: (exit: WriteExit) => void
+    onResult: (exit: WriteExit) => void,
+    trace?: OperationTrace
   ): Effect.Effect<void> {
     if (this.#isClosed) {
       onResult(clientClosedExit)
       return Effect.void
     }
-    const write: Write = { key, command, timeoutMs, onResult, cancelRequest: undefined }
+    const write: Write = { key, command, timeoutMs, trace, onResult, cancelRequest: undefined }
     this.#pending.push(write)
     if (this.#pending.length === 1) this.#scheduler.scheduleFlush(this.#defer)
     return cancel(write)
@@ -117,7 +123,9 @@ class WriteQueue {
   #send(writes: ReadonlyArray<Write>): void {
     const commands = writes.map(({ command }) => command)
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
-    const request = this.#fork(this.#call(ExecuteAll, { commands }, { timeout }))
+    const request = this.#fork(
+      traceBatch(this.#call(ExecuteAll, { commands }, { timeout }), writes)
+    )
     this.#scheduler.track(request, writes, (exit) => {
       for (const [at, write] of writes.entries()) write.onResult?.(resultOfWrite(exit, at, write))
     })

@@ -25,6 +25,7 @@ import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
 import * as Collections from "./collections.ts"
+import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
 import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
@@ -56,6 +57,7 @@ export const startNode = Effect.fnUntraced(function* (
   })
   const stats = NodeReport.statsForCaller(server, report.stats)
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
+  yield* registerMetrics(node, report)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
   const awaitDenyList = yield* enforceDenyList(node)

@@ -22,6 +22,19 @@ export interface Limits {
   readonly heap: HeapLimit
 }
 
+export interface Usage {
+  readonly documents: number
+  readonly bytes: number
+  /** The fraction in use of the nearest limit. From 1, writes that add data fail with `DatabaseFull`. */
+  readonly utilization: number
+}
+
+export const usageOf = (state: State, { heap, maxBytes, maxDocuments }: Limits): Usage => {
+  const { bytes, documents } = state
+  const utilization = Math.max(bytes / maxBytes, documents / maxDocuments, heap.utilization(state))
+  return { bytes, documents, utilization }
+}
+
 /** The most results kept for idempotency keys. Callers that write faster should open a session. */
 const keysMax = 1_000_000
 
@@ -86,6 +99,7 @@ export interface HeapLimit {
   /** Must be called with each new state. */
   readonly observe: (state: State) => void
   readonly isFull: (state: State) => boolean
+  readonly utilization: (state: State) => number
   /**
    * Whether idempotency keys, sessions and their results use too much memory for another key or session. The
    * limit is lower if the command `addsData`, so that deletes still work.
@@ -112,6 +126,7 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
       if (footprint >= ceiling) collect()
       return footprint >= Math.min(budgetBytes, ceiling)
     },
+    utilization: (state) => footprintOf(state) / Math.max(1, Math.min(budgetBytes, ceiling)),
     exceedsResultLimit: (state, addsData) =>
       Footprint.ofResults(state) >= budgetBytes * (addsData ? 0.75 : 1.25)
   }

@@ -18,6 +18,7 @@ import * as ClientConnection from "../../rpc/ClientConnection.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import { timeLeft } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
+import * as Tracing from "../../rpc/Tracing.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import { randomId } from "../internal/bytes.ts"
@@ -152,7 +153,8 @@ export const callOnConnection = <S extends Service.Any>(
     Effect.timeoutOrElse({
       duration: remainingMs,
       orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started: true }))
-    })
+    }),
+    (call) => Tracing.withCallSpan(call, service._tag)
   )
 
 type CallArguments = [
@@ -177,8 +179,9 @@ export const makeCallMethods = (connections: Connections) => {
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
     if (ServiceCodec.of(args[1]).streamKind !== undefined) return yield* upload(...args)
-    const { form: request, reply } = yield* Effect.scoped(sendWithReconnect(connections, args))
-    return yield* request.codecs.decode(reply)
+    const sent = Effect.scoped(sendWithReconnect(connections, args))
+    const result = Effect.flatMap(sent, ({ form, reply }) => form.codecs.decode(reply))
+    return yield* Tracing.withCallSpan(result, args[1]._tag)
   })
   return {
     call,

@@ -87,6 +87,13 @@ export const setInput = (from: Uint8Array, start: number, stop: number): void =>
 export const readByte = (): number =>
   position < end ? bytes[position++]! : throwMalformed("head is truncated")
 
+/** Skips the next byte if it is `tag`, which marks an optional field. */
+export const readTag = (tag: number): boolean => {
+  const isPresent = position < end && bytes[position] === tag
+  if (isPresent) position++
+  return isPresent
+}
+
 export const readLength = (): number => {
   if (position + 2 > end) throwMalformed("head is truncated")
   const length = (bytes[position]! << 8) | bytes[position + 1]!

@@ -9,9 +9,9 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import type * as Tracer from "effect/Tracer"
 import { type Callers, type Principal, denialReason } from "../Access.ts"
 import type { Response, Endpoint } from "../Endpoint.ts"
-import * as Histogram from "../pure/Histogram.ts"
 import {
   BodyTooLarge,
   DeadlineExceeded,
@@ -26,6 +26,7 @@ import {
 } from "../RpcError.ts"
 import type { LoadHead, RequestHead, Target } from "../Wire.ts"
 import { scopeIdempotencyKey } from "../RequestContext.ts"
+import type { ServerTelemetry } from "./serverTelemetry.ts"
 import type { ServerStream } from "./streamHandler.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import { describeStreamKind } from "../codec/Parts.ts"
@@ -62,8 +63,7 @@ export interface Options {
   readonly state: Admission.State
   readonly nowMs: () => number
   readonly load: (service: string) => LoadHead
-  /** Handler times, by service. */
-  readonly latencies: ReadonlyMap<string, Histogram.Histogram>
+  readonly telemetry: ServerTelemetry
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
@@ -162,12 +162,14 @@ export class RequestTable {
     const { idempotencyKey, log, seen } = head
     const startedMs = Admission.startedMs(this.#options.state, id)
     const request = { ...scopeIdempotencyKey(caller, idempotencyKey), seen, log, deadlineMs }
+    const span = this.#options.telemetry.startSpan(head)
     const onEnd = (response: Response | undefined) => {
       try {
         this.#onHandlerEnd(
           id,
           entry,
           startedMs,
+          span,
           response && this.#shedIfNoMemory(id, entry, response)
         )
       } catch (defect) {
@@ -176,7 +178,15 @@ export class RequestTable {
       }
     }
     const stream = endpoint.streamKind && this.#streamOf(entry)
-    entry.fiber = endpoint.start(head.target, entry.body, request, caller.identity, onEnd, stream)
+    entry.fiber = endpoint.start(
+      head.target,
+      entry.body,
+      request,
+      caller.identity,
+      onEnd,
+      stream,
+      span
+    )
   }
 
   #streamOf({ endpoint, open }: Entry): ServerStream {
@@ -187,17 +197,24 @@ export class RequestTable {
     }
   }
 
-  #onHandlerEnd(id: number, entry: Entry, startedMs: number, response: Response | undefined): void {
-    const { load, nowMs, state, latencies } = this.#options
+  #onHandlerEnd(
+    id: number,
+    entry: Entry,
+    startedMs: number,
+    span: Tracer.Span | undefined,
+    response: Response | undefined
+  ): void {
+    const { load, nowMs, state, telemetry } = this.#options
     const { endpoint } = entry
     entry.body = noBytes
     const endedMs = nowMs()
     const ok = response !== undefined && !isDefect(response)
-    if (ok && !endpoint.options.waits && !endpoint.streamKind)
-      Histogram.record(latencies.get(endpoint.name)!, endedMs - startedMs)
     const replyBytes = response?.body?.length ?? 0
     this.execute(Admission.finish(state, id, ok, endedMs, replyBytes))
     const finalResponse = this.#finalResponse(id, entry, response)
+    if (span !== undefined) telemetry.endSpan(span, finalResponse)
+    if (!endpoint.options.always && !endpoint.options.waits && !endpoint.streamKind)
+      telemetry.record(endpoint.name, endedMs - startedMs, finalResponse)
     const sendReply =
       finalResponse === undefined ? undefined : entry.respond(finalResponse, load(endpoint.name))
     if (sendReply === undefined) return this.#release(id)

@@ -1,34 +1,53 @@
 /**
  * Estimates percentiles of durations in constant memory.
  *
- * Each bucket is 10 % wider than the previous one, so an estimate is at most 10 % too high. The range starts
+ * Each bucket is 8 % wider than the previous one, so an estimate is at most 8 % too high. The range starts
  * at 0.01 ms and covers more than a week. Durations outside it are clamped.
  */
 export interface Histogram {
   readonly counts: Float64Array
   total: number
+  sumMs: number
+  minMs: number
+  maxMs: number
 }
 
 const smallestMs = 0.01
-const logGrowthFactor = Math.log(1.1)
-const bucketCount = 272
+/** With 30, a bucket ends within 0.5 % of 1, 2.5 and 5 times each power of ten, which metrics export. */
+const bucketsPerDecade = 30
+const bucketCount = 11 * bucketsPerDecade
 
-export const make = (): Histogram => ({ counts: new Float64Array(bucketCount), total: 0 })
+const positionOf = (ms: number) => Math.log10(Math.max(ms / smallestMs, 1)) * bucketsPerDecade
+
+export const make = (): Histogram => ({
+  counts: new Float64Array(bucketCount),
+  total: 0,
+  sumMs: 0,
+  minMs: Infinity,
+  maxMs: 0
+})
 
 export const record = (self: Histogram, ms: number): void => {
-  const at = Math.ceil(Math.log(Math.max(ms, smallestMs) / smallestMs) / logGrowthFactor)
-  const bucket = Math.min(at, bucketCount - 1)
+  const bucket = Math.min(Math.ceil(positionOf(ms)), bucketCount - 1)
   self.counts[bucket] = self.counts[bucket]! + 1
   self.total++
+  self.sumMs += ms
+  if (ms < self.minMs) self.minMs = ms
+  if (ms > self.maxMs) self.maxMs = ms
 }
 
-/** The duration at `quantile` (0 to 1), in ms. Returns 0 if nothing was recorded. */
-export const percentile = (self: Histogram, quantile: number): number => {
-  let remaining = Math.ceil(self.total * quantile)
+/** The number of durations up to the bucket boundary that is nearest to `ms`. */
+export const countUpTo = ({ counts }: Histogram, ms: number): number =>
+  counts.subarray(0, Math.round(positionOf(ms)) + 1).reduce((sum, count) => sum + count, 0)
+
+/** The duration at `quantile` (0 to 1) of all `histograms` together, in ms. 0 if nothing was recorded. */
+export const percentile = (histograms: ReadonlyArray<Histogram>, quantile: number): number => {
+  let remaining = Math.ceil(histograms.reduce((sum, { total }) => sum + total, 0) * quantile)
   if (remaining === 0) return 0
-  for (let bucket = 0; bucket < bucketCount; bucket++) {
-    remaining -= self.counts[bucket]!
-    if (remaining <= 0) return smallestMs * Math.exp(logGrowthFactor * bucket)
+  let bucket = 0
+  for (; bucket < bucketCount - 1; bucket++) {
+    for (const { counts } of histograms) remaining -= counts[bucket]!
+    if (remaining <= 0) break
   }
-  return smallestMs * Math.exp(logGrowthFactor * (bucketCount - 1))
+  return smallestMs * 10 ** (bucket / bucketsPerDecade)
 }

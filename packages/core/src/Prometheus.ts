@@ -1,0 +1,34 @@
+/**
+ * Renders the metrics of this process, Distri's and the application's, in the text format of Prometheus.
+ *
+ * A name gets its unit and `_total` as suffixes, as it would on its way through an OpenTelemetry collector.
+ * The package's index leaves this module out, because it loads Effect's HTTP modules.
+ */
+import * as Effect from "effect/Effect"
+import * as Metric from "effect/Metric"
+import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
+
+/** The `Content-Type` of `text`. */
+export const contentType = "text/plain; version=0.0.4; charset=utf-8"
+
+/** The body of a response to `GET /metrics`. */
+export const text: Effect.Effect<string> = Effect.withFiber((fiber) => {
+  const series = fiber.getRef(Metric.MetricRegistry).values()
+  const names = new Map(Array.from(series, (one) => [one.id, nameOf(one)]))
+  const metricNameMapper = (id: string) => names.get(id) ?? id
+  return Effect.succeed(PrometheusMetrics.formatUnsafe(fiber.context, { metricNameMapper }))
+})
+
+const unitSuffixes = new Map([
+  ["s", "_seconds"],
+  ["By", "_bytes"]
+])
+
+const nameOf = ({ attributes, id, type }: Metric.Metric.Metadata<unknown, unknown>): string => {
+  const total = type === "Counter" || type === "Frequency" ? "_total" : ""
+  const unit = unitSuffixes.get(attributes?.["unit"] ?? "") ?? ""
+  return withoutSuffix(withoutSuffix(id.replaceAll(".", "_"), total), unit) + unit + total
+}
+
+const withoutSuffix = (name: string, suffix: string) =>
+  name.endsWith(suffix) ? name.slice(0, name.length - suffix.length) : name

@@ -1,0 +1,112 @@
+/** Publishes the state of a node as metrics. `docs/observing.md` lists them. */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { Database } from "../../database/Database.ts"
+import { LogMember } from "../../log/LogMember.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import * as Instruments from "../../rpc/Instruments.ts"
+import type { RpcError } from "../../rpc/RpcError.ts"
+import { Server } from "../../rpc/Server.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import type { NodeReport } from "../NodeReport.ts"
+
+/** Registers the metrics of a node until the scope closes. */
+export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report: NodeReport) {
+  const instruments = yield* Instruments.make(node)
+  const run = Effect.runSyncExitWith(yield* Effect.context<never>())
+  // Exporters read synchronously. A source that suspends, as a custom `Load` may, has no value.
+  const from: From = (source, select) => () => {
+    const exit = run(source)
+    return Exit.isSuccess(exit) ? Number(select(exit.value)) : NaN
+  }
+  registerRequests(instruments, yield* Server)
+  registerProcess(instruments, from, report)
+  yield* registerLog(instruments, from)
+  registerDatabase(instruments, yield* Database)
+})
+
+type From = <A>(source: Effect.Effect<A>, select: (value: A) => number | boolean) => () => number
+
+/** Each is exported from the start, so that an alert sees the step from 0 to 1. */
+const refusals: ReadonlyArray<RpcError["_tag"]> = [
+  "Overloaded",
+  "Draining",
+  "NotReady",
+  "ServiceNotFound",
+  "NotAuthorized",
+  "VersionMismatch",
+  "BodyTooLarge",
+  "DeadlineExceeded"
+]
+
+const registerRequests = (
+  { counter, gauge }: Instruments.Instruments,
+  { requestStats }: Server["Service"]
+) => {
+  for (const outcome of ["completed", "failed", "cancelled", "handedBack"] as const)
+    counter(
+      "distri.requests.ended",
+      "Accepted requests that have ended.",
+      () => requestStats().counters[outcome],
+      { outcome }
+    )
+  for (const reason of refusals)
+    counter(
+      "distri.requests.refused",
+      "Requests that were refused on arrival.",
+      () => requestStats().counters.refused[reason] ?? 0,
+      { "error.type": reason }
+    )
+  gauge("distri.requests.queued", "Requests that wait to start.", () => requestStats().queued)
+  gauge("distri.requests.running", "Running handlers.", () => requestStats().running)
+}
+
+const registerProcess = (
+  { gauge }: Instruments.Instruments,
+  from: From,
+  { clientCount, load, state }: NodeReport
+) => {
+  const isReady = from(state, (state) => state === "ready")
+  const heap = from(load, ({ heapRatio }) => heapRatio)
+  const delay = from(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
+  gauge("distri.node.ready", "1 if the node accepts requests.", isReady)
+  gauge("distri.node.connections", "Open connections of clients.", clientCount)
+  gauge("distri.node.heap.utilization", "Used heap, as a fraction of its limit.", heap)
+  gauge("distri.node.event_loop.delay", "Recent 99th percentile.", delay, { unit: "s" })
+}
+
+const registerLog = Effect.fnUntraced(function* ({ gauge }: Instruments.Instruments, from: From) {
+  const { status } = yield* LogMember
+  const { version } = yield* Database
+  const { nodes } = yield* NodeTable
+  const applied = from(version, (version) => version)
+  const hasLeader = from(status, ({ leader }) => leader !== undefined)
+  const isLeader = from(status, ({ role }) => role === "leader")
+  const term = from(status, ({ term }) => term)
+  const voters = from(status, ({ voters }) => voters.length)
+  const tolerance = from(status, ({ faultTolerance }) => faultTolerance)
+  // A follower's commit index covers only the entries that it has, so the leader's report counts too.
+  const lag = from(status, ({ commit, leader }) => {
+    const reported = SubscriptionRef.getUnsafe(nodes).get(leader as NodeId)?.info.version ?? 0
+    return Math.max(0, Math.max(commit, reported) - applied())
+  })
+  gauge("distri.log.has_leader", "1 if the node knows a leader.", hasLeader)
+  gauge("distri.log.is_leader", "1 if the node is the leader.", isLeader)
+  gauge("distri.log.term", "The Raft term, which rises with each election.", term)
+  gauge("distri.log.voters", "The number of voters.", voters)
+  gauge("distri.log.failure_tolerance", "Voters that can fail before writes stop.", tolerance)
+  gauge("distri.log.lag", "Committed entries that the node has not applied.", lag)
+  gauge("distri.database.version", "The index of the last applied entry.", applied)
+})
+
+const registerDatabase = ({ gauge }: Instruments.Instruments, { usage }: Database["Service"]) => {
+  if (usage === undefined) return
+  gauge("distri.database.documents", "Documents in all collections.", () => usage().documents)
+  gauge("distri.database.size", "Documents and index entries.", () => usage().bytes, { unit: "By" })
+  gauge(
+    "distri.database.utilization",
+    "The fraction in use of the nearest limit: documents, bytes or heap.",
+    () => usage().utilization
+  )
+}

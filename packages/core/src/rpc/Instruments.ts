@@ -1,0 +1,75 @@
+/**
+ * Registers observable metrics: Effect `Metric`s whose values are computed when an exporter reads them, so
+ * that a request does not have to update them.
+ */
+import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
+import * as Metric from "effect/Metric"
+import * as Histogram from "./pure/Histogram.ts"
+
+/** Registers one series. Exporters take its unit from the attribute `unit`. */
+type Register<A> = (
+  name: string,
+  description: string,
+  read: () => A,
+  attributes?: Metric.Metric.AttributeSet
+) => void
+
+export interface Instruments {
+  readonly counter: Register<number>
+  readonly gauge: Register<number>
+  readonly duration: Register<Histogram.Histogram>
+}
+
+/** The buckets of durations, in seconds. They start lower than OpenTelemetry's, whose first is 5 ms. */
+export const boundaries = [
+  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
+  25
+]
+
+/** Every series gets the attribute `distri.node`, and is removed when the scope closes. */
+export const make = Effect.fnUntraced(function* (node: string) {
+  const context = yield* Effect.context<never>()
+  const registrations: Array<Metric.Registration> = []
+  yield* Effect.addFinalizer(() => Effect.sync(() => registrations.forEach((one) => one.remove())))
+
+  const instrument =
+    <A, State>(
+      makeMetric: (name: string, options: Options) => Metric.Metric<number, State>,
+      toState: (value: A) => State
+    ): Register<A> =>
+    (name, description, read, attributes) => {
+      const options = { description, attributes: { "distri.node": node, ...attributes } }
+      const hooks = { get: () => toState(read()), update: constVoid, modify: constVoid }
+      registrations.push(Metric.registerUnsafe(makeMetric(name, options), context, hooks))
+    }
+
+  const instruments: Instruments = {
+    counter: instrument(
+      (name, options) => Metric.counter(name, options),
+      (count: number) => ({ count, incremental: true })
+    ),
+    gauge: instrument(
+      (name, options) => Metric.gauge(name, options),
+      (value: number) => ({ value })
+    ),
+    duration: instrument(
+      (name, options) => Metric.histogram(name, { ...options, boundaries }),
+      inSeconds
+    )
+  }
+  return instruments
+})
+
+interface Options {
+  readonly description: string
+  readonly attributes: Metric.Metric.AttributeSet
+}
+
+const inSeconds = (histogram: Histogram.Histogram): Metric.HistogramState => ({
+  buckets: boundaries.map((seconds) => [seconds, Histogram.countUpTo(histogram, seconds * 1000)]),
+  count: histogram.total,
+  sum: histogram.sumMs / 1000,
+  min: histogram.minMs / 1000,
+  max: histogram.maxMs / 1000
+})

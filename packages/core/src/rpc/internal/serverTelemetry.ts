@@ -1,0 +1,98 @@
+/**
+ * Records the span and the duration of each handler. `Stats` and the metric `rpc.server.call.duration` read
+ * the same histograms, so a request is recorded once.
+ */
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Tracer from "effect/Tracer"
+import type { Response } from "../Endpoint.ts"
+import * as Instruments from "../Instruments.ts"
+import * as Histogram from "../pure/Histogram.ts"
+import * as Tracing from "../Tracing.ts"
+import type { RequestHead } from "../Wire.ts"
+
+/** `response` is undefined if the request was cancelled. */
+export interface ServerTelemetry {
+  /** Starts a child of the caller's span, if the request is traced. */
+  readonly startSpan: (head: RequestHead) => Tracer.Span | undefined
+  readonly endSpan: (span: Tracer.Span, response: Response | undefined) => void
+  readonly record: (service: string, ms: number, response: Response | undefined) => void
+  /** A percentile of the durations of a service's completed requests, in ms. */
+  readonly percentile: (service: string, quantile: number) => number
+}
+
+/** The error types of requests that `Stats` does not count as completed. */
+const incomplete = new Set<unknown>(["ServiceFailed", "DeadlineExceeded", "Cancelled"])
+
+/** Bounds the series of a service whose error schema allows any tag. */
+const errorTypesMax = 32
+
+export const make = Effect.fnUntraced(function* (node: string, services: Iterable<string>) {
+  const context = yield* Effect.context<never>()
+  const clock = yield* Clock.Clock
+  const instruments = yield* Instruments.make(node)
+  const hasTracer = Tracing.hasTracer(context)
+  /** By service, then by error type. */
+  const durations = new Map(
+    Array.from(services, (name) => [name, new Map<string | undefined, Histogram.Histogram>()])
+  )
+
+  const histogramOf = (service: string, errorType: string | undefined): Histogram.Histogram =>
+    durations.get(service)!.get(errorType) ?? addHistogram(service, errorType)
+
+  const addHistogram = (service: string, errorType: string | undefined) => {
+    const byErrorType = durations.get(service)!
+    if (byErrorType.size >= errorTypesMax && errorType !== undefined && errorType !== Tracing.other)
+      return histogramOf(service, Tracing.other)
+    const histogram = Histogram.make()
+    byErrorType.set(errorType, histogram)
+    instruments.duration("rpc.server.call.duration", "Time in the handler.", () => histogram, {
+      ...Tracing.rpcAttributes(service, errorType),
+      unit: "s"
+    })
+    return histogram
+  }
+
+  /** An exception in the tracer costs a span. Uncaught, it would stop the node. */
+  const runIsolated = <A>(effect: Effect.Effect<A>) =>
+    Effect.runSyncExitWith(context)(
+      Effect.tapDefect(effect, (defect) => Effect.logError("the tracer failed", defect))
+    )
+
+  const telemetry: ServerTelemetry = {
+    startSpan: ({ target: { service }, traceparent }) => {
+      const parent = hasTracer && traceparent && Tracing.fromTraceparent(traceparent)
+      if (!parent) return undefined
+      const attributes = { ...Tracing.rpcAttributes(service), "distri.node": node }
+      const exit = runIsolated(Effect.makeSpan(service, { parent, kind: "server", attributes }))
+      return Exit.isSuccess(exit) ? exit.value : undefined
+    },
+    endSpan: (span, response) =>
+      void runIsolated(
+        Effect.sync(() => {
+          const cause = causeOf(response)
+          if (cause !== undefined) span.attribute("error.type", Tracing.errorTypeOf(cause))
+          span.end(clock.currentTimeNanosUnsafe(), cause ? Exit.failCause(cause) : Exit.void)
+        })
+      ),
+    record: (service, ms, response) => {
+      const cause = causeOf(response)
+      Histogram.record(histogramOf(service, cause && Tracing.errorTypeOf(cause)), ms)
+    },
+    percentile: (service, quantile) => {
+      const completed = Array.from(durations.get(service)!).flatMap(([errorType, histogram]) =>
+        incomplete.has(errorType) ? [] : histogram
+      )
+      return Histogram.percentile(completed, quantile)
+    }
+  }
+  return telemetry
+})
+
+const causeOf = (response: Response | undefined): Cause.Cause<unknown> | undefined => {
+  if (response === undefined) return Cause.interrupt()
+  if (response.outcome === "success") return undefined
+  return Cause.fail(response.outcome === "refused" ? response.refusal : response.error)
+}
