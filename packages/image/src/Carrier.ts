@@ -82,17 +82,17 @@ export class Carrier extends Context.Service<
 
 const coverCacheMaxBytes = 64 * 1024 * 1024
 
-const bytesOf = (size: ByteSize.Input | undefined, otherwise: number) =>
-  size === undefined ? otherwise : ByteSize.toNumberUnsafe(ByteSize.fromInputUnsafe(size))
+const bytesOf = (size: ByteSize.Input | undefined, defaultBytes: number) =>
+  size === undefined ? defaultBytes : ByteSize.toNumberUnsafe(ByteSize.fromInputUnsafe(size))
 
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   if (options.hardenSharp === true) yield* Vips.harden
-  yield* Vips.fitToPool
+  yield* Vips.resizeThreadPermits
   const resolveCover = yield* makeCoverResolver(options.cover)
   const fileMaxBytes = Math.min(bytesOf(options.fileMax, Find.fileMaxBytes), Find.fileMaxBytes)
   const admission = Admission.make({
     concurrency: options.concurrency ?? 2,
-    waitingMax: options.waiting ?? 16,
+    queuedMax: options.waiting ?? 16,
     memoryMaxBytes: bytesOf(options.memory, 256 * 1024 * 1024)
   })
 
@@ -107,12 +107,12 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     const size = CoverSize.outputSize(cover, CoverSize.samplesFor(body.length, bits), policy)
     const isUncompressed = storedPngBytes(size) <= fileMaxBytes && compression !== "small"
     if (
-      CoverSize.pixelsOf(size) > CoverSize.pixelsMax ||
+      CoverSize.countPixels(size) > CoverSize.pixelsMax ||
       (!isUncompressed && compression === "store")
     ) {
       return yield* tooLargeError(body, size, fileMaxBytes, bits)
     }
-    yield* reserve(cover.decodeBytes + 4 * CoverSize.pixelsOf(size) + 5 * body.length)
+    yield* reserve(cover.decodeBytes + 4 * CoverSize.countPixels(size) + 5 * body.length)
     const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
     yield* Sliced.run(LowBits.embed(samples, 0, header, 1))
@@ -142,15 +142,15 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     find: (file) =>
       isBareEnvelope(file)
         ? Envelope.fromBytes(file)
-        : admission.run(0, (reserve) => Find.inPicture(file, reserve))
+        : admission.run(0, (reserve) => Find.extractBody(file, reserve))
   })
 })
 
-interface AvailableCover extends Cover.CoverInfo {
+interface ResolvedCover extends Cover.CoverInfo {
   readonly pixels: Effect.Effect<Cover.Pixels, CoverError>
 }
 
-const fromPixels = (pixels: Cover.Pixels): AvailableCover => ({
+const fromPixels = (pixels: Cover.Pixels): ResolvedCover => ({
   width: pixels.width,
   height: pixels.height,
   decodeBytes: 0,
@@ -168,12 +168,12 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
   )
   return Effect.fnUntraced(function* (
     file: Uint8Array | undefined
-  ): Effect.fn.Return<AvailableCover, CoverError> {
+  ): Effect.fn.Return<ResolvedCover, CoverError> {
     if (file === undefined) return fallback
     const size = yield* Cover.inspect(file)
     const hash = yield* digest.digestHex(Digest.sha256, file)
-    const known = cache.get(hash)
-    if (known !== undefined) return fromPixels(known)
+    const cached = cache.get(hash)
+    if (cached !== undefined) return fromPixels(cached)
     return {
       ...size,
       pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
@@ -200,15 +200,15 @@ const tooLargeError = (
   bits: CoverSize.Bits
 ) => {
   const samplesMax = Math.min(CoverSize.pixelsMax * 3, Math.max(0, fileMaxBytes - 65_536))
-  const need = body.length - EnvelopeHeader.bodyOverheadBytes
+  const contentBytes = body.length - EnvelopeHeader.bodyOverheadBytes
   const max = Math.max(
     0,
     CoverSize.capacityBytes(samplesMax, bits) - EnvelopeHeader.bodyOverheadBytes
   )
-  if (need > max) return new Envelope.PayloadTooLarge({ need, max })
+  if (contentBytes > max) return new Envelope.PayloadTooLarge({ need: contentBytes, max })
   // The body would fit, so the cause is a large cover with the size policy `keep`.
-  const found = CoverSize.pixelsOf(outputSize)
-  return new CoverTooLarge({ found, max: Math.floor(samplesMax / 3), unit: "pixels" })
+  const pixelCount = CoverSize.countPixels(outputSize)
+  return new CoverTooLarge({ found: pixelCount, max: Math.floor(samplesMax / 3), unit: "pixels" })
 }
 
 /** Embedding needs 4-byte alignment, but sharp may return an unaligned slice of a buffer pool. */

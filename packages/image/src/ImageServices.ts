@@ -45,7 +45,9 @@ const OptionsParameter = Schema.Struct({
   )
 })
 
-const parse = Schema.decodeEffect(Schema.fromJsonString(Schema.toCodecJson(OptionsParameter)))
+const parseOptions = Schema.decodeEffect(
+  Schema.fromJsonString(Schema.toCodecJson(OptionsParameter))
+)
 
 /** Decodes a `sendData` request. Its optional parameter holds the options as JSON. */
 const decodeRequest = Effect.fnUntraced(function* (
@@ -53,16 +55,16 @@ const decodeRequest = Effect.fnUntraced(function* (
   [parameter]: ReadonlyArray<string>
 ): Effect.fn.Return<{ readonly data: Uint8Array; readonly options: HideOptions }, string> {
   if (parameter === undefined) return { data, options: {} }
-  const options = yield* Effect.mapError(parse(parameter), ({ message }) => message)
+  const options = yield* Effect.mapError(parseOptions(parameter), ({ message }) => message)
   const bytes = options.cover?.bytes
   if (typeof bytes !== "number") return { data, options: options as HideOptions }
-  const at = data.length - bytes
-  if (at < 0)
+  const coverOffset = data.length - bytes
+  if (coverOffset < 0)
     return yield* Effect.fail(
       `cover.bytes is ${bytes}, and the data has ${data.length} bytes; send the content and then the cover as the data`
     )
-  const cover = { ...options.cover, bytes: data.subarray(at) }
-  return { data: data.subarray(0, at), options: { ...options, cover } }
+  const cover = { ...options.cover, bytes: data.subarray(coverOffset) }
+  return { data: data.subarray(0, coverOffset), options: { ...options, cover } }
 })
 
 /**
@@ -135,13 +137,13 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
 const handlers = ImageServices.toLayer(
   Effect.gen(function* () {
     const carrier = yield* Carrier
-    // Sealing copies the content twice. Concurrent calls would all copy in one tick and block the event loop.
-    const sealing = yield* Semaphore.make(1)
+    // Encrypting copies the content twice. Concurrent calls would all copy in one tick and block the event loop.
+    const encryptionLock = yield* Semaphore.make(1)
     const crypto = yield* Effect.context<Aead.Aead | SecureRandom.SecureRandom>()
     return {
       Encrypt: Effect.fnUntraced(function* ({ data, options }) {
         yield* checkContentSize(data.length, options)
-        const { key, ...sealed } = yield* sealing.withPermit(
+        const { key, ...sealed } = yield* encryptionLock.withPermit(
           Effect.provideContext(Envelope.seal(data), crypto)
         )
         const file = yield* carrier.hide(sealed, options)
@@ -157,8 +159,10 @@ const handlers = ImageServices.toLayer(
 
 const sealedOverheadBytes = 60 // header, nonce and tag
 
-const checkContentSize = (need: number, { bits = 2, carrier }: HideOptions = {}) => {
+const checkContentSize = (contentBytes: number, { bits = 2, carrier }: HideOptions = {}) => {
   const max =
     carrier === "none" ? replyMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
-  return need <= max ? Effect.void : Effect.fail(new Envelope.PayloadTooLarge({ need, max }))
+  return contentBytes <= max
+    ? Effect.void
+    : Effect.fail(new Envelope.PayloadTooLarge({ need: contentBytes, max }))
 }

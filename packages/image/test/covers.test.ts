@@ -98,7 +98,10 @@ test.effect.each([
   [{}, 2]
 ] as const)("[LI3] with %o pictures take %i threads", ([env, threads]) =>
   Effect.gen(function* () {
-    yield* Effect.provide(Vips.fitToPool, ConfigProvider.layer(ConfigProvider.fromEnv({ env })))
+    yield* Effect.provide(
+      Vips.resizeThreadPermits,
+      ConfigProvider.layer(ConfigProvider.fromEnv({ env }))
+    )
     let end!: () => void
     const ended = new Promise<void>((resolve) => (end = resolve))
     let started = 0

@@ -14,7 +14,7 @@ import { JobTooLarge } from "../ImageError.ts"
 
 export interface Limits {
   readonly concurrency: number
-  readonly waitingMax: number
+  readonly queuedMax: number
   readonly memoryMaxBytes: number
 }
 
@@ -35,13 +35,13 @@ const retryMinMs = 50
 const retryMaxMs = 5000
 
 export const make = (limits: Limits): Admission => {
-  const running = Semaphore.makeUnsafe(limits.concurrency)
-  const jobsMax = limits.concurrency + limits.waitingMax
+  const permits = Semaphore.makeUnsafe(limits.concurrency)
+  const jobsMax = limits.concurrency + limits.queuedMax
   let jobs = 0
   let bytes = 0
   let averageMs = retryMinMs
 
-  const refuse = (reason: "queue" | "memory") =>
+  const failOverloaded = (reason: "queue" | "memory") =>
     Effect.fail(
       new Overloaded({
         reason,
@@ -57,21 +57,21 @@ export const make = (limits: Limits): Admission => {
     bytes: number
   }
 
-  const reserveFor = (reservation: Reservation, more: number) =>
+  const reserveFor = (reservation: Reservation, extraBytes: number) =>
     Effect.suspend((): Effect.Effect<void, Overloaded | JobTooLarge> => {
-      const needBytes = reservation.bytes + more
+      const needBytes = reservation.bytes + extraBytes
       if (needBytes > limits.memoryMaxBytes) {
         return Effect.fail(new JobTooLarge({ needBytes, maxBytes: limits.memoryMaxBytes }))
       }
-      if (bytes + more > limits.memoryMaxBytes) return refuse("memory")
-      bytes += more
-      reservation.bytes += more
+      if (bytes + extraBytes > limits.memoryMaxBytes) return failOverloaded("memory")
+      bytes += extraBytes
+      reservation.bytes += extraBytes
       return Effect.void
     })
 
   const admit = (inputBytes: number) =>
     Effect.suspend((): Effect.Effect<Reservation, Overloaded | JobTooLarge> => {
-      if (jobs >= jobsMax) return refuse("queue")
+      if (jobs >= jobsMax) return failOverloaded("queue")
       const reservation: Reservation = { bytes: 0 }
       return Effect.map(reserveFor(reservation, inputBytes), () => {
         jobs++
@@ -89,8 +89,8 @@ export const make = (limits: Limits): Admission => {
     Effect.gen(function* () {
       const start = yield* Clock.monotonicTimeNanos
       const result = yield* job
-      const tookMs = Number((yield* Clock.monotonicTimeNanos) - start) / 1_000_000
-      averageMs += (tookMs - averageMs) / 8
+      const elapsedMs = Number((yield* Clock.monotonicTimeNanos) - start) / 1_000_000
+      averageMs += (elapsedMs - averageMs) / 8
       return result
     })
 
@@ -100,7 +100,9 @@ export const make = (limits: Limits): Admission => {
       Effect.acquireUseRelease(
         admit(inputBytes),
         (reservation) =>
-          running.withPermit(recordDuration(job((more) => reserveFor(reservation, more)))),
+          permits.withPermit(
+            recordDuration(job((extraBytes) => reserveFor(reservation, extraBytes)))
+          ),
         release
       )
   }

@@ -13,7 +13,7 @@ import {
   type ImageTimedOut,
   UnsupportedCover
 } from "../ImageError.ts"
-import { pixelsOf, type Size, type SizePolicy } from "../pure/CoverSize.ts"
+import { countPixels, type Size, type SizePolicy } from "../pure/CoverSize.ts"
 import { formatOf } from "../pure/MagicBytes.ts"
 import * as Sliced from "./sliced.ts"
 import * as Vips from "./vips.ts"
@@ -25,7 +25,14 @@ export interface Pixels extends Size {
 
 const bytesMax = 16 * 1024 * 1024
 const pixelsMax = 24_000_000
-const allowedFormats = ["jpeg", "png", "webp", "tiff", "avif", ...(Vips.readsHeic ? ["heic"] : [])]
+const allowedFormats = [
+  "jpeg",
+  "png",
+  "webp",
+  "tiff",
+  "avif",
+  ...(Vips.supportsHeic ? ["heic"] : [])
+]
 
 export interface CoverInfo extends Size {
   /** The memory that decoding takes. */
@@ -49,28 +56,26 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     if (header.format !== (isHeif ? "heif" : format)) {
       return yield* new UnsupportedCover({ found: "something else", allowed: allowedFormats })
     }
-    const found = pixelsOf(header)
-    if (found > pixelsMax)
-      return yield* new CoverTooLarge({ found, max: pixelsMax, unit: "pixels" })
+    const pixelCount = countPixels(header)
+    if (pixelCount > pixelsMax)
+      return yield* new CoverTooLarge({ found: pixelCount, max: pixelsMax, unit: "pixels" })
     // Bytes per pixel: the HEIF decoder buffers the whole picture, the other decoders only some rows.
-    return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * found }
+    return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * pixelCount }
   })
 
 /** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */
 export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
-  Effect.catchTag(decodePixels(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (damaged) =>
+  Effect.catchTag(decodePixels(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (error) =>
     // Some cameras leave out the JPEG end marker, so retry with one. If pixel data is missing too, the
     // decoder warns, and the retry fails on that warning.
-    formatOf(bytes) === "jpeg"
-      ? decodePixels(withEndMarker(bytes), "warning")
-      : Effect.fail(damaged)
+    formatOf(bytes) === "jpeg" ? decodePixels(withEndMarker(bytes), "warning") : Effect.fail(error)
   )
 
 const withEndMarker = (jpeg: Uint8Array) => {
-  const whole = new Uint8Array(jpeg.length + 2)
-  whole.set(jpeg)
-  whole.set([0xff, 0xd9], jpeg.length)
-  return whole
+  const repaired = new Uint8Array(jpeg.length + 2)
+  repaired.set(jpeg)
+  repaired.set([0xff, 0xd9], jpeg.length)
+  return repaired
 }
 
 const decodePixels = (bytes: Uint8Array, failOn: "error" | "warning") =>
@@ -93,37 +98,37 @@ const decodePixels = (bytes: Uint8Array, failOn: "error" | "warning") =>
     )
   )
 
-/** Returns a new buffer of size `to`, which the caller may modify. `cover` is unchanged. */
+/** Returns a new buffer of size `target`, which the caller may modify. `cover` is unchanged. */
 export const cropOrResize = (
   cover: Pixels,
-  to: Size,
+  target: Size,
   policy: SizePolicy
 ): Effect.Effect<Uint8Array, ImageTimedOut> => {
-  const inside = to.width <= cover.width && to.height <= cover.height
-  const same = to.width === cover.width && to.height === cover.height
-  return same || (inside && policy === "crop")
-    ? Sliced.run(cropCentre(cover, to))
-    : resize(cover, to)
+  const fitsInside = target.width <= cover.width && target.height <= cover.height
+  const isSameSize = target.width === cover.width && target.height === cover.height
+  return isSameSize || (fitsInside && policy === "crop")
+    ? Sliced.run(cropCentre(cover, target))
+    : resize(cover, target)
 }
 
-const resize = ({ height, samples, width }: Pixels, to: Size) =>
+const resize = ({ height, samples, width }: Pixels, target: Size) =>
   Vips.run(() =>
     Vips.open(samples, { raw: { width, height, channels: 3 } })
-      .resize(to.width, to.height, { fit: "fill", kernel: "linear" })
+      .resize(target.width, target.height, { fit: "fill", kernel: "linear" })
       .raw()
       .toBuffer()
   )
 
 /** Copies the centre of the cover, and yields after about every megabyte. */
-function* cropCentre(cover: Pixels, to: Size): Generator<void, Uint8Array> {
-  const stride = to.width * 3
-  const samples = new Uint8Array(stride * to.height)
-  const left = ((cover.width - to.width) >> 1) * 3
-  const top = (cover.height - to.height) >> 1
+function* cropCentre(cover: Pixels, target: Size): Generator<void, Uint8Array> {
+  const stride = target.width * 3
+  const samples = new Uint8Array(stride * target.height)
+  const left = ((cover.width - target.width) >> 1) * 3
+  const top = (cover.height - target.height) >> 1
   const sliceRows = Math.ceil((1 << 20) / stride)
-  for (let y = 0; y < to.height; y++) {
-    const from = (top + y) * cover.width * 3 + left
-    samples.set(cover.samples.subarray(from, from + stride), y * stride)
+  for (let y = 0; y < target.height; y++) {
+    const offset = (top + y) * cover.width * 3 + left
+    samples.set(cover.samples.subarray(offset, offset + stride), y * stride)
     if (y % sliceRows === sliceRows - 1) yield
   }
   return samples

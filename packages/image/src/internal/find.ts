@@ -23,16 +23,16 @@ export const fileMaxBytes = 128 * 1024 * 1024
 const deflateRatioMax = 1032
 const losslessFormats = ["png", "webp"]
 
-export const inPicture = Effect.fnUntraced(function* (
+export const extractBody = Effect.fnUntraced(function* (
   file: Uint8Array,
   reserve: Reserve
 ): Effect.fn.Return<SealedBody, ImageError> {
   const size = yield* inspect(file)
-  yield* reserve(4 * CoverSize.pixelsOf(size))
+  yield* reserve(4 * CoverSize.countPixels(size))
   const sampleCount = size.width * size.height * 3
-  const top = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
+  const headerSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
   const header = EnvelopeHeader.read(
-    yield* Sliced.run(LowBits.extract(top, 0, EnvelopeHeader.headerBytes, 1)),
+    yield* Sliced.run(LowBits.extract(headerSamples, 0, EnvelopeHeader.headerBytes, 1)),
     (bits, bodyBytes) =>
       bits !== 0 &&
       bodyBytes <= CoverSize.capacityBytes(sampleCount, bits) &&
@@ -60,7 +60,7 @@ const inspect = Effect.fnUntraced(function* (
     () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
   )
-  const pixels = CoverSize.pixelsOf(header)
+  const pixels = CoverSize.countPixels(header)
   const canHoldBody =
     header.format === format &&
     header.channels >= 3 &&

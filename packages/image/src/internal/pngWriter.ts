@@ -10,7 +10,7 @@
 import { crc32 } from "node:zlib"
 import type { Size } from "../pure/CoverSize.ts"
 
-const blockMax = 65_535
+const blockMaxBytes = 65_535
 const sliceBytes = 1 << 19
 const signature = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 const chunkOverhead = 12 // length, type, checksum
@@ -19,8 +19,8 @@ const headerLength = 13
 const zlibOffset = signature.length + chunkOverhead + headerLength + 8
 
 const zlibBytes = ({ height, width }: Size): number => {
-  const rows = (width * 3 + 1) * height
-  return 2 + rows + 5 * Math.ceil(rows / blockMax) + 4
+  const scanlineBytes = (width * 3 + 1) * height
+  return 2 + scanlineBytes + 5 * Math.ceil(scanlineBytes / blockMaxBytes) + 4
 }
 
 /** The exact size of the file that `writeStoredPng` writes. */
@@ -34,97 +34,100 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
   const view = new DataView(file.buffer)
   writeHeaders(file, view, size)
 
-  let at = zlibOffset + 2
-  let left = (stride + 1) * size.height // bytes of rows still to write
-  let room = 0 // free bytes in the current block
+  let offset = zlibOffset + 2
+  let remainingBytes = (stride + 1) * size.height // bytes of rows still to write
+  let blockFreeBytes = 0 // free bytes in the current block
   const openBlock = () => {
-    room = Math.min(blockMax, left)
-    file[at] = room === left ? 1 : 0 // BFINAL: marks the last block
-    view.setUint16(at + 1, room, true)
-    view.setUint16(at + 3, ~room & 0xffff, true)
-    at += 5
+    blockFreeBytes = Math.min(blockMaxBytes, remainingBytes)
+    file[offset] = blockFreeBytes === remainingBytes ? 1 : 0 // BFINAL: marks the last block
+    view.setUint16(offset + 1, blockFreeBytes, true)
+    view.setUint16(offset + 3, ~blockFreeBytes & 0xffff, true)
+    offset += 5
   }
-  const adler = new Adler()
+  const adler = new Adler32()
   let crcEnd = zlibOffset - 4 // the checksum of a chunk covers its type
   let crc = 0
   const updateCrc = () => {
-    crc = crc32(file.subarray(crcEnd, at), crc)
-    crcEnd = at
+    crc = crc32(file.subarray(crcEnd, offset), crc)
+    crcEnd = offset
   }
 
   for (let y = 0; y < size.height; y++) {
     // Each row starts with its filter type, 0 (none). The buffer is already zeroed.
-    if (room === 0) openBlock()
-    at++
-    room--
-    left--
+    if (blockFreeBytes === 0) openBlock()
+    offset++
+    blockFreeBytes--
+    remainingBytes--
     adler.addZero()
     const end = (y + 1) * stride
     for (let from = end - stride; from < end;) {
-      if (room === 0) openBlock()
-      const length = Math.min(room, end - from, sliceBytes)
-      file.set(samples.subarray(from, from + length), at)
+      if (blockFreeBytes === 0) openBlock()
+      const length = Math.min(blockFreeBytes, end - from, sliceBytes)
+      file.set(samples.subarray(from, from + length), offset)
       adler.add(samples, from, from + length)
-      at += length
-      room -= length
-      left -= length
+      offset += length
+      blockFreeBytes -= length
+      remainingBytes -= length
       from += length
-      if (at - crcEnd >= sliceBytes) {
+      if (offset - crcEnd >= sliceBytes) {
         updateCrc()
         yield
       }
     }
   }
-  view.setUint32(at, adler.value)
-  at += 4
+  view.setUint32(offset, adler.value)
+  offset += 4
   updateCrc()
-  view.setUint32(at, crc)
-  writeChunk(file, view, at + 4, "IEND", [])
+  view.setUint32(offset, crc)
+  writeChunk(file, view, offset + 4, "IEND", [])
   return file
 }
 
 const writeHeaders = (file: Uint8Array, view: DataView, size: Size) => {
   file.set(signature)
-  const dimensions = new Uint8Array(headerLength)
-  new DataView(dimensions.buffer).setUint32(0, size.width)
-  new DataView(dimensions.buffer).setUint32(4, size.height)
-  dimensions.set([8, 2], 8) // 8 bits per sample, RGB; deflate, the usual filters, not interlaced
-  writeChunk(file, view, signature.length, "IHDR", dimensions)
+  const ihdr = new Uint8Array(headerLength)
+  new DataView(ihdr.buffer).setUint32(0, size.width)
+  new DataView(ihdr.buffer).setUint32(4, size.height)
+  ihdr.set([8, 2], 8) // 8 bits per sample, RGB; deflate, the usual filters, not interlaced
+  writeChunk(file, view, signature.length, "IHDR", ihdr)
   view.setUint32(zlibOffset - 8, zlibBytes(size))
   writeType(file, zlibOffset - 4, "IDAT")
   file.set([0x78, 0x01], zlibOffset)
 }
 
-const writeType = (file: Uint8Array, at: number, type: string) => {
-  for (let nth = 0; nth < 4; nth++) file[at + nth] = type.charCodeAt(nth)
+const writeType = (file: Uint8Array, offset: number, type: string) => {
+  for (let index = 0; index < 4; index++) file[offset + index] = type.charCodeAt(index)
 }
 
 const writeChunk = (
   file: Uint8Array,
   view: DataView,
-  at: number,
+  offset: number,
   type: string,
   data: ArrayLike<number>
 ) => {
-  view.setUint32(at, data.length)
-  writeType(file, at + 4, type)
-  file.set(data, at + 8)
-  view.setUint32(at + 8 + data.length, crc32(file.subarray(at + 4, at + 8 + data.length)))
+  view.setUint32(offset, data.length)
+  writeType(file, offset + 4, type)
+  file.set(data, offset + 8)
+  view.setUint32(
+    offset + 8 + data.length,
+    crc32(file.subarray(offset + 4, offset + 8 + data.length))
+  )
 }
 
 /** Adler-32, fed piece by piece. */
-class Adler {
+class Adler32 {
   #low = 1
   #high = 0
 
   add(bytes: Uint8Array, from: number, to: number) {
     let low = this.#low
     let high = this.#high
-    for (let at = from; at < to;) {
+    for (let offset = from; offset < to;) {
       // After more than 3,800 bytes, `high` could overflow V8's small integer range.
-      const end = Math.min(at + 3800, to)
-      for (; at < end; at++) {
-        low += bytes[at]!
+      const end = Math.min(offset + 3800, to)
+      for (; offset < end; offset++) {
+        low += bytes[offset]!
         high += low
       }
       low %= 65_521

@@ -12,23 +12,23 @@ import { ImageTimedOut } from "../ImageError.ts"
 
 const timeoutSeconds = 20
 
-const poolDefault = 4
+const defaultPoolSize = 4
 const threadsForDisk = 2
 
 /** sharp shares libuv's thread pool with file I/O. A process has one pool, so the permits are global. */
-const threadPermits = Semaphore.makeUnsafe(poolDefault - threadsForDisk)
+const threadPermits = Semaphore.makeUnsafe(defaultPoolSize - threadsForDisk)
 
 /**
  * Sizes the permits to leave two threads of the pool free. Otherwise an fsync of the database's log could
  * wait behind image work (LI3).
  */
-export const fitToPool = Config.Int("UV_THREADPOOL_SIZE").pipe(
-  Effect.orElseSucceed(() => poolDefault),
+export const resizeThreadPermits = Config.Int("UV_THREADPOOL_SIZE").pipe(
+  Effect.orElseSucceed(() => defaultPoolSize),
   Effect.flatMap((size) => threadPermits.resize(Math.max(1, size - threadsForDisk)))
 )
 
 /** HEIC needs a libvips with an HEVC decoder, which the build bundled with sharp lacks. */
-export const readsHeic = sharp.format.heif.input.fileSuffix?.includes(".heic") === true
+export const supportsHeic = sharp.format.heif.input.fileSuffix?.includes(".heic") === true
 
 /** Decoder options for untrusted files. Warnings are tolerated, because many cameras' files cause them. */
 export const untrustedInput = {
@@ -60,7 +60,7 @@ export const run = <A, E = never>(
 export const open = (input: Uint8Array, options: SharpOptions): Sharp =>
   sharp(input, options).timeout({ seconds: timeoutSeconds })
 
-let hardened = false
+let isHardened = false
 
 /**
  * Restricts libvips to JPEG, PNG, WebP, TIFF and HEIF, disables its cache and uses one thread per job.
@@ -69,8 +69,8 @@ let hardened = false
  * so use this only if no other code uses sharp.
  */
 export const harden = Effect.sync(() => {
-  if (hardened) return
-  hardened = true
+  if (isHardened) return
+  isHardened = true
   sharp.cache(false)
   sharp.concurrency(1)
   sharp.block({ operation: ["VipsForeignLoad"] })

@@ -43,7 +43,7 @@ export const capacityBytes = (samples: number, bits: Bits): number =>
   Math.max(0, Math.floor(((samples - headerSamples) * bits) / 8))
 
 /** @category functions */
-export const pixelsOf = ({ height, width }: Size): number => width * height
+export const countPixels = ({ height, width }: Size): number => width * height
 
 /**
  * The size of an output with at least `samples` samples. The caller must check it against `pixelsMax`.
@@ -56,13 +56,17 @@ export const pixelsOf = ({ height, width }: Size): number => width * height
  */
 export const outputSize = (cover: Size, samples: number, policy: SizePolicy): Size => {
   const pixels = Math.ceil(samples / 3)
-  if (policy === "keep" && pixels <= pixelsOf(cover)) return cover
-  const wide = cover.width >= cover.height
-  const long = wide ? cover.width : cover.height
-  const short = wide ? cover.height : cover.width
+  if (policy === "keep" && pixels <= countPixels(cover)) return cover
+  const isLandscape = cover.width >= cover.height
+  const coverLongSide = isLandscape ? cover.width : cover.height
+  const coverShortSide = isLandscape ? cover.height : cover.width
   // The long side is derived from the rounded short side, so rounding wastes fewer than `shortSide` pixels.
-  const exactShortSide = Math.sqrt(pixels / Math.min(long / short, aspectRatioMax))
-  const shortSide = Math.max(Math.ceil(exactShortSide - 1e-9), Math.min(sideMin, short))
-  const longSide = Math.max(Math.ceil(pixels / shortSide), Math.min(sideMin, long))
-  return wide ? { width: longSide, height: shortSide } : { width: shortSide, height: longSide }
+  const exactShortSide = Math.sqrt(
+    pixels / Math.min(coverLongSide / coverShortSide, aspectRatioMax)
+  )
+  const shortSide = Math.max(Math.ceil(exactShortSide - 1e-9), Math.min(sideMin, coverShortSide))
+  const longSide = Math.max(Math.ceil(pixels / shortSide), Math.min(sideMin, coverLongSide))
+  return isLandscape
+    ? { width: longSide, height: shortSide }
+    : { width: shortSide, height: longSide }
 }

@@ -17,7 +17,7 @@ export interface LandscapeOptions extends Size {
 type Colour = readonly [red: number, green: number, blue: number]
 
 const skyTop: Colour = [74, 122, 178]
-const skyLow: Colour = [246, 214, 178]
+const skyHorizon: Colour = [246, 214, 178]
 const sun: Colour = [255, 244, 214]
 const haze: Colour = [204, 196, 196]
 const nearestHill: Colour = [38, 62, 46]
@@ -33,8 +33,8 @@ const noise = (x: number, y: number): number => {
 
 const smoothstep = (t: number) => t * t * (3 - 2 * t)
 
-/** A curve that wanders between 0 and 1: four octaves of noise with soft steps between. */
-const curve = (x: number, seed: number): number => {
+/** Four octaves of smoothed value noise, between 0 and 1. */
+const fractalNoise = (x: number, seed: number): number => {
   let value = 0
   for (let octave = 0; octave < 4; octave++) {
     const scaled = x * 2 ** octave
@@ -46,7 +46,7 @@ const curve = (x: number, seed: number): number => {
   return value
 }
 
-const mix = (from: number, to: number, t: number) => from + (to - from) * t
+const lerp = (from: number, to: number, t: number) => from + (to - from) * t
 
 /** Returns the RGB bytes, row after row. Yields after each row. @category functions */
 export function* landscape(options: LandscapeOptions): Generator<void, Uint8Array> {
@@ -55,7 +55,7 @@ export function* landscape(options: LandscapeOptions): Generator<void, Uint8Arra
   const ridges = Array.from({ length: hillCount }, (_, hill) =>
     Float64Array.from(
       { length: width },
-      (_, x) => 0.48 + hill * 0.1 - 0.2 * curve((x / width) * (2 + hill), seed + hill * 31)
+      (_, x) => 0.48 + hill * 0.1 - 0.2 * fractalNoise((x / width) * (2 + hill), seed + hill * 31)
     )
   )
   const sunX = 0.25 + 0.5 * noise(seed, 7)
@@ -69,13 +69,17 @@ export function* landscape(options: LandscapeOptions): Generator<void, Uint8Arra
       const texture =
         hill < 0 ? 0 : (noise(x >> 1, (y >> 1) + seed) - 0.5) * 3 * grain * (hill / hillCount)
       for (let channel = 0; channel < 3; channel++) {
-        const sky = mix(skyTop[channel]!, skyLow[channel]!, smoothstep(Math.min(1, relativeY * 2)))
+        const sky = lerp(
+          skyTop[channel]!,
+          skyHorizon[channel]!,
+          smoothstep(Math.min(1, relativeY * 2))
+        )
         const base =
           hill < 0
-            ? mix(sky, sun[channel]!, glow)
-            : mix(nearestHill[channel]!, haze[channel]!, distance) + texture
-        const speck = (noise(x * 3 + channel, y + seed * 131) - 0.5) * 2 * grain
-        samples[(y * width + x) * 3 + channel] = Math.max(0, Math.min(255, base + speck))
+            ? lerp(sky, sun[channel]!, glow)
+            : lerp(nearestHill[channel]!, haze[channel]!, distance) + texture
+        const grainOffset = (noise(x * 3 + channel, y + seed * 131) - 0.5) * 2 * grain
+        samples[(y * width + x) * 3 + channel] = Math.max(0, Math.min(255, base + grainOffset))
       }
     }
     yield

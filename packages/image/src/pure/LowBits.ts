@@ -14,21 +14,22 @@ import type { Bits } from "./CoverSize.ts"
 
 const sliceSamples = 1 << 20
 
-/** How to spread bytes over samples, for one value of `Bits`. */
-interface Spread {
-  /** The samples of byte `b` are the words at `b << shift` and, with shift 1, the next. */
+/** The lookup table for one value of `Bits`. `keepMask` selects the bits of a word that stay unchanged. */
+interface EmbedTable {
+  /** Byte `b` maps to one word, `table[b]`, or with `shift` 1 to two words, `table[2b]` and `table[2b + 1]`. */
   readonly table: Uint32Array | Uint16Array
   readonly shift: 0 | 1
   readonly keepMask: number
-  readonly words: (samples: Uint8Array, from: number) => Uint32Array | Uint16Array
+  readonly wordView: (samples: Uint8Array, from: number) => Uint32Array | Uint16Array
 }
 
 const buildTable = (bits: Bits): ArrayBuffer => {
-  const perByte = 8 / bits
-  const samples = new Uint8Array(256 * perByte)
+  const samplesPerByte = 8 / bits
+  const samples = new Uint8Array(256 * samplesPerByte)
   for (let byte = 0; byte < 256; byte++) {
-    for (let nth = 0; nth < perByte; nth++) {
-      samples[byte * perByte + nth] = (byte >> (8 - bits * (nth + 1))) & ((1 << bits) - 1)
+    for (let index = 0; index < samplesPerByte; index++) {
+      samples[byte * samplesPerByte + index] =
+        (byte >> (8 - bits * (index + 1))) & ((1 << bits) - 1)
     }
   }
   return samples.buffer
@@ -39,10 +40,10 @@ const view32 = (samples: Uint8Array, from: number) =>
 const view16 = (samples: Uint8Array, from: number) =>
   new Uint16Array(samples.buffer, samples.byteOffset + from, (samples.length - from) >> 1)
 
-const spreads: Readonly<Record<Bits, Spread>> = {
-  1: { table: new Uint32Array(buildTable(1)), shift: 1, keepMask: 0xfefefefe, words: view32 },
-  2: { table: new Uint32Array(buildTable(2)), shift: 0, keepMask: 0xfcfcfcfc, words: view32 },
-  4: { table: new Uint16Array(buildTable(4)), shift: 0, keepMask: 0xf0f0, words: view16 }
+const embedTables: Readonly<Record<Bits, EmbedTable>> = {
+  1: { table: new Uint32Array(buildTable(1)), shift: 1, keepMask: 0xfefefefe, wordView: view32 },
+  2: { table: new Uint32Array(buildTable(2)), shift: 0, keepMask: 0xfcfcfcfc, wordView: view32 },
+  4: { table: new Uint16Array(buildTable(4)), shift: 0, keepMask: 0xf0f0, wordView: view16 }
 }
 
 /**
@@ -58,14 +59,16 @@ export function* embed(
   bytes: Uint8Array,
   bits: Bits
 ): Generator<void, void> {
-  const { keepMask, shift, table, words } = spreads[bits]
-  const target = words(samples, from)
+  const { keepMask, shift, table, wordView } = embedTables[bits]
+  const target = wordView(samples, from)
   const count = bytes.length << shift
-  const slice = sliceSamples / target.BYTES_PER_ELEMENT
-  for (let start = 0; start < count; start += slice) {
-    const end = Math.min(start + slice, count)
-    for (let at = start; at < end; at++) {
-      target[at] = (target[at]! & keepMask) | table[(bytes[at >> shift]! << shift) | (at & shift)]!
+  const sliceLength = sliceSamples / target.BYTES_PER_ELEMENT
+  for (let start = 0; start < count; start += sliceLength) {
+    const end = Math.min(start + sliceLength, count)
+    for (let position = start; position < end; position++) {
+      target[position] =
+        (target[position]! & keepMask) |
+        table[(bytes[position >> shift]! << shift) | (position & shift)]!
     }
     yield
   }
@@ -85,15 +88,15 @@ export function* extract(
 ): Generator<void, Uint8Array> {
   const bytes = new Uint8Array(length)
   const mask = (1 << bits) - 1
-  const slice = (sliceSamples * bits) / 8
-  let at = from
-  for (let start = 0; start < length; start += slice) {
-    const end = Math.min(start + slice, length)
-    for (let nth = start; nth < end; nth++) {
+  const sliceLength = (sliceSamples * bits) / 8
+  let position = from
+  for (let start = 0; start < length; start += sliceLength) {
+    const end = Math.min(start + sliceLength, length)
+    for (let index = start; index < end; index++) {
       let byte = 0
       for (let bitsRead = 0; bitsRead < 8; bitsRead += bits)
-        byte = (byte << bits) | (samples[at++]! & mask)
-      bytes[nth] = byte
+        byte = (byte << bits) | (samples[position++]! & mask)
+      bytes[index] = byte
     }
     yield
   }
@@ -102,8 +105,8 @@ export function* extract(
 
 /** Sets the low bits of all samples to 0, and yields after every megabyte. @category functions */
 export function* clear(samples: Uint8Array, bits: Bits): Generator<void, void> {
-  for (let at = 0; at < samples.length; at++) {
-    samples[at]! &= 0xff << bits
-    if (at % 0x100000 === 0xfffff) yield
+  for (let position = 0; position < samples.length; position++) {
+    samples[position]! &= 0xff << bits
+    if (position % 0x100000 === 0xfffff) yield
   }
 }

@@ -20,8 +20,11 @@ export type Format =
   | "nothing"
   | "something else"
 
-const hasBytesAt = (bytes: Uint8Array, at: number, ...expected: ReadonlyArray<number>): boolean =>
-  expected.every((byte, nth) => bytes[at + nth] === byte)
+const hasBytesAt = (
+  bytes: Uint8Array,
+  offset: number,
+  ...expected: ReadonlyArray<number>
+): boolean => expected.every((byte, index) => bytes[offset + index] === byte)
 
 /**
  * AVIF and HEIC share the HEIF container. Its header lists "brands": four-letter codes of the formats inside.

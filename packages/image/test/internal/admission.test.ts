@@ -5,7 +5,7 @@ import * as Fiber from "effect/Fiber"
 import * as Admission from "../../src/internal/admission.ts"
 import { tagOf } from "../support.ts"
 
-const limits = { concurrency: 2, waitingMax: 3, memoryMaxBytes: 1000 }
+const limits = { concurrency: 2, queuedMax: 3, memoryMaxBytes: 1000 }
 
 describe("admission", () => {
   it.effect("[IM8] runs two jobs, queues three, and rejects the next with a retry delay", () =>

@@ -9,7 +9,7 @@ import { tagOf } from "../support.ts"
 describe("a libvips call", () => {
   it.effect("[IM8] holds its permit until it has ended, even when interrupted", () =>
     Effect.gen(function* () {
-      const admission = Admission.make({ concurrency: 1, waitingMax: 0, memoryMaxBytes: 100 })
+      const admission = Admission.make({ concurrency: 1, queuedMax: 0, memoryMaxBytes: 100 })
       const gate = yield* Deferred.make<void>()
       const promise = Effect.runPromise(Deferred.await(gate))
       const job = admission.run(10, () => Vips.run(() => promise))

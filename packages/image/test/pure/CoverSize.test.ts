@@ -21,7 +21,7 @@ describe("the size of a picture", () => {
         (cover, bits, bytes, policy) => {
           const need = CoverSize.samplesFor(bytes, bits)
           const target = CoverSize.outputSize(cover, need, policy)
-          const samples = CoverSize.pixelsOf(target) * 3
+          const samples = CoverSize.countPixels(target) * 3
           assert.isAtLeast(samples, need)
           assert.isAtLeast(CoverSize.capacityBytes(samples, bits), bytes)
           assert.strictEqual(CoverSize.capacityBytes(need, bits), bytes)
@@ -40,7 +40,7 @@ describe("the size of a picture", () => {
         FastCheck.constantFrom("crop", "fit"),
         (cover, bits, bytes, policy) => {
           const target = CoverSize.outputSize(cover, CoverSize.samplesFor(bytes + 28, bits), policy)
-          if (CoverSize.pixelsOf(target) > CoverSize.pixelsMax) return
+          if (CoverSize.countPixels(target) > CoverSize.pixelsMax) return
           assert.isAtMost(storedPngBytes(target), (8 / bits) * bytes + 65_536)
         }
       ),
@@ -66,6 +66,6 @@ describe("the size of a picture", () => {
     const cover = { width: 101, height: 67 }
     assert.deepStrictEqual(CoverSize.outputSize(cover, 101 * 67 * 3, "fit"), cover)
     const larger = CoverSize.outputSize(cover, 101 * 67 * 3 + 1, "keep")
-    assert.isAbove(CoverSize.pixelsOf(larger), CoverSize.pixelsOf(cover))
+    assert.isAbove(CoverSize.countPixels(larger), CoverSize.countPixels(cover))
   })
 })
