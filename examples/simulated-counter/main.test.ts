@@ -14,7 +14,7 @@ describe("a counter of visits", () => {
     () =>
       Effect.gen(function* () {
         const failure = yield* Sim.search(options(forgetful, seeds))
-        assert.strictEqual(failure?.report.broken[0]?.rule, "Verify")
+        assert.strictEqual(failure?.report.violations[0]?.rule, "Verify")
         assert.match(failure!.text, /^SEED=\d+ INTERLEAVE=\d+ npx vitest run\n/)
         assert.match(failure!.text, /\d+ visits are counted, \d+ of \d+ were answered/)
         const { faults } = failure!.smallest!.report

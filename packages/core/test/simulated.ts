@@ -47,12 +47,12 @@ const run = Effect.fnUntraced(function* (test: Test) {
   const random = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test")))
   const fiber = new SimProcess(kernel, "the test", 0).start(Effect.scoped(test), random)
   while (fiber.pollUnsafe() === undefined) {
-    const { events, nowMs, stopped } = kernel
-    if (stopped !== undefined) assert.fail(stopped.detail)
+    const { eventCount, nowMs, stopReason } = kernel
+    if (stopReason !== undefined) assert.fail(stopReason.detail)
     if (nowMs >= testMaxMs) assert.fail(`the test still waits after ${nowMs} simulated ms`)
     // `MemoryTransport` sends in microtasks. All of them run before time goes on.
     yield* Effect.yieldNow
-    kernel.runUntil(testMaxMs, () => kernel.events > events)
+    kernel.runUntil(testMaxMs, () => kernel.eventCount > eventCount)
   }
   yield* Fiber.join(fiber)
 })

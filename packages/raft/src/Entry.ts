@@ -21,7 +21,7 @@ export interface Entry {
 }
 
 /** The overhead of an entry in a message: term, index, kind, time and length. */
-export const headBytes = 24
+export const entryHeaderBytes = 24
 
 /** The size of an entry for the byte limits of `RaftConfig`. */
-export const entryBytes = (entry: Entry): number => headBytes + entry.data.length
+export const entryBytes = (entry: Entry): number => entryHeaderBytes + entry.data.length

@@ -4,7 +4,7 @@
  */
 
 /** An optional brand: accepts plain numbers and rejects numbers with another brand. */
-type Kind<Name extends string> = number & { readonly "~kind"?: Name }
+type BrandedNumber<Name extends string> = number & { readonly "~kind"?: Name }
 
 /**
  * The position of an entry, from 1 to 2^53 - 1. Index 0 means "before the first entry".
@@ -12,7 +12,7 @@ type Kind<Name extends string> = number & { readonly "~kind"?: Name }
  * @category models
  * @since 0.1.0
  */
-export type LogIndex = Kind<"LogIndex">
+export type LogIndex = BrandedNumber<"LogIndex">
 
 /**
  * The number of an election. Each term has at most one leader (Raft §5.1); 0 is before all elections.
@@ -20,7 +20,7 @@ export type LogIndex = Kind<"LogIndex">
  * @category models
  * @since 0.1.0
  */
-export type Term = Kind<"Term">
+export type Term = BrandedNumber<"Term">
 
 /**
  * Milliseconds since 1970 on the leader's clock. Never decreases along the log.
@@ -28,4 +28,4 @@ export type Term = Kind<"Term">
  * @category models
  * @since 0.1.0
  */
-export type LogTime = Kind<"LogTime">
+export type LogTime = BrandedNumber<"LogTime">

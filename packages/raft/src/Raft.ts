@@ -26,7 +26,7 @@ import type { RaftView } from "./RaftView.ts"
 import { requestRead } from "./reading/read.ts"
 import { receive } from "./receive.ts"
 import { propose, proposeChange } from "./replication/propose.ts"
-import { onPeerUnreachable, onSnapshotEnded } from "./replication/reports.ts"
+import { onPeerUnreachable, onSnapshotStatus } from "./replication/reports.ts"
 import type { Restored } from "./Restored.ts"
 import { State } from "./State.ts"
 import { onPersisted } from "./storage/persisted.ts"
@@ -86,7 +86,7 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
       return state.log.compact(event.snapshot, event.keepFrom)
     case "SnapshotSent":
     case "SnapshotFailed":
-      return onSnapshotEnded(state, event.peer, event.index, event._tag === "SnapshotSent")
+      return onSnapshotStatus(state, event.peer, event.index, event._tag === "SnapshotSent")
     case "PeerUnreachable":
       return onPeerUnreachable(state, event.peer)
     case "TransferRequested":

@@ -1,6 +1,6 @@
 /** Defines the options of a Raft node, with their defaults and constraints. */
 import type { IncarnationId } from "./IncarnationId.ts"
-import type { Breaks } from "./internal/breaks.ts"
+import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import { invariant } from "./invariant.ts"
 
 /**
@@ -54,12 +54,14 @@ export interface RaftConfig {
   /** The most bytes of data in one entry. The calling code must not propose more. Default 1 MiB. */
   readonly entryMaxBytes: number
   /**
-   * Returns committed entries before they are on the local disk, as the test scripts taken from etcd-io/raft
-   * expect. Default false. Not safe in production.
+   * Returns committed entries before they are on the local disk. Only for the conformance tests against
+   * etcd-io/raft; not safe in production. Default false.
    */
   readonly commitBeforePersist: boolean
   /** @internal Deliberate bugs, which only tests enable. */
-  readonly breaks?: Breaks
+  readonly injectedBugs?: InjectedBugs
+  /** @internal @deprecated Use `injectedBugs`. */
+  readonly breaks?: InjectedBugs
 }
 
 /**

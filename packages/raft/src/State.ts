@@ -1,7 +1,7 @@
 /** Holds the mutable state of one Raft node. `RaftView.ts` explains the fields that callers can see. */
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
-import type { Breaks } from "./internal/breaks.ts"
+import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import { Log } from "./log/Log.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
 import type { Configuration } from "./membership/Configuration.ts"
@@ -31,7 +31,7 @@ export interface BatchInFlight {
 export class State implements RaftView {
   readonly config: RaftConfig
   /** Deliberate bugs, which only tests enable. */
-  readonly breaks: Breaks
+  readonly injectedBugs: InjectedBugs
   readonly id: IncarnationId
 
   role: Role = "follower"
@@ -54,7 +54,7 @@ export class State implements RaftView {
   readonly outbox = new Outbox()
   /** The sequence number of the last batch that `take` in `Raft.ts` returned. */
   lastBatch = 0
-  inFlight: Array<BatchInFlight> = []
+  batchesInFlight: Array<BatchInFlight> = []
   /** The values at the last `take`, kept to detect changes. */
   lastOutputHardState: HardState
   lastOutputStatus: { readonly role: Role; readonly leader: IncarnationId | undefined; term: Term }
@@ -66,7 +66,7 @@ export class State implements RaftView {
   constructor(config: RaftConfig, restored: Restored) {
     checkConfig(config)
     this.config = config
-    this.breaks = config.breaks ?? {}
+    this.injectedBugs = config.injectedBugs ?? config.breaks ?? {}
     this.id = config.id
     this.term = restored.hardState.term
     this.vote = restored.hardState.vote
@@ -76,9 +76,9 @@ export class State implements RaftView {
         entries: restored.entries,
         commit: restored.hardState.commit
       },
-      this.breaks
+      this.injectedBugs
     )
-    this.tracker = new Tracker(restored.snapshot.configuration, config, this.breaks)
+    this.tracker = new Tracker(restored.snapshot.configuration, config, this.injectedBugs)
     this.tracker.reset(this.log.lastIndex, this.id)
     this.lastOutputHardState = this.hardState
     this.lastOutputStatus = { role: this.role, leader: this.leader, term: this.term }

@@ -21,10 +21,10 @@ import { Writer } from "./wire/Writer.ts"
 
 export const encodeState = (state: State): Uint8Array => {
   const writer = new Writer(4096)
-  writer.text(state.id)
-  writer.text(state.role)
+  writer.string(state.id)
+  writer.string(state.role)
   writeHardState(writer, state.hardState)
-  writeOptional(writer, state.leader, writeText)
+  writeOptional(writer, state.leader, writeString)
   for (const number of [
     state.electionElapsed,
     state.heartbeatElapsed,
@@ -34,33 +34,33 @@ export const encodeState = (state: State): Uint8Array => {
     state.lastBatch,
     state.dropped
   ]) {
-    writer.number(number)
+    writer.varint(number)
   }
-  writeOptional(writer, state.transferee, writeText)
+  writeOptional(writer, state.transferee, writeString)
   writeLog(writer, state.log)
   writeTracker(writer, state.tracker)
   writeReads(writer, state.reads)
   writeOutbox(writer, state.outbox)
-  writeList(writer, state.inFlight, (writer, { batch, responsesToSelf }) => {
-    writer.number(batch)
+  writeList(writer, state.batchesInFlight, (writer, { batch, responsesToSelf }) => {
+    writer.varint(batch)
     writeList(writer, responsesToSelf, writeMessage)
   })
   writeHardState(writer, state.lastOutputHardState)
-  writer.text(state.lastOutputStatus.role)
-  writeOptional(writer, state.lastOutputStatus.leader, writeText)
-  writer.number(state.lastOutputStatus.term)
+  writer.string(state.lastOutputStatus.role)
+  writeOptional(writer, state.lastOutputStatus.leader, writeString)
+  writer.varint(state.lastOutputStatus.term)
   return writer.finish()
 }
 
 type Write<A> = (writer: Writer, value: A) => void
 
 const writeList = <A>(writer: Writer, values: ReadonlyArray<A>, write: Write<A>): void => {
-  writer.number(values.length)
+  writer.varint(values.length)
   for (const value of values) write(writer, value)
 }
 
 const writeOptional = <A>(writer: Writer, value: A | undefined, write: Write<A>): void => {
-  writer.flag(value !== undefined)
+  writer.boolean(value !== undefined)
   if (value !== undefined) write(writer, value)
 }
 
@@ -71,44 +71,44 @@ const writeById = <A>(
 ): void => {
   const sorted = [...values].toSorted(([left], [right]) => compareIds(left, right))
   writeList(writer, sorted, (writer, [id, value]) => {
-    writer.text(id)
+    writer.string(id)
     write(writer, value)
   })
 }
 
-const writeText: Write<string> = (writer, text) => writer.text(text)
-const writeNumber: Write<number> = (writer, number) => writer.number(number)
-const writeFlag: Write<boolean> = (writer, flag) => writer.flag(flag)
-const writeMessage: Write<Message> = (writer, message) => writer.data(encodeMessage(message))
+const writeString: Write<string> = (writer, text) => writer.string(text)
+const writeNumber: Write<number> = (writer, number) => writer.varint(number)
+const writeBoolean: Write<boolean> = (writer, flag) => writer.boolean(flag)
+const writeMessage: Write<Message> = (writer, message) => writer.byteArray(encodeMessage(message))
 
 const writeHardState: Write<HardState> = (writer, { term, vote, commit }) => {
-  writer.number(term)
-  writeOptional(writer, vote, writeText)
-  writer.number(commit)
+  writer.varint(term)
+  writeOptional(writer, vote, writeString)
+  writer.varint(commit)
 }
 
 const writeLog: Write<Log> = (writer, log) => {
-  const first = log.firstIndex
-  const firstTerm = log.term(first - 1) ?? 0
-  writer.number(first)
-  writer.number(firstTerm)
-  const entries = Array.from({ length: log.lastIndex - first + 1 }, (_, at) =>
-    log.entry(first + at)!
+  const firstIndex = log.firstIndex
+  const firstTerm = log.term(firstIndex - 1) ?? 0
+  writer.varint(firstIndex)
+  writer.varint(firstTerm)
+  const entries = Array.from({ length: log.lastIndex - firstIndex + 1 }, (_, offset) =>
+    log.entry(firstIndex + offset)!
   )
-  writeEntries(writer, entries, first, firstTerm)
-  writer.number(log.handedOut)
-  writer.number(log.applied)
-  writer.number(log.replacedTo)
+  writeEntries(writer, entries, firstIndex, firstTerm)
+  writer.varint(log.handedOut)
+  writer.varint(log.applied)
+  writer.varint(log.installedSnapshotIndex)
   writeSnapshot(writer, log.snapshot)
   writeOptional(writer, log.pendingSnapshot, writeSnapshot)
-  const { disk } = log
-  writer.number(disk.durable)
-  writer.number(disk.written)
-  writeOptional(writer, disk.truncateFrom, writeNumber)
-  writeOptional(writer, disk.snapshot, writeSnapshot)
-  writeList(writer, disk.inFlight, (writer, { batch, last, snapshot }) => {
-    writer.number(batch)
-    writer.number(last)
+  const { durability } = log
+  writer.varint(durability.durableIndex)
+  writer.varint(durability.submittedIndex)
+  writeOptional(writer, durability.truncateFrom, writeNumber)
+  writeOptional(writer, durability.snapshot, writeSnapshot)
+  writeList(writer, durability.inFlight, (writer, { batch, lastIndex, snapshot }) => {
+    writer.varint(batch)
+    writer.varint(lastIndex)
     writeOptional<SnapshotMeta>(writer, snapshot, writeSnapshot)
   })
 }
@@ -116,59 +116,59 @@ const writeLog: Write<Log> = (writer, log) => {
 const writeTracker: Write<Tracker> = (writer, tracker) => {
   writeConfiguration(writer, tracker.configuration)
   writeList(writer, tracker.progress, writeProgress)
-  writeById(writer, tracker.votes, writeFlag)
+  writeById(writer, tracker.votes, writeBoolean)
 }
 
 const writeProgress: Write<Progress> = (writer, progress) => {
-  writer.text(progress.id)
-  writer.number(progress.match)
-  writer.number(progress.next)
-  writer.number(progress.sentCommit)
-  writer.text(progress.state)
-  writer.number(progress.pendingSnapshot)
-  writer.flag(progress.recentActive)
-  writer.flag(progress.isFlowPaused)
-  writer.flag(progress.isLearner)
+  writer.string(progress.id)
+  writer.varint(progress.match)
+  writer.varint(progress.next)
+  writer.varint(progress.sentCommit)
+  writer.string(progress.state)
+  writer.varint(progress.pendingSnapshot)
+  writer.boolean(progress.recentActive)
+  writer.boolean(progress.isFlowPaused)
+  writer.boolean(progress.isLearner)
   writeList(writer, progress.inflights.messages(), (writer, { index, bytes }) => {
-    writer.number(index)
-    writer.number(bytes)
+    writer.varint(index)
+    writer.varint(bytes)
   })
 }
 
 const writeReads: Write<ReadQueue> = (writer, reads) => {
-  const { waiting, confirmed, acknowledged } = reads.inspection
-  writeList(writer, reads.held, writeRead)
-  writer.flag(reads.needsRound)
-  writeList(writer, waiting, (writer, read) => {
+  const { unconfirmedReads, confirmedSequence, sequenceByVoter } = reads.internalState
+  writeList(writer, reads.deferredReads, writeRead)
+  writer.boolean(reads.needsHeartbeat)
+  writeList(writer, unconfirmedReads, (writer, read) => {
     writeRead(writer, read)
-    writer.number(read.index)
+    writer.varint(read.index)
   })
-  writer.number(confirmed)
-  writeById(writer, acknowledged, writeNumber)
+  writer.varint(confirmedSequence)
+  writeById(writer, sequenceByVoter, writeNumber)
 }
 
 const writeRead: Write<PendingRead> = (writer, { from, token }) => {
-  writer.text(from)
-  writer.number(token)
+  writer.string(from)
+  writer.varint(token)
 }
 
 const writeOutbox: Write<Outbox> = (writer, outbox) => {
   writeList(writer, outbox.messages.items, writeMessage)
   writeList(writer, outbox.afterPersist.items, writeMessage)
   writeList(writer, outbox.responsesToSelf.items, writeMessage)
-  writeList(writer, outbox.proposed.items, (writer, { token, first, last, term }) => {
-    writer.number(token)
-    writer.number(first)
-    writer.number(last)
-    writer.number(term)
+  writeList(writer, outbox.proposed.items, (writer, { token, first: firstIndex, last, term }) => {
+    writer.varint(token)
+    writer.varint(firstIndex)
+    writer.varint(last)
+    writer.varint(term)
   })
   writeList(writer, outbox.reads.items, (writer, { token, index }) => {
-    writer.number(token)
-    writer.number(index)
+    writer.varint(token)
+    writer.varint(index)
   })
   writeList(writer, outbox.refused.items, (writer, { token, leader, reason }) => {
-    writer.number(token)
-    writeOptional(writer, leader, writeText)
-    writer.text(reason)
+    writer.varint(token)
+    writeOptional(writer, leader, writeString)
+    writer.string(reason)
   })
 }

@@ -2,23 +2,27 @@
  * Dispatches an incoming message, first by term (Raft §5.1) and then by role. Vote requests are handled
  * alike in all roles. This file corresponds to figure 2 of the Raft paper.
  *
- * `Message.ts` explains the messages. `breaks` holds deliberate bugs that only tests enable
- * (`internal/breaks.ts`).
+ * `Message.ts` explains the messages.
  */
 import { campaign, onVoteResponse } from "./election/campaign.ts"
 import { becomeFollower } from "./election/roles.ts"
 import { startTransfer } from "./election/transfer.ts"
-import { respondToVote, learnCommit, onVoteRequest, ignoresVoteRequest } from "./election/vote.ts"
+import {
+  respondToVote,
+  maybeCommitByVote,
+  onVoteRequest,
+  ignoresVoteRequest
+} from "./election/vote.ts"
 import { invariant } from "./invariant.ts"
 import type { App, Heartbeat, Message, Snap, Vote, VoteResp } from "./Message.ts"
 import { onReadResponse, onReadRequest } from "./reading/read.ts"
 import { onAppendResponse, onHeartbeatResponse } from "./replication/acknowledge.ts"
-import { onAppend, onHeartbeat, onSnapshot } from "./replication/follow.ts"
+import { onAppend, onHeartbeat, onSnapshot } from "./replication/follower.ts"
 import type { State } from "./State.ts"
 
-type FromLeader = App | Heartbeat | Snap
+type LeaderMessage = App | Heartbeat | Snap
 
-const isFromLeader = (message: Message): message is FromLeader =>
+const isFromLeader = (message: Message): message is LeaderMessage =>
   message._tag === "App" || message._tag === "Heartbeat" || message._tag === "Snap"
 
 const isVoteMessage = (message: Message): message is Vote | VoteResp => "commitTerm" in message
@@ -46,7 +50,7 @@ export const receive = (state: State, message: Message): void => {
   }
   if (message.term < state.term) return onLowerTerm(state, message)
   if (message.term > state.term && !acceptTerm(state, message)) return
-  if (isVoteMessage(message)) learnCommit(state, message)
+  if (isVoteMessage(message)) maybeCommitByVote(state, message)
   if (message._tag === "Vote" || message._tag === "PreVote") return onVoteRequest(state, message)
   switch (state.role) {
     case "leader":
@@ -84,7 +88,7 @@ const acceptTerm = (state: State, message: Message): boolean => {
  */
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state
-  if (message._tag === "App" && state.breaks.acceptStaleAppend === true) {
+  if (message._tag === "App" && state.injectedBugs.acceptStaleAppend === true) {
     if (state.role === "follower") onAppend(state, message)
   } else if (message._tag === "App" || message._tag === "Heartbeat") {
     if (!config.checkQuorum && !config.preVote) return
@@ -152,7 +156,7 @@ const receiveAsCandidate = (state: State, message: Message): void => {
   }
 }
 
-const onLeaderMessage = (state: State, message: FromLeader): void => {
+const onLeaderMessage = (state: State, message: LeaderMessage): void => {
   switch (message._tag) {
     case "App":
       return onAppend(state, message)

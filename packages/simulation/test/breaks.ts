@@ -2,7 +2,7 @@
  * Searches for every injected bug within its seed budget, and prints a Markdown table of the rules that
  * detected them. Exits with 1 if a bug goes undetected, or is detected by an unexpected rule.
  */
-import { isBreak } from "../src/consensus/Breaks.ts"
+import { isBugName } from "../src/consensus/InjectedBugs.ts"
 import { builds, find, type Switch, switches } from "./consensus/builds.ts"
 import { complain, parsed, wholeOf } from "./simulate/commandLine.ts"
 
@@ -47,7 +47,7 @@ const row = (name: Switch): boolean => {
     print(`| ${name} | ${schedule.name} | not found | ${seeds} | ${budget} | |`)
     return false
   }
-  const { rule, detail } = found.report.broken!
+  const { rule, detail } = found.report.violation!
   const sentence = detail.split("\n")[0]!.replaceAll("|", "/")
   print(`| ${name} | ${schedule.name} | ${rule} | ${found.seeds} | ${budget} | ${sentence} |`)
   return builds[name].rules.includes(rule) || only !== undefined
@@ -58,7 +58,7 @@ const main = (): void => {
     print(help)
     return
   }
-  const unknown = values.break.find((name) => !isBreak(name))
+  const unknown = values.break.find((name) => !isBugName(name))
   if (unknown !== undefined) complain(`no break is called ${unknown}; simulate.ts --help lists all`)
   const unchecked = only?.find((rule) => !rules.includes(rule))
   if (unchecked !== undefined) {

@@ -1,8 +1,6 @@
 /**
  * The candidate's side of an election (Raft §5.2; Ongaro's dissertation §9.6 for the pre-vote, a trial
  * election that starts no term): decides whether to campaign, requests votes and counts them.
- *
- * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
  */
 import { isVoter } from "../membership/Configuration.ts"
 import type { VoteResp } from "../Message.ts"
@@ -24,13 +22,13 @@ export const isPromotable = (state: State): boolean => {
 export const campaign = (state: State, transfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
   // RA16: until a committed membership change is applied, this node would ask the wrong voters.
-  if (state.log.hasUnappliedConfChange() && state.breaks.campaignUnapplied !== true) return
+  if (state.log.hasUnappliedConfChange() && state.injectedBugs.campaignUnapplied !== true) return
   if (state.config.preVote && !transfer) {
     becomePreCandidate(state)
-    askForVotes(state, "PreVote", false)
+    requestVotes(state, "PreVote", false)
   } else {
     becomeCandidate(state)
-    askForVotes(state, "Vote", transfer)
+    requestVotes(state, "Vote", transfer)
   }
 }
 
@@ -39,7 +37,7 @@ export const campaign = (state: State, transfer: boolean): void => {
  * Otherwise a crash could lose both, and a late grant could elect the restarted node in the same term with
  * a shorter log. A pre-vote is not binding and is sent immediately.
  */
-const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): void => {
+const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): void => {
   const { id: from, log, outbox } = state
   const { lastIndex, lastTerm } = log
   const term = tag === "PreVote" ? state.term + 1 : state.term
@@ -60,7 +58,8 @@ const askForVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): 
       })
     } else {
       const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...commitFields }
-      if (tag === "Vote" && state.breaks.askVoteEarly !== true) outbox.sendAfterPersist(request)
+      if (tag === "Vote" && state.injectedBugs.askVoteEarly !== true)
+        outbox.sendAfterPersist(request)
       else outbox.send(request)
     }
   }
@@ -76,7 +75,7 @@ export const onVoteResponse = (state: State, message: VoteResp): void => {
   if (result !== "won") return
   if (state.role === "preCandidate") {
     becomeCandidate(state)
-    askForVotes(state, "Vote", false)
+    requestVotes(state, "Vote", false)
   } else {
     becomeLeader(state)
     broadcastAppend(state)

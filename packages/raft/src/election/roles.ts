@@ -36,7 +36,7 @@ const reset = (state: State, term: Term): void => {
 /** Rejects the pending local reads. Forwarded reads time out at the followers that sent them. */
 const rejectPendingReads = (state: State): void => {
   if (state.reads.size > 0) {
-    for (const read of state.reads.unanswered) {
+    for (const read of state.reads.pendingReads) {
       if (read.from === state.id) state.outbox.refuse(read.token, undefined, "NotLeader")
     }
   }

@@ -1,8 +1,4 @@
-/**
- * The voter's side of an election (Raft §5.2, §5.4.1).
- *
- * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
- */
+/** The voter's side of an election (Raft §5.2, §5.4.1). */
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Vote, VoteResp } from "../Message.ts"
 import type { State } from "../State.ts"
@@ -28,11 +24,11 @@ export const onVoteRequest = (state: State, message: Vote): void => {
     state.vote === message.from ||
     (state.vote === undefined && state.leader === undefined) ||
     (message._tag === "PreVote" && message.term > state.term) ||
-    state.breaks.voteTwice === true
-  const isNewEnough =
+    state.injectedBugs.voteTwice === true
+  const isLogUpToDate =
     state.log.isUpToDate(message.lastIndex, message.lastTerm) ||
-    state.breaks.voteForStaleLog === true
-  const granted = mayVote && isNewEnough
+    state.injectedBugs.voteForStaleLog === true
+  const granted = mayVote && isLogUpToDate
   if (granted && message._tag === "Vote") {
     state.electionElapsed = 0
     state.vote = message.from
@@ -51,7 +47,7 @@ export const respondToVote = (state: State, message: Vote, term: Term, granted: 
     granted,
     ...(granted ? noCommit : commitPosition(state))
   }
-  if (state.breaks.answerVoteEarly === true) state.outbox.send(response)
+  if (state.injectedBugs.answerVoteEarly === true) state.outbox.send(response)
   else state.outbox.sendAfterPersist(response)
 }
 
@@ -73,7 +69,7 @@ export const commitPosition = ({
  * vote, and it rejects them because its log is longer. The commit index in the rejection ends this
  * deadlock.
  */
-export const learnCommit = (state: State, { commit, commitTerm }: Vote | VoteResp): void => {
+export const maybeCommitByVote = (state: State, { commit, commitTerm }: Vote | VoteResp): void => {
   if (state.role === "leader" || !state.log.maybeCommit(commit, commitTerm)) return
   // RA16: the set of voters may have changed, so the election is abandoned.
   if (state.role !== "follower" && state.log.hasUnappliedConfChange()) {

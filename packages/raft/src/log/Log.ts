@@ -1,17 +1,16 @@
 /**
  * Implements the in-memory Raft log: append, commit, compact and restore from a snapshot.
  *
- * A batch is one disk write (`Output.ts`). `breaks` holds deliberate bugs that only tests enable
- * (`internal/breaks.ts`).
+ * A batch is one disk write (`Output.ts`).
  */
 import type { Entry } from "../Entry.ts"
-import type { Breaks } from "../internal/breaks.ts"
+import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex, LogTime, Term } from "../LogIndex.ts"
 import type { LogView } from "../RaftView.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"
 import { Durability, type LogChange, noChange } from "./Durability.ts"
-import { none, Retained } from "./Retained.ts"
+import { noEntries, EntryBuffer } from "./EntryBuffer.ts"
 
 /**
  * The log of one node, and how far it is committed, handed out (returned to the calling code by `take`, to
@@ -23,8 +22,8 @@ import { none, Retained } from "./Retained.ts"
  *
  * **Gotcha.** A truncation can lower `durable`. `commit`, `handedOut` and `applied` only increase (RA7).
  */
-export class Log extends Retained implements LogView {
-  readonly disk: Durability
+export class Log extends EntryBuffer implements LogView {
+  readonly durability: Durability
   /** The latest snapshot: restored, taken or received. */
   snapshot: SnapshotMeta
   commit: LogIndex
@@ -33,8 +32,8 @@ export class Log extends Retained implements LogView {
   /** A received snapshot that is not durable yet. */
   pendingSnapshot: SnapshotMeta | undefined = undefined
   /** The index of the latest received snapshot that is durable. */
-  replacedTo: LogIndex = 0
-  private readonly breaks: Breaks
+  installedSnapshotIndex: LogIndex = 0
+  private readonly injectedBugs: InjectedBugs
 
   /** Starts from the contents of the disk. The application starts at the snapshot. */
   constructor(
@@ -43,7 +42,7 @@ export class Log extends Retained implements LogView {
       readonly entries: ReadonlyArray<Entry>
       readonly commit: LogIndex
     },
-    breaks: Breaks
+    injectedBugs: InjectedBugs
   ) {
     const { snapshot, entries } = restored
     const first = entries[0]
@@ -58,8 +57,8 @@ export class Log extends Retained implements LogView {
     invariant(this.commit <= this.lastIndex, "RA7: commit <= last")
     this.handedOut = snapshot.index
     this.applied = snapshot.index
-    this.disk = new Durability(this.lastIndex, breaks)
-    this.breaks = breaks
+    this.durability = new Durability(this.lastIndex, injectedBugs)
+    this.injectedBugs = injectedBugs
   }
 
   /** The time of the last entry, or of the snapshot. */
@@ -68,7 +67,7 @@ export class Log extends Retained implements LogView {
   }
 
   get durable(): LogIndex {
-    return this.disk.durable
+    return this.durability.durableIndex
   }
 
   get hasPendingSnapshot(): boolean {
@@ -76,7 +75,7 @@ export class Log extends Retained implements LogView {
   }
 
   get hasUnpersisted(): boolean {
-    return this.disk.hasUnwritten(this.lastIndex)
+    return this.durability.hasUnsubmitted(this.lastIndex)
   }
 
   /** Adds a leader's own entries (RA2: at the end). */
@@ -96,22 +95,22 @@ export class Log extends Retained implements LogView {
     entries: ReadonlyArray<Entry>
   ): LogIndex | undefined {
     if (!this.matches(prevIndex, prevTerm)) return undefined
-    const last = prevIndex + entries.length
+    const lastNewIndex = prevIndex + entries.length
     let start = 0
-    if (this.breaks.truncateOnEveryAppend !== true) {
+    if (this.injectedBugs.truncateOnEveryAppend !== true) {
       while (start < entries.length && this.matches(prevIndex + 1 + start, entries[start]!.term)) {
         start++
       }
-      if (start === entries.length) return last
+      if (start === entries.length) return lastNewIndex
       invariant(prevIndex + 1 + start > this.commit, "RA4: a committed entry is never replaced")
     }
     const from = prevIndex + 1 + start
     if (from <= this.lastIndex) {
       this.truncateFrom(from)
-      this.disk.truncate(from)
+      this.durability.truncate(from)
     }
     this.push(entries, start)
-    return last
+    return lastNewIndex
   }
 
   /** Commits up to `index`. Does nothing if `index` is already committed. */
@@ -138,7 +137,7 @@ export class Log extends Retained implements LogView {
   /** The next entries to apply. Each is returned once. With `beforePersist`, they need not be durable yet. */
   takeCommits(beforePersist: boolean): ReadonlyArray<Entry> {
     const to = this.lastReadyIndex(beforePersist)
-    if (to <= this.handedOut) return none
+    if (to <= this.handedOut) return noEntries
     const commits = this.range(this.handedOut + 1, to)
     this.handedOut = to
     return commits
@@ -146,7 +145,7 @@ export class Log extends Retained implements LogView {
 
   appliedTo(index: LogIndex): void {
     // The calling code may report entries as applied after a received snapshot has replaced them.
-    if (index <= this.replacedTo) return
+    if (index <= this.installedSnapshotIndex) return
     invariant(index >= this.applied, "RA7: applied never goes back")
     invariant(index <= this.handedOut, "RA7: only what was handed out is applied")
     this.applied = index
@@ -171,7 +170,7 @@ export class Log extends Retained implements LogView {
   /** Replaces the log with a received snapshot, whose index must be above `commit`. */
   restore(snapshot: SnapshotMeta): void {
     invariant(snapshot.index > this.commit, "RA7: commit never goes back")
-    this.disk.replace(snapshot, this.commit)
+    this.durability.replace(snapshot, this.commit)
     this.clear(snapshot.index, snapshot.term)
     this.snapshot = snapshot
     this.pendingSnapshot = snapshot
@@ -181,14 +180,14 @@ export class Log extends Retained implements LogView {
   /** The changes that are not in a batch yet. */
   unpersisted(): LogChange | undefined {
     if (!this.hasUnpersisted) return undefined
-    const { snapshot, truncateFrom, written } = this.disk
-    return { truncateFrom, entries: this.range(written + 1, this.lastIndex), snapshot }
+    const { snapshot, truncateFrom, submittedIndex } = this.durability
+    return { truncateFrom, entries: this.range(submittedIndex + 1, this.lastIndex), snapshot }
   }
 
   /** Assigns the unpersisted changes to `batch` and returns them. An empty batch is recorded too. */
-  handOut(batch: number): LogChange {
+  submitBatch(batch: number): LogChange {
     const change = this.unpersisted() ?? noChange
-    this.disk.handOut(batch, this.lastIndex)
+    this.durability.submitBatch(batch, this.lastIndex)
     return change
   }
 
@@ -196,11 +195,11 @@ export class Log extends Retained implements LogView {
    * Records that `batch` and all earlier batches are durable. If they include a snapshot, marks the
    * snapshot as applied and returns it.
    */
-  persisted(batch: number): SnapshotMeta | undefined {
-    const snapshot = this.disk.confirm(batch)
+  onPersisted(batch: number): SnapshotMeta | undefined {
+    const snapshot = this.durability.confirm(batch)
     if (snapshot === undefined) return undefined
     if (snapshot === this.pendingSnapshot) this.pendingSnapshot = undefined
-    this.replacedTo = snapshot.index
+    this.installedSnapshotIndex = snapshot.index
     this.applied = snapshot.index
     this.handedOut = snapshot.index
     return snapshot

@@ -14,10 +14,10 @@ export const encodeChange = (change: ConfChange): Uint8Array => {
   const writer = new Writer(8 + 32 * change.changes.length)
   writer.byte(version)
   writer.byte(transitions.indexOf(change.transition))
-  writer.number(change.changes.length)
+  writer.varint(change.changes.length)
   for (const { kind, node } of change.changes) {
     writer.byte(kinds.indexOf(kind))
-    writer.text(node)
+    writer.string(node)
   }
   return writer.finish()
 }
@@ -26,13 +26,11 @@ export const encodeChange = (change: ConfChange): Uint8Array => {
 export const decodeChange = (bytes: Uint8Array): ConfChange | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== version) return undefined
-  const transition = transitions[reader.choice(transitions.length)]!
+  const transition = transitions[reader.enumIndex(transitions.length)]!
   const changes: Array<ConfChangeStep> = []
   // Each step takes at least 2 bytes.
-  for (let left = reader.count(2); left > 0; left--) {
-    changes.push({ kind: kinds[reader.choice(kinds.length)]!, node: reader.text() })
+  for (let remaining = reader.listLength(2); remaining > 0; remaining--) {
+    changes.push({ kind: kinds[reader.enumIndex(kinds.length)]!, node: reader.string() })
   }
-  return reader.remaining === 0 && reader.problem === undefined
-    ? { transition, changes }
-    : undefined
+  return reader.remaining === 0 && reader.error === undefined ? { transition, changes } : undefined
 }

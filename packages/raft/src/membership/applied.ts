@@ -20,8 +20,12 @@ export const onApplied = (state: State, index: LogIndex): void => {
   const { log } = state
   invariant(index <= log.handedOut, "RA7: only what was handed out can be applied")
   // Skips entries, membership changes included, that a received snapshot has replaced in the meantime.
-  for (let at = Math.max(log.applied + 1, log.firstIndex); at <= index; at++) {
-    const entry = log.entry(at)
+  for (
+    let entryIndex = Math.max(log.applied + 1, log.firstIndex);
+    entryIndex <= index;
+    entryIndex++
+  ) {
+    const entry = log.entry(entryIndex)
     invariant(entry !== undefined, "RA7: an entry is kept until it is applied")
     if (entry.kind === "confChange") applyConfChange(state, entry.data)
     if (entry.term === state.term && state.role === "leader") {

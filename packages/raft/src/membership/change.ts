@@ -26,7 +26,7 @@ import { type Configuration, isJoint, sameConfiguration, sortedIds } from "./Con
  * @category errors
  * @since 0.1.0
  */
-export type ChangeProblem =
+export type ConfChangeError =
   | "AlreadyJoint"
   | "NotJoint"
   | "Joint"
@@ -47,7 +47,7 @@ export type ChangeProblem =
 export const applyChange = (
   configuration: Configuration,
   change: ConfChange
-): Configuration | ChangeProblem => {
+): Configuration | ConfChangeError => {
   if (change.changes.some((step) => step.node === "")) return "NoName"
   const next = transition(configuration, change)
   return typeof next === "object" && sameConfiguration(configuration, next) ? "Unchanged" : next
@@ -69,7 +69,7 @@ const transition = (configuration: Configuration, change: ConfChange) => {
 export const applySimple = (
   configuration: Configuration,
   steps: ReadonlyArray<ConfChangeStep>
-): Configuration | ChangeProblem => {
+): Configuration | ConfChangeError => {
   if (isJoint(configuration)) return "Joint"
   const next = applySteps(configuration, steps)
   if (next.voters.length === 0) return "NoVoters"
@@ -81,7 +81,7 @@ export const enterJoint = (
   configuration: Configuration,
   autoLeave: boolean,
   steps: ReadonlyArray<ConfChangeStep>
-): Configuration | ChangeProblem => {
+): Configuration | ConfChangeError => {
   if (isJoint(configuration)) return "AlreadyJoint"
   if (configuration.voters.length === 0) return "NoVotersYet"
   const joint = { ...configuration, votersOutgoing: configuration.voters, autoLeave }
@@ -90,7 +90,7 @@ export const enterJoint = (
 }
 
 /** Drops the outgoing half, and turns `learnersNext` into learners. */
-export const leaveJoint = (configuration: Configuration): Configuration | ChangeProblem => {
+export const leaveJoint = (configuration: Configuration): Configuration | ConfChangeError => {
   if (!isJoint(configuration)) return "NotJoint"
   return {
     voters: configuration.voters,

@@ -70,8 +70,8 @@ export class Inflights {
 
   /** The last index of each message in flight, and its bytes, oldest first. For `encodeState` and tests. */
   messages(): ReadonlyArray<{ readonly index: LogIndex; readonly bytes: number }> {
-    return Array.from({ length: this.#count }, (_, age) => {
-      const position = (this.#start + age) % this.#sizes.length
+    return Array.from({ length: this.#count }, (_, offset) => {
+      const position = (this.#start + offset) % this.#sizes.length
       return { index: this.#lastIndexes[position]!, bytes: this.#sizes[position]! }
     })
   }

@@ -121,20 +121,20 @@ export class Progress implements ProgressView {
   }
 
   /**
-   * Lowers `next` after the follower rejected the App whose `prevIndex` was `rejected`. The logs may match
+   * Lowers `next` after the follower rejected the App whose `prevIndex` was `rejectedIndex`. The logs may match
    * up to `hint`. Returns false if the rejection is stale. In state `replicate`, the caller must then call
    * `becomeProbe`.
    */
-  maybeDecrease(rejected: LogIndex, hint: LogIndex): boolean {
+  maybeDecrease(rejectedIndex: LogIndex, hint: LogIndex): boolean {
     if (this.state === "replicate") {
-      if (rejected <= this.match) return false
+      if (rejectedIndex <= this.match) return false
       this.next = this.match + 1
       this.#lowerSentCommit()
       return true
     }
     // Only one probe is in flight, so a rejection of any other index is stale.
-    if (rejected !== this.next - 1) return false
-    this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
+    if (rejectedIndex !== this.next - 1) return false
+    this.next = Math.max(Math.min(rejectedIndex, hint + 1), this.match + 1)
     this.#lowerSentCommit()
     this.isFlowPaused = false
     return true

@@ -7,7 +7,7 @@
  * member that a later change adds again starts with new progress.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
-import type { Breaks } from "../internal/breaks.ts"
+import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import { type Configuration, isLearner, members } from "../membership/Configuration.ts"
 import * as Joint from "../quorum/Joint.ts"
@@ -24,16 +24,16 @@ export interface Tally {
 export class Tracker {
   readonly #limits: InflightLimits
   /** Deliberate bugs, which only tests enable. */
-  readonly #breaks: Breaks
+  readonly #injectedBugs: InjectedBugs
   readonly #byId = new Map<IncarnationId, Progress>()
   readonly #votes = new Map<IncarnationId, boolean>()
   #configuration: Configuration
   #progress: ReadonlyArray<Progress> = []
-  #electorate: Joint.Electorate<Progress> = { voters: [], votersOutgoing: [] }
+  #voterSets: Joint.VoterSets<Progress> = { voters: [], votersOutgoing: [] }
 
-  constructor(configuration: Configuration, limits: InflightLimits, breaks: Breaks) {
+  constructor(configuration: Configuration, limits: InflightLimits, injectedBugs: InjectedBugs) {
     this.#limits = limits
-    this.#breaks = breaks
+    this.#injectedBugs = injectedBugs
     this.#configuration = configuration
     this.reconfigure(configuration, 0)
   }
@@ -59,35 +59,35 @@ export class Tracker {
     this.#configuration = configuration
     this.#progress = members(configuration).map((id) => {
       const learner = isLearner(configuration, id)
-      const known = this.#byId.get(id)
-      if (known === undefined) {
+      const existing = this.#byId.get(id)
+      if (existing === undefined) {
         return new Progress(id, learner, Math.max(lastIndex, 1), this.#limits)
       }
-      known.isLearner = learner
-      return known
+      existing.isLearner = learner
+      return existing
     })
     this.#byId.clear()
     for (const progress of this.#progress) this.#byId.set(progress.id, progress)
-    this.#electorate = this.#electorateOf(configuration)
+    this.#voterSets = this.#voterSetsOf(configuration)
   }
 
   /** Clears the votes and the progress of all other members, for a new term. */
-  reset(lastIndex: LogIndex, self: IncarnationId): void {
+  reset(lastIndex: LogIndex, selfId: IncarnationId): void {
     this.#votes.clear()
     for (const progress of this.#progress) {
       progress.reset(lastIndex)
-      if (progress.id === self) progress.match = lastIndex
+      if (progress.id === selfId) progress.match = lastIndex
     }
   }
 
   /** The last index that a quorum holds, whatever its term. */
   quorumIndex(): LogIndex {
-    return Joint.committedIndex(this.#electorate, matchOf)
+    return Joint.committedIndex(this.#voterSets, matchOf)
   }
 
   /** Whether a quorum answered since `recentActive` was last cleared. */
   isQuorumActive(): boolean {
-    return Joint.voteResult(this.#electorate, isActive) === "won"
+    return Joint.voteResult(this.#voterSets, isActive) === "won"
   }
 
   /** The votes received so far, including those from non-voters. */
@@ -105,7 +105,7 @@ export class Tracker {
   }
 
   tally(): Tally {
-    const { voters, votersOutgoing } = this.#electorate
+    const { voters, votersOutgoing } = this.#voterSets
     let granted = 0
     let rejected = 0
     for (const voter of new Set([...voters, ...votersOutgoing])) {
@@ -113,15 +113,15 @@ export class Tracker {
       if (vote === true) granted += 1
       if (vote === false) rejected += 1
     }
-    const result = Joint.voteResult(this.#electorate, (voter) => this.#votes.get(voter.id))
+    const result = Joint.voteResult(this.#voterSets, (voter) => this.#votes.get(voter.id))
     return { granted, rejected, result }
   }
 
-  #electorateOf({ voters, votersOutgoing }: Configuration): Joint.Electorate<Progress> {
+  #voterSetsOf({ voters, votersOutgoing }: Configuration): Joint.VoterSets<Progress> {
     return {
       voters: this.#progress.filter(
         ({ id, isLearner: learner }) =>
-          voters.includes(id) || (learner && this.#breaks.countLearners === true)
+          voters.includes(id) || (learner && this.#injectedBugs.countLearners === true)
       ),
       votersOutgoing: this.#progress.filter(({ id }) => votersOutgoing.includes(id))
     }

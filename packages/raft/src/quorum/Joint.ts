@@ -8,14 +8,14 @@ import type { LogIndex } from "../LogIndex.ts"
 import * as Majority from "./Majority.ts"
 
 /** The voters of a configuration, as ids or as objects such as `Progress`. */
-export interface Electorate<Voter = IncarnationId> {
+export interface VoterSets<Voter = IncarnationId> {
   readonly voters: ReadonlyArray<Voter>
   readonly votersOutgoing: ReadonlyArray<Voter>
 }
 
 /** The greatest index that a majority of each list has reached. `Infinity` when neither has voters. */
 export const committedIndex = <Voter>(
-  { voters, votersOutgoing }: Electorate<Voter>,
+  { voters, votersOutgoing }: VoterSets<Voter>,
   matchIndexOf: (voter: Voter) => LogIndex | undefined
 ): number =>
   Math.min(
@@ -25,11 +25,11 @@ export const committedIndex = <Voter>(
 
 /** The election is won if it is won in both lists, and lost if it is lost in either. */
 export const voteResult = <Voter>(
-  { voters, votersOutgoing }: Electorate<Voter>,
-  vote: (voter: Voter) => boolean | undefined
+  { voters, votersOutgoing }: VoterSets<Voter>,
+  voteOf: (voter: Voter) => boolean | undefined
 ): Majority.VoteResult => {
-  const incoming = Majority.voteResult(voters, vote)
-  const outgoing = Majority.voteResult(votersOutgoing, vote)
+  const incoming = Majority.voteResult(voters, voteOf)
+  const outgoing = Majority.voteResult(votersOutgoing, voteOf)
   if (incoming === "lost" || outgoing === "lost") return "lost"
   return incoming === "won" ? outgoing : incoming
 }

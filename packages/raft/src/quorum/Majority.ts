@@ -27,34 +27,34 @@ export const committedIndex = <Voter>(
   matchIndexOf: (voter: Voter) => LogIndex | undefined
 ): number => {
   if (voters.length === 0) return Infinity
-  const needed = majority(voters.length)
+  const quorumSize = majority(voters.length)
   let committed = 0
   for (const pivot of voters) {
     const index = matchIndexOf(pivot) ?? 0
     if (index <= committed) continue
-    let reached = 0
-    for (const voter of voters) if ((matchIndexOf(voter) ?? 0) >= index) reached += 1
-    if (reached >= needed) committed = index
+    let ackCount = 0
+    for (const voter of voters) if ((matchIndexOf(voter) ?? 0) >= index) ackCount += 1
+    if (ackCount >= quorumSize) committed = index
   }
   return committed
 }
 
 /**
- * Counts an election. `vote` returns undefined for a voter that has not responded. An empty list is "won".
+ * Counts an election. `voteOf` returns undefined for a voter that has not responded. An empty list is "won".
  */
 export const voteResult = <Voter>(
   voters: ReadonlyArray<Voter>,
-  vote: (voter: Voter) => boolean | undefined
+  voteOf: (voter: Voter) => boolean | undefined
 ): VoteResult => {
   if (voters.length === 0) return "won"
-  const needed = majority(voters.length)
+  const quorumSize = majority(voters.length)
   let granted = 0
   let rejected = 0
   for (const voter of voters) {
-    const isGranted = vote(voter)
+    const isGranted = voteOf(voter)
     if (isGranted === true) granted += 1
     else if (isGranted === false) rejected += 1
   }
-  if (granted >= needed) return "won"
-  return voters.length - rejected >= needed ? "pending" : "lost"
+  if (granted >= quorumSize) return "won"
+  return voters.length - rejected >= quorumSize ? "pending" : "lost"
 }

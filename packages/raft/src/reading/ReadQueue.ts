@@ -12,72 +12,74 @@ export interface PendingRead {
   readonly token: number
 }
 
-interface WaitingRead extends PendingRead {
+interface UnconfirmedRead extends PendingRead {
   readonly index: LogIndex
 }
 
 /**
- * The pending reads of a leader (Ongaro's dissertation, §6.4). Each read gets a sequence number, its
- * position, and heartbeats carry the latest position. When a quorum acknowledges a position, this node was
- * still the leader after all reads up to that position arrived. So one round of heartbeats confirms any
- * number of reads.
+ * The pending reads of a leader (Ongaro's dissertation, §6.4). Each read gets a sequence number, and
+ * heartbeats carry the latest one. When a quorum acknowledges a number, this node was still the leader after
+ * all reads up to that number arrived. So one round of heartbeats confirms any number of reads.
  *
- * Reads are held until an entry of the current term is committed. Before that, the commit index may be
+ * Reads are deferred until an entry of the current term is committed. Before that, the commit index may be
  * lower than an index that an earlier leader acknowledged.
  */
 export class ReadQueue {
   /** Reads that arrived before the first commit of this term. */
-  held: Array<PendingRead> = []
+  deferredReads: Array<PendingRead> = []
   /** Whether a read has arrived since the last round of heartbeats. */
-  needsRound = false
-  #waiting: Array<WaitingRead> = []
-  #confirmedPosition = 0
-  readonly #acknowledged = new Map<IncarnationId, number>()
-  readonly #acknowledgedBy = (id: IncarnationId): number | undefined => this.#acknowledged.get(id)
+  needsHeartbeat = false
+  #unconfirmedReads: Array<UnconfirmedRead> = []
+  #confirmedSequence = 0
+  readonly #sequenceByVoter = new Map<IncarnationId, number>()
+  readonly #acknowledgedBy = (id: IncarnationId): number | undefined =>
+    this.#sequenceByVoter.get(id)
 
-  /** The position for heartbeats; 0 if no read is waiting. */
-  get position(): number {
-    return this.#waiting.length === 0 ? 0 : this.#confirmedPosition + this.#waiting.length
+  /** The sequence number for heartbeats; 0 if no read is waiting. */
+  get lastSequence(): number {
+    return this.#unconfirmedReads.length === 0
+      ? 0
+      : this.#confirmedSequence + this.#unconfirmedReads.length
   }
 
   get size(): number {
-    return this.held.length + this.#waiting.length
+    return this.deferredReads.length + this.#unconfirmedReads.length
   }
 
   add(read: PendingRead, index: LogIndex): void {
-    this.#waiting.push({ from: read.from, token: read.token, index })
-    this.needsRound = true
+    this.#unconfirmedReads.push({ from: read.from, token: read.token, index })
+    this.needsHeartbeat = true
   }
 
-  /** Records that `from` answered a heartbeat that carried `position`. */
-  acknowledge(from: IncarnationId, position: number): void {
-    if (position > (this.#acknowledged.get(from) ?? 0)) this.#acknowledged.set(from, position)
+  /** Records that `from` answered a heartbeat with this sequence number. */
+  acknowledge(from: IncarnationId, sequence: number): void {
+    if (sequence > (this.#sequenceByVoter.get(from) ?? 0)) this.#sequenceByVoter.set(from, sequence)
   }
 
   /** Removes and returns the reads that a quorum has confirmed by now. */
-  confirm(configuration: Configuration): ReadonlyArray<WaitingRead> {
-    const confirmed = committedIndex(configuration, this.#acknowledgedBy)
-    if (confirmed <= this.#confirmedPosition) return []
-    const reads = this.#waiting.splice(0, confirmed - this.#confirmedPosition)
-    this.#confirmedPosition = confirmed
+  confirm(configuration: Configuration): ReadonlyArray<UnconfirmedRead> {
+    const quorumSequence = committedIndex(configuration, this.#acknowledgedBy)
+    if (quorumSequence <= this.#confirmedSequence) return []
+    const reads = this.#unconfirmedReads.splice(0, quorumSequence - this.#confirmedSequence)
+    this.#confirmedSequence = quorumSequence
     return reads
   }
 
-  /** All held and waiting reads. Used when the leader steps down. */
-  get unanswered(): ReadonlyArray<PendingRead> {
-    return [...this.held, ...this.#waiting]
+  /** All deferred and unconfirmed reads. Used when the leader steps down. */
+  get pendingReads(): ReadonlyArray<PendingRead> {
+    return [...this.deferredReads, ...this.#unconfirmedReads]
   }
 
   /** Exposes the private fields to `encodeState`. */
-  get inspection(): {
-    readonly waiting: ReadonlyArray<PendingRead & { readonly index: LogIndex }>
-    readonly confirmed: number
-    readonly acknowledged: ReadonlyMap<IncarnationId, number>
+  get internalState(): {
+    readonly unconfirmedReads: ReadonlyArray<PendingRead & { readonly index: LogIndex }>
+    readonly confirmedSequence: number
+    readonly sequenceByVoter: ReadonlyMap<IncarnationId, number>
   } {
     return {
-      waiting: this.#waiting,
-      confirmed: this.#confirmedPosition,
-      acknowledged: this.#acknowledged
+      unconfirmedReads: this.#unconfirmedReads,
+      confirmedSequence: this.#confirmedSequence,
+      sequenceByVoter: this.#sequenceByVoter
     }
   }
 }

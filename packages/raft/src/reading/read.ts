@@ -2,8 +2,7 @@
  * Serves linearizable reads without log entries (ReadIndex, Ongaro's dissertation §6.4). The leader records
  * its commit index, and returns that index after a quorum has confirmed its leadership.
  *
- * The calling code identifies each read by a `token`. `breaks` holds deliberate bugs that only tests enable
- * (`internal/breaks.ts`).
+ * The calling code identifies each read by a `token`.
  */
 import type { ReadIndex, ReadIndexResp } from "../Message.ts"
 import { broadcastHeartbeat } from "../replication/send.ts"
@@ -13,7 +12,7 @@ import type { PendingRead } from "./ReadQueue.ts"
 /** Handles a local read. A leader queues it, and a follower forwards it to the leader. */
 export const requestRead = (state: State, token: number): void => {
   if (state.role === "leader") {
-    if (hasRoom(state)) enqueueRead(state, { from: state.id, token })
+    if (hasCapacity(state)) enqueueRead(state, { from: state.id, token })
     else state.outbox.refuse(token, state.leader, "Overloaded")
   } else if (state.role === "follower" && state.leader !== undefined) {
     const { id, leader, term } = state
@@ -23,11 +22,11 @@ export const requestRead = (state: State, token: number): void => {
   }
 }
 
-const hasRoom = (state: State): boolean => state.reads.size < state.config.readsMax
+const hasCapacity = (state: State): boolean => state.reads.size < state.config.readsMax
 
 /** Handles a forwarded read. If the queue is full, the leader drops the read and the follower retries. */
 export const onReadRequest = (state: State, { from, token }: ReadIndex): void => {
-  if (hasRoom(state)) enqueueRead(state, { from, token })
+  if (hasCapacity(state)) enqueueRead(state, { from, token })
 }
 
 /** Handles the leader's response to a forwarded read. Called only while this node is a follower. */
@@ -36,19 +35,21 @@ export const onReadResponse = (state: State, message: ReadIndexResp): void => {
 }
 
 const enqueueRead = (state: State, read: PendingRead): void => {
-  const { log, reads, breaks } = state
-  const hasCommitInTerm = log.term(log.commit) === state.term || breaks.readBeforeOwnCommit === true
-  if (!hasCommitInTerm) reads.held.push(read)
-  else if (breaks.readWithoutRound === true) respondToRead(state, read, log.commit)
+  const { log, reads, injectedBugs } = state
+  const hasCommitInTerm =
+    log.term(log.commit) === state.term || injectedBugs.readBeforeOwnCommit === true
+  if (!hasCommitInTerm) reads.deferredReads.push(read)
+  else if (injectedBugs.readWithoutRound === true) respondToRead(state, read, log.commit)
   else reads.add(read, log.commit)
 }
 
-/** Once an entry of the current term is committed, queues the reads that were held until then. */
-export const releaseHeldReads = (state: State): void => {
-  if (state.reads.held.length === 0 || state.log.term(state.log.commit) !== state.term) return
-  const { held } = state.reads
-  state.reads.held = []
-  for (const read of held) enqueueRead(state, read)
+/** Once an entry of the current term is committed, queues the reads that were deferred until then. */
+export const releaseDeferredReads = (state: State): void => {
+  if (state.reads.deferredReads.length === 0 || state.log.term(state.log.commit) !== state.term)
+    return
+  const { deferredReads } = state.reads
+  state.reads.deferredReads = []
+  for (const read of deferredReads) enqueueRead(state, read)
 }
 
 /**
@@ -56,9 +57,9 @@ export const releaseHeldReads = (state: State): void => {
  * once.
  */
 export const startReadRound = (state: State): void => {
-  if (!state.reads.needsRound) return
-  state.reads.needsRound = false
-  state.reads.acknowledge(state.id, state.reads.position)
+  if (!state.reads.needsHeartbeat) return
+  state.reads.needsHeartbeat = false
+  state.reads.acknowledge(state.id, state.reads.lastSequence)
   broadcastHeartbeat(state)
   confirmReads(state)
 }

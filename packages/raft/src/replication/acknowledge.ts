@@ -1,13 +1,12 @@
 /**
  * Handles followers' responses at the leader (Raft §5.3), and advances the commit index (§5.4.2).
  *
- * `progress/Progress.ts` explains a follower's states. `breaks` holds deliberate bugs that only tests enable
- * (`internal/breaks.ts`).
+ * `progress/Progress.ts` explains a follower's states.
  */
 import { invariant } from "../invariant.ts"
 import type { AppResp, HeartbeatResp } from "../Message.ts"
 import type { Progress } from "../progress/Progress.ts"
-import { confirmReads, releaseHeldReads } from "../reading/read.ts"
+import { confirmReads, releaseDeferredReads } from "../reading/read.ts"
 import type { State } from "../State.ts"
 import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 
@@ -18,9 +17,9 @@ import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 export const advanceCommit = (state: State): boolean => {
   const index = state.tracker.quorumIndex()
   if (index <= state.log.commit) return false
-  if (state.breaks.commitEarlierTerms === true) state.log.commitTo(index)
+  if (state.injectedBugs.commitEarlierTerms === true) state.log.commitTo(index)
   else if (!state.log.maybeCommit(index, state.term)) return false
-  releaseHeldReads(state)
+  releaseDeferredReads(state)
   return true
 }
 

@@ -2,10 +2,9 @@
  * Handles proposals of commands (Raft §5.3) and of membership changes (Ongaro's dissertation, §4.1). Only a
  * leader accepts them.
  *
- * The calling code identifies each proposal by a `token`. `breaks` holds deliberate bugs that only tests
- * enable (`internal/breaks.ts`).
+ * The calling code identifies each proposal by a `token`.
  */
-import { entryBytes, headBytes, type Entry } from "../Entry.ts"
+import { entryBytes, entryHeaderBytes, type Entry } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
 import type { LogTime } from "../LogIndex.ts"
 import { applyChange } from "../membership/change.ts"
@@ -37,7 +36,7 @@ export const propose = (
       item.length <= state.config.entryMaxBytes,
       "RA15: the shell refuses entries over the limit"
     )
-    bytes += headBytes + item.length
+    bytes += entryHeaderBytes + item.length
   }
   const reason = refusalReason(state, bytes)
   if (reason !== undefined) return state.outbox.refuse(token, state.leader, reason)
@@ -62,7 +61,8 @@ export const propose = (
 const changeRefusalReason = (state: State, change: ConfChange): RefusalReason | undefined => {
   // While a change is pending, the next change cannot be validated: its starting configuration is unknown.
   const isPending = state.pendingConfIndex > state.log.applied
-  if (isPending) return state.breaks.changeWhilePending === true ? undefined : "ConfChangePending"
+  if (isPending)
+    return state.injectedBugs.changeWhilePending === true ? undefined : "ConfChangePending"
   return typeof applyChange(state.configuration, change) === "string" ? "InvalidChange" : undefined
 }
 

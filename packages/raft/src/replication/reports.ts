@@ -17,7 +17,7 @@ export const onPeerUnreachable = (state: State, peer: IncarnationId): void => {
  * After a snapshot transfer, the leader waits for the follower's next response and then checks how far their
  * logs match.
  */
-export const onSnapshotEnded = (
+export const onSnapshotStatus = (
   state: State,
   peer: IncarnationId,
   index: LogIndex,

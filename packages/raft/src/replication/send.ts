@@ -8,18 +8,18 @@ import type { Progress } from "../progress/Progress.ts"
 import type { State } from "../State.ts"
 
 /** Sends the entries from `progress.next` on. Returns whether a message was sent. */
-export const sendAppend = (state: State, progress: Progress, evenIfEmpty: boolean): boolean => {
+export const sendAppend = (state: State, progress: Progress, sendIfEmpty: boolean): boolean => {
   if (progress.isPaused) return false
   const { log } = state
   const prevIndex = progress.next - 1
   const prevTerm = log.term(prevIndex)
   if (prevTerm === undefined) return sendSnapshot(state, progress)
-  const hasRoom = progress.state !== "replicate" || !progress.inflights.isFull
+  const hasCapacity = progress.state !== "replicate" || !progress.inflights.isFull
   const entries =
-    hasRoom && progress.next <= log.lastIndex
+    hasCapacity && progress.next <= log.lastIndex
       ? log.slice(progress.next, state.config.messageMaxBytes)
       : []
-  if (entries.length === 0 && !evenIfEmpty) return false
+  if (entries.length === 0 && !sendIfEmpty) return false
   state.outbox.send({
     _tag: "App",
     from: state.id,
@@ -61,7 +61,7 @@ export const broadcastAppend = (state: State): void => {
 
 /** Heartbeats carry no entries, and no commit index above what the follower is known to have. */
 export const broadcastHeartbeat = (state: State): void => {
-  const read = state.reads.position
+  const read = state.reads.lastSequence
   for (const progress of state.tracker.progress) {
     if (progress.id === state.id) continue
     const commit = Math.min(progress.match, state.log.commit)

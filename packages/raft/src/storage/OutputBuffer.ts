@@ -1,6 +1,6 @@
 /** Collects one kind of output for `Outbox`. */
 
-const none: ReadonlyArray<never> = []
+const noItems: ReadonlyArray<never> = []
 
 /** A list that `take` empties. The list is usually empty, and then `take` does not allocate. */
 export class OutputBuffer<Item> {
@@ -19,7 +19,7 @@ export class OutputBuffer<Item> {
   }
 
   take(): ReadonlyArray<Item> {
-    if (this.#items.length === 0) return none
+    if (this.#items.length === 0) return noItems
     const items = this.#items
     this.#items = []
     return items

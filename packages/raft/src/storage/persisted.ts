@@ -9,9 +9,9 @@ import type { State } from "../State.ts"
  * waited for them (RA11).
  */
 export const onPersisted = (state: State, batch: number): void => {
-  state.log.persisted(batch)
-  while (state.inFlight.length > 0 && state.inFlight[0]!.batch <= batch) {
-    const { responsesToSelf } = state.inFlight.shift()!
+  state.log.onPersisted(batch)
+  while (state.batchesInFlight.length > 0 && state.batchesInFlight[0]!.batch <= batch) {
+    const { responsesToSelf } = state.batchesInFlight.shift()!
     for (const response of responsesToSelf) receive(state, response)
   }
 }

@@ -1,27 +1,26 @@
 /**
  * Builds the `Output` for all events since the last `take`, with their disk writes merged into one batch.
  *
- * The hard state is Raft's term, vote and commit index. `breaks` holds deliberate bugs that only tests
- * enable (`internal/breaks.ts`).
+ * The hard state is Raft's term, vote and commit index.
  */
 import { startReadRound } from "../reading/read.ts"
 import type { Batch, Output } from "../Output.ts"
 import type { State } from "../State.ts"
 
-const isHardStateNew = ({ lastOutputHardState: previous, term, vote, log }: State): boolean =>
+const hasHardStateChanged = ({ lastOutputHardState: previous, term, vote, log }: State): boolean =>
   previous.term !== term || previous.vote !== vote || previous.commit !== log.commit
 
-const isStatusNew = ({ lastOutputStatus: previous, role, leader, term }: State): boolean =>
+const hasStatusChanged = ({ lastOutputStatus: previous, role, leader, term }: State): boolean =>
   previous.role !== role || previous.leader !== leader || previous.term !== term
 
 const needsBatch = (state: State): boolean =>
-  state.log.hasUnpersisted || state.outbox.waitsForPersist || isHardStateNew(state)
+  state.log.hasUnpersisted || state.outbox.waitsForPersist || hasHardStateChanged(state)
 
 export const hasOutput = (state: State): boolean =>
   !state.outbox.isEmpty ||
   needsBatch(state) ||
-  isStatusNew(state) ||
-  state.reads.needsRound ||
+  hasStatusChanged(state) ||
+  state.reads.needsHeartbeat ||
   state.log.hasCommits(state.config.commitBeforePersist)
 
 export const take = (state: State): Output => {
@@ -43,26 +42,26 @@ export const take = (state: State): Output => {
 const takeBatch = (state: State): Batch => {
   const { outbox, lastOutputHardState: previous } = state
   const batch = ++state.lastBatch
-  const { truncateFrom, entries, snapshot } = state.log.handOut(batch)
-  const isTermOrVoteNew = previous.term !== state.term || previous.vote !== state.vote
+  const { truncateFrom, entries, snapshot } = state.log.submitBatch(batch)
+  const hasTermOrVoteChanged = previous.term !== state.term || previous.vote !== state.vote
   const current = state.hardState
-  const dropsCommit = state.breaks.dropCommitFromBatch === true && entries.length > 0
+  const dropsCommit = state.injectedBugs.dropCommitFromBatch === true && entries.length > 0
   const hardState = dropsCommit ? { ...current, commit: previous.commit } : current
   state.lastOutputHardState = hardState
-  state.inFlight.push({ batch, responsesToSelf: outbox.responsesToSelf.take() })
+  state.batchesInFlight.push({ batch, responsesToSelf: outbox.responsesToSelf.take() })
   return {
     batch,
     hardState,
     truncateFrom,
     entries,
     snapshot,
-    mustSync: entries.length > 0 || snapshot !== undefined || isTermOrVoteNew,
+    mustSync: entries.length > 0 || snapshot !== undefined || hasTermOrVoteChanged,
     afterPersist: outbox.afterPersist.take()
   }
 }
 
 const takeStatus = (state: State): Output["status"] => {
-  if (!isStatusNew(state)) return undefined
+  if (!hasStatusChanged(state)) return undefined
   const { role, leader, term } = state
   return (state.lastOutputStatus = { role, leader, term })
 }

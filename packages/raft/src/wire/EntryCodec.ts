@@ -14,54 +14,58 @@ import type { Writer } from "./Writer.ts"
 const kinds = ["command", "confChange", "noop"] as const
 
 /** Estimates the buffer size for `writeEntries`. The estimate is too low only for very large numbers. */
-export const entriesSize = (entries: ReadonlyArray<Entry>): number => {
+export const estimateEntriesBytes = (entries: ReadonlyArray<Entry>): number => {
   let size = 8
   for (const entry of entries) size += entryBytes(entry)
   return size
 }
 
-/**
- * `first`: the index of the first entry. `term`: the base for the delta encoding, at most the first entry's
- * term.
- */
+/** `baseTerm` is the base of the delta encoding, and at most the first entry's term. */
 export const writeEntries = (
   writer: Writer,
   entries: ReadonlyArray<Entry>,
-  first: LogIndex,
-  term: Term
+  firstIndex: LogIndex,
+  baseTerm: Term
 ): void => {
-  writer.number(entries.length)
-  let lastTerm = term
+  writer.varint(entries.length)
+  let lastTerm = baseTerm
   let lastTime = 0
-  for (let at = 0; at < entries.length; at++) {
-    const entry = entries[at]!
-    invariant(entry.index === first + at, "RA3: entries that are sent or stored follow each other")
+  for (let offset = 0; offset < entries.length; offset++) {
+    const entry = entries[offset]!
+    invariant(
+      entry.index === firstIndex + offset,
+      "RA3: entries that are sent or stored follow each other"
+    )
     writer.byte(entry.kind === "command" ? 0 : kinds.indexOf(entry.kind))
-    writer.number(entry.term - lastTerm)
-    writer.number(entry.time - lastTime)
-    writer.data(entry.data)
+    writer.varint(entry.term - lastTerm)
+    writer.varint(entry.time - lastTime)
+    writer.byteArray(entry.data)
     lastTerm = entry.term
     lastTime = entry.time
   }
 }
 
 /** Each entry's `data` is a view of the reader's buffer, not a copy. */
-export const readEntries = (reader: Reader, first: LogIndex, term: Term): ReadonlyArray<Entry> => {
+export const readEntries = (
+  reader: Reader,
+  firstIndex: LogIndex,
+  baseTerm: Term
+): ReadonlyArray<Entry> => {
   // Each entry takes at least 4 bytes.
-  const count = reader.count(4)
+  const count = reader.listLength(4)
   // Fails the reader if the last index is not a safe integer.
-  if (count > 0) reader.sum(first, count - 1)
+  if (count > 0) reader.checkedAdd(firstIndex, count - 1)
   const entries: Array<Entry> = []
-  let lastTerm = term
+  let lastTerm = baseTerm
   let lastTime = 0
-  for (let at = 0; at < count; at++) {
-    const kind = kinds[reader.choice(kinds.length)]!
-    lastTerm = reader.sum(lastTerm, reader.number())
-    lastTime = reader.sum(lastTime, reader.number())
-    const data = reader.data()
+  for (let offset = 0; offset < count; offset++) {
+    const kind = kinds[reader.enumIndex(kinds.length)]!
+    lastTerm = reader.checkedAdd(lastTerm, reader.varint())
+    lastTime = reader.checkedAdd(lastTime, reader.varint())
+    const data = reader.byteArray()
     if (data.length > defaults.entryMaxBytes) reader.fail("entry is too long")
-    if (reader.problem !== undefined) return []
-    entries.push({ term: lastTerm, index: first + at, kind, time: lastTime, data })
+    if (reader.error !== undefined) return []
+    entries.push({ term: lastTerm, index: firstIndex + offset, kind, time: lastTime, data })
   }
   return entries
 }

@@ -8,8 +8,8 @@
 import type { App, Message } from "../Message.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { Term } from "../LogIndex.ts"
-import { entriesSize, readEntries, writeEntries } from "./EntryCodec.ts"
-import { keep } from "./keep.ts"
+import { estimateEntriesBytes, readEntries, writeEntries } from "./EntryCodec.ts"
+import { copyToSlab } from "./copyToSlab.ts"
 import type { Malformed } from "./Malformed.ts"
 import { Reader } from "./Reader.ts"
 import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
@@ -39,12 +39,14 @@ const tags = [
  * @since 0.1.0
  */
 export const encodeMessage = (message: Message): Uint8Array => {
-  const writer = new Writer(128 + (message._tag === "App" ? entriesSize(message.entries) : 0))
+  const writer = new Writer(
+    128 + (message._tag === "App" ? estimateEntriesBytes(message.entries) : 0)
+  )
   writer.byte(version)
   writer.byte(tags.indexOf(message._tag))
-  writer.text(message.from)
-  writer.text(message.to)
-  writer.number(message.term)
+  writer.string(message.from)
+  writer.string(message.to)
+  writer.varint(message.term)
   writeBody(writer, message)
   return writer.finish()
 }
@@ -58,12 +60,12 @@ export const encodeMessage = (message: Message): Uint8Array => {
  */
 export const decodeMessage = (bytes: Uint8Array): Message | Malformed => {
   const isApp = bytes[1] === tags.indexOf("App")
-  const reader = new Reader(isApp ? keep(bytes) : bytes)
+  const reader = new Reader(isApp ? copyToSlab(bytes) : bytes)
   if (reader.byte() !== version) reader.fail("unknown version")
-  const tag = tags[reader.choice(tags.length)]!
-  const from = reader.text()
-  const to = reader.text()
-  const term = reader.number()
+  const tag = tags[reader.enumIndex(tags.length)]!
+  const from = reader.string()
+  const to = reader.string()
+  const term = reader.varint()
   return reader.finish(readBody(reader, tag, from, to, term))
 }
 
@@ -72,46 +74,46 @@ const writeBody = (writer: Writer, message: Message): void => {
     case "App":
       return writeApp(writer, message)
     case "AppResp":
-      writer.number(message.index)
-      writer.flag(message.hint !== undefined)
+      writer.varint(message.index)
+      writer.boolean(message.hint !== undefined)
       if (message.hint === undefined) return
-      writer.number(message.hint.index)
-      return writer.number(message.hint.term)
+      writer.varint(message.hint.index)
+      return writer.varint(message.hint.term)
     case "Heartbeat":
-      writer.number(message.commit)
-      return writer.number(message.read)
+      writer.varint(message.commit)
+      return writer.varint(message.read)
     case "HeartbeatResp":
-      return writer.number(message.read)
+      return writer.varint(message.read)
     case "Vote":
     case "PreVote":
-      writer.number(message.lastIndex)
-      writer.number(message.lastTerm)
-      writer.flag(message.transfer)
-      writer.number(message.commit)
-      return writer.number(message.commitTerm)
+      writer.varint(message.lastIndex)
+      writer.varint(message.lastTerm)
+      writer.boolean(message.transfer)
+      writer.varint(message.commit)
+      return writer.varint(message.commitTerm)
     case "VoteResp":
     case "PreVoteResp":
-      writer.flag(message.granted)
-      writer.number(message.commit)
-      return writer.number(message.commitTerm)
+      writer.boolean(message.granted)
+      writer.varint(message.commit)
+      return writer.varint(message.commitTerm)
     case "Snap":
       return writeSnapshot(writer, message.snapshot)
     case "TimeoutNow":
       return
     case "TransferLeader":
-      return writer.text(message.transferee)
+      return writer.string(message.transferee)
     case "ReadIndex":
-      return writer.number(message.token)
+      return writer.varint(message.token)
     case "ReadIndexResp":
-      writer.number(message.token)
-      return writer.number(message.index)
+      writer.varint(message.token)
+      return writer.varint(message.index)
   }
 }
 
 const writeApp = (writer: Writer, app: App): void => {
-  writer.number(app.prevIndex)
-  writer.number(app.prevTerm)
-  writer.number(app.commit)
+  writer.varint(app.prevIndex)
+  writer.varint(app.prevTerm)
+  writer.varint(app.commit)
   writeEntries(writer, app.entries, app.prevIndex + 1, app.prevTerm)
 }
 
@@ -126,49 +128,49 @@ const readBody = (
     case "App":
       return readApp(reader, from, to, term)
     case "AppResp":
-      return { _tag, from, to, term, index: reader.number(), hint: readHint(reader) }
+      return { _tag, from, to, term, index: reader.varint(), hint: readHint(reader) }
     case "Heartbeat":
-      return { _tag, from, to, term, commit: reader.number(), read: reader.number() }
+      return { _tag, from, to, term, commit: reader.varint(), read: reader.varint() }
     case "HeartbeatResp":
-      return { _tag, from, to, term, read: reader.number() }
+      return { _tag, from, to, term, read: reader.varint() }
     case "Vote":
     case "PreVote":
       return { _tag, from, to, term, ...readVoteRequest(reader) }
     case "VoteResp":
     case "PreVoteResp":
-      return { _tag, from, to, term, granted: reader.flag(), ...readCommitPosition(reader) }
+      return { _tag, from, to, term, granted: reader.boolean(), ...readCommitPosition(reader) }
     case "Snap":
       return { _tag, from, to, term, snapshot: readSnapshot(reader) }
     case "TimeoutNow":
       return { _tag, from, to, term }
     case "TransferLeader":
-      return { _tag, from, to, term, transferee: reader.text() }
+      return { _tag, from, to, term, transferee: reader.string() }
     case "ReadIndex":
-      return { _tag, from, to, term, token: reader.number() }
+      return { _tag, from, to, term, token: reader.varint() }
     case "ReadIndexResp":
-      return { _tag, from, to, term, token: reader.number(), index: reader.number() }
+      return { _tag, from, to, term, token: reader.varint(), index: reader.varint() }
   }
 }
 
 const readCommitPosition = (reader: Reader) => ({
-  commit: reader.number(),
-  commitTerm: reader.number()
+  commit: reader.varint(),
+  commitTerm: reader.varint()
 })
 
 const readApp = (reader: Reader, from: IncarnationId, to: IncarnationId, term: Term): App => {
-  const prevIndex = reader.number()
-  const prevTerm = reader.number()
-  const commit = reader.number()
+  const prevIndex = reader.varint()
+  const prevTerm = reader.varint()
+  const commit = reader.varint()
   const entries = readEntries(reader, prevIndex + 1, prevTerm)
   return { _tag: "App", from, to, term, prevIndex, prevTerm, entries, commit }
 }
 
 const readHint = (reader: Reader) =>
-  reader.flag() ? { index: reader.number(), term: reader.number() } : undefined
+  reader.boolean() ? { index: reader.varint(), term: reader.varint() } : undefined
 
 const readVoteRequest = (reader: Reader) => ({
-  lastIndex: reader.number(),
-  lastTerm: reader.number(),
-  transfer: reader.flag(),
+  lastIndex: reader.varint(),
+  lastTerm: reader.varint(),
+  transfer: reader.boolean(),
   ...readCommitPosition(reader)
 })

@@ -1,6 +1,6 @@
 /**
- * Decodes what a `Writer` wrote, and never throws. At the first error the reader sets `problem`, skips to
- * the end, and returns zeros and empty values from then on. Check `problem` after reading.
+ * Decodes what a `Writer` wrote, and never throws. At the first error the reader sets `error`, skips to
+ * the end, and returns zeros and empty values from then on. Check `error` after reading.
  *
  * The reader accepts only the canonical encoding of each value, so decoding and encoding again gives the
  * same bytes.
@@ -8,47 +8,47 @@
 import type { Malformed } from "./Malformed.ts"
 
 /** A cache of recently decoded ASCII strings. Every message contains two of the same few node ids. */
-let recentTexts: ReadonlyArray<string> = []
-const recentMax = 16
-const recentMaxBytes = 256
+let stringCache: ReadonlyArray<string> = []
+const cachedStringsMax = 16
+const cachedStringMaxBytes = 256
 
 export class Reader {
-  problem: string | undefined = undefined
+  error: string | undefined = undefined
   private readonly bytes: Uint8Array
-  private at = 0
+  private offset = 0
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
   }
 
   get remaining(): number {
-    return this.bytes.length - this.at
+    return this.bytes.length - this.offset
   }
 
   fail(problem: string): void {
-    this.problem ??= problem
-    this.at = this.bytes.length
+    this.error ??= problem
+    this.offset = this.bytes.length
   }
 
   byte(): number {
-    if (this.at < this.bytes.length) return this.bytes[this.at++]!
+    if (this.offset < this.bytes.length) return this.bytes[this.offset++]!
     this.fail("ends too early")
     return 0
   }
 
-  /** Reads a byte that selects one of `end` alternatives, counted from 0. */
-  choice(end: number): number {
+  /** Reads a byte that selects one of `count` alternatives, counted from 0. */
+  enumIndex(count: number): number {
     const value = this.byte()
-    if (value < end) return value
+    if (value < count) return value
     this.fail("unknown choice")
     return 0
   }
 
-  flag(): boolean {
-    return this.choice(2) === 1
+  boolean(): boolean {
+    return this.enumIndex(2) === 1
   }
 
-  number(): number {
+  varint(): number {
     let byte = this.byte()
     if (byte < 128) return byte
     let value = byte & 127
@@ -65,52 +65,52 @@ export class Reader {
   }
 
   /** Adds two numbers, and fails if the sum is not a safe integer. */
-  sum(left: number, right: number): number {
+  checkedAdd(left: number, right: number): number {
     return this.checkSafeInteger(left + right)
   }
 
   /**
    * Reads the length of a list whose items take at least `minimum` bytes each. Fails if too few bytes remain.
    */
-  count(minimum: number): number {
-    const count = this.number()
+  listLength(minimum: number): number {
+    const count = this.varint()
     if (count * minimum <= this.remaining) return count
     this.fail("ends too early")
     return 0
   }
 
   /** Reads a length and that many bytes. Returns a view, not a copy. */
-  data(): Uint8Array {
-    const length = this.count(1)
-    this.at += length
-    return this.bytes.subarray(this.at - length, this.at)
+  byteArray(): Uint8Array {
+    const length = this.listLength(1)
+    this.offset += length
+    return this.bytes.subarray(this.offset - length, this.offset)
   }
 
-  text(): string {
-    const end = this.count(1) + this.at
-    const known = recentTexts.find((text) => this.nextBytesEqual(text, end))
-    if (known !== undefined) {
-      this.at = end
-      return known
+  string(): string {
+    const end = this.listLength(1) + this.offset
+    const cached = stringCache.find((text) => this.nextBytesEqual(text, end))
+    if (cached !== undefined) {
+      this.offset = end
+      return cached
     }
-    const length = end - this.at
+    const length = end - this.offset
     let text = ""
-    while (this.at < end && this.problem === undefined) {
-      const byte = this.bytes[this.at]!
+    while (this.offset < end && this.error === undefined) {
+      const byte = this.bytes[this.offset]!
       if (byte < 0x80) {
-        this.at++
+        this.offset++
         text += String.fromCharCode(byte)
       } else text += this.multiByteCharacter(end, text)
     }
-    if (this.problem === undefined && text.length === length && length <= recentMaxBytes)
-      recentTexts = [text, ...recentTexts.slice(0, recentMax - 1)]
+    if (this.error === undefined && text.length === length && length <= cachedStringMaxBytes)
+      stringCache = [text, ...stringCache.slice(0, cachedStringsMax - 1)]
     return text
   }
 
   /** Returns `value`, or `Malformed` if reading failed or bytes are left over. */
   finish<A>(value: A): A | Malformed {
     if (this.remaining > 0) this.fail("goes on after its end")
-    return this.problem === undefined ? value : { _tag: "Malformed", problem: this.problem }
+    return this.error === undefined ? value : { _tag: "Malformed", problem: this.error }
   }
 
   /**
@@ -118,9 +118,9 @@ export class Reader {
    * prefix.
    */
   private nextBytesEqual(ascii: string, end: number): boolean {
-    if (ascii.length !== end - this.at) return false
-    for (let at = ascii.length - 1; at >= 0; at--)
-      if (ascii.charCodeAt(at) !== this.bytes[this.at + at]) return false
+    if (ascii.length !== end - this.offset) return false
+    for (let index = ascii.length - 1; index >= 0; index--)
+      if (ascii.charCodeAt(index) !== this.bytes[this.offset + index]) return false
     return true
   }
 
@@ -130,22 +130,23 @@ export class Reader {
     return 0
   }
 
-  /** Decodes one multi-byte character of a string that ends at `end`. `before` is the string so far. */
-  private multiByteCharacter(end: number, before: string): string {
-    const head = this.byte()
-    const continuationBytes = head >= 0xf0 ? 3 : head >= 0xe0 ? 2 : 1
+  /** Decodes one multi-byte character of a string that ends at `end`. `prefix` is the string so far. */
+  private multiByteCharacter(end: number, prefix: string): string {
+    const leadByte = this.byte()
+    const continuationBytes = leadByte >= 0xf0 ? 3 : leadByte >= 0xe0 ? 2 : 1
     const minimum = continuationBytes === 3 ? 0x1_0000 : continuationBytes === 2 ? 0x800 : 0x80
-    let point = head & (0x3f >> continuationBytes)
-    let isValid = head >= 0xc0 && head < 0xf8 && this.at + continuationBytes <= end
+    let codePoint = leadByte & (0x3f >> continuationBytes)
+    let isValid = leadByte >= 0xc0 && leadByte < 0xf8 && this.offset + continuationBytes <= end
     for (let i = 0; i < continuationBytes && isValid; i++) {
       const byte = this.byte()
       isValid = (byte & 0xc0) === 0x80
-      point = (point << 6) | (byte & 0x3f)
+      codePoint = (codePoint << 6) | (byte & 0x3f)
     }
     // A surrogate pair encoded as two characters is not canonical: `Writer` encodes it as one.
-    const isSplit = isLowSurrogate(point) && isHighSurrogate(before.charCodeAt(before.length - 1))
-    if (isValid && point >= minimum && point <= 0x10_ffff && !isSplit) {
-      return String.fromCodePoint(point)
+    const isSplit =
+      isLowSurrogate(codePoint) && isHighSurrogate(prefix.charCodeAt(prefix.length - 1))
+    if (isValid && codePoint >= minimum && codePoint <= 0x10_ffff && !isSplit) {
+      return String.fromCodePoint(codePoint)
     }
     this.fail("text is not UTF-8")
     return ""

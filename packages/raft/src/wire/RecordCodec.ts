@@ -6,7 +6,7 @@ import type { Entry } from "../Entry.ts"
 import type { HardState } from "../HardState.ts"
 import type { Batch } from "../Output.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"
-import { entriesSize, readEntries, writeEntries } from "./EntryCodec.ts"
+import { estimateEntriesBytes, readEntries, writeEntries } from "./EntryCodec.ts"
 import type { Malformed } from "./Malformed.ts"
 import { Reader } from "./Reader.ts"
 import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
@@ -18,19 +18,19 @@ import { Writer } from "./Writer.ts"
  * @category models
  * @since 0.1.0
  */
-export type Stored = Pick<Batch, "hardState" | "truncateFrom" | "entries" | "snapshot">
+export type StoredBatch = Pick<Batch, "hardState" | "truncateFrom" | "entries" | "snapshot">
 
 const version = 1
 
 /** @since 0.1.0 */
-export const encodeBatch = (batch: Stored): Uint8Array => {
-  const writer = makeVersionedWriter(256 + entriesSize(batch.entries))
+export const encodeBatch = (batch: StoredBatch): Uint8Array => {
+  const writer = makeVersionedWriter(256 + estimateEntriesBytes(batch.entries))
   writeBatch(writer, batch)
   return writer.finish()
 }
 
 /** @since 0.1.0 */
-export const decodeBatch = (bytes: Uint8Array): Stored | Malformed => decode(bytes, readBatch)
+export const decodeBatch = (bytes: Uint8Array): StoredBatch | Malformed => decode(bytes, readBatch)
 
 /** @since 0.1.0 */
 export const encodeHardState = (hardState: HardState): Uint8Array => {
@@ -56,7 +56,7 @@ export const decodeSnapshotMeta = (bytes: Uint8Array): SnapshotMeta | Malformed 
 
 /** @since 0.1.0 */
 export const encodeEntry = (entry: Entry): Uint8Array => {
-  const writer = makeVersionedWriter(16 + entriesSize([entry]))
+  const writer = makeVersionedWriter(16 + estimateEntriesBytes([entry]))
   writeIndexedEntries(writer, [entry])
   return writer.finish()
 }
@@ -81,45 +81,45 @@ const decode = <A>(bytes: Uint8Array, read: (reader: Reader) => A): A | Malforme
   return reader.finish(read(reader))
 }
 
-const writeBatch = (writer: Writer, batch: Stored): void => {
+const writeBatch = (writer: Writer, batch: StoredBatch): void => {
   writeHardState(writer, batch.hardState)
-  writer.flag(batch.truncateFrom !== undefined)
-  if (batch.truncateFrom !== undefined) writer.number(batch.truncateFrom)
-  writer.flag(batch.snapshot !== undefined)
+  writer.boolean(batch.truncateFrom !== undefined)
+  if (batch.truncateFrom !== undefined) writer.varint(batch.truncateFrom)
+  writer.boolean(batch.snapshot !== undefined)
   if (batch.snapshot !== undefined) writeSnapshot(writer, batch.snapshot)
   writeIndexedEntries(writer, batch.entries)
 }
 
-const readBatch = (reader: Reader): Stored => ({
+const readBatch = (reader: Reader): StoredBatch => ({
   hardState: readHardState(reader),
-  truncateFrom: reader.flag() ? reader.number() : undefined,
-  snapshot: reader.flag() ? readSnapshot(reader) : undefined,
+  truncateFrom: reader.boolean() ? reader.varint() : undefined,
+  snapshot: reader.boolean() ? readSnapshot(reader) : undefined,
   entries: readIndexedEntries(reader)
 })
 
 const writeHardState = (writer: Writer, { term, vote, commit }: HardState): void => {
-  writer.number(term)
-  writer.flag(vote !== undefined)
-  if (vote !== undefined) writer.text(vote)
-  writer.number(commit)
+  writer.varint(term)
+  writer.boolean(vote !== undefined)
+  if (vote !== undefined) writer.string(vote)
+  writer.varint(commit)
 }
 
 const readHardState = (reader: Reader): HardState => ({
-  term: reader.number(),
-  vote: reader.flag() ? reader.text() : undefined,
-  commit: reader.number()
+  term: reader.varint(),
+  vote: reader.boolean() ? reader.string() : undefined,
+  commit: reader.varint()
 })
 
 /** Writes the first index and then the entries. An empty list has the first index 0. */
 const writeIndexedEntries = (writer: Writer, entries: ReadonlyArray<Entry>): void => {
-  const first = entries[0]?.index ?? 0
-  writer.number(first)
-  writeEntries(writer, entries, first, 0)
+  const firstIndex = entries[0]?.index ?? 0
+  writer.varint(firstIndex)
+  writeEntries(writer, entries, firstIndex, 0)
 }
 
 const readIndexedEntries = (reader: Reader): ReadonlyArray<Entry> => {
-  const first = reader.number()
-  const entries = readEntries(reader, first, 0)
-  if (entries.length === 0 && first !== 0) reader.fail("no entry where some begin")
+  const firstIndex = reader.varint()
+  const entries = readEntries(reader, firstIndex, 0)
+  if (entries.length === 0 && firstIndex !== 0) reader.fail("no entry where some begin")
   return entries
 }

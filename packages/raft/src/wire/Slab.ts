@@ -10,16 +10,16 @@ const sharedMaxBytes = 8 * 1024
  */
 export class Slab {
   private buffer = new ArrayBuffer(0)
-  private used = 0
+  private usedBytes = 0
 
   /** Returns a zero-filled array. */
-  take(length: number): Uint8Array<ArrayBuffer> {
+  allocate(length: number): Uint8Array<ArrayBuffer> {
     if (length > sharedMaxBytes) return new Uint8Array(length)
-    if (this.buffer.byteLength - this.used < length) {
+    if (this.buffer.byteLength - this.usedBytes < length) {
       this.buffer = new ArrayBuffer(slabBytes)
-      this.used = 0
+      this.usedBytes = 0
     }
-    this.used += length
-    return new Uint8Array(this.buffer, this.used - length, length)
+    this.usedBytes += length
+    return new Uint8Array(this.buffer, this.usedBytes - length, length)
   }
 }

@@ -6,23 +6,23 @@ import type { Reader } from "./Reader.ts"
 import type { Writer } from "./Writer.ts"
 
 export const writeSnapshot = (writer: Writer, snapshot: SnapshotMeta): void => {
-  writer.number(snapshot.index)
-  writer.number(snapshot.term)
-  writer.number(snapshot.time)
+  writer.varint(snapshot.index)
+  writer.varint(snapshot.term)
+  writer.varint(snapshot.time)
   writeConfiguration(writer, snapshot.configuration)
-  writer.text(snapshot.reference)
-  writer.number(snapshot.bytes)
-  writer.text(snapshot.digest)
+  writer.string(snapshot.reference)
+  writer.varint(snapshot.bytes)
+  writer.string(snapshot.digest)
 }
 
 export const readSnapshot = (reader: Reader): SnapshotMeta => ({
-  index: reader.number(),
-  term: reader.number(),
-  time: reader.number(),
+  index: reader.varint(),
+  term: reader.varint(),
+  time: reader.varint(),
   configuration: readConfiguration(reader),
-  reference: reader.text(),
-  bytes: reader.number(),
-  digest: reader.text()
+  reference: reader.string(),
+  bytes: reader.varint(),
+  digest: reader.string()
 })
 
 export const writeConfiguration = (writer: Writer, configuration: Configuration): void => {
@@ -30,7 +30,7 @@ export const writeConfiguration = (writer: Writer, configuration: Configuration)
   writeIds(writer, configuration.votersOutgoing)
   writeIds(writer, configuration.learners)
   writeIds(writer, configuration.learnersNext)
-  writer.flag(configuration.autoLeave)
+  writer.boolean(configuration.autoLeave)
 }
 
 const readConfiguration = (reader: Reader): Configuration => ({
@@ -38,20 +38,24 @@ const readConfiguration = (reader: Reader): Configuration => ({
   votersOutgoing: readIds(reader),
   learners: readIds(reader),
   learnersNext: readIds(reader),
-  autoLeave: reader.flag()
+  autoLeave: reader.boolean()
 })
 
 const writeIds = (writer: Writer, ids: ReadonlyArray<IncarnationId>): void => {
-  writer.number(ids.length)
-  for (const id of ids) writer.text(id)
+  writer.varint(ids.length)
+  for (const id of ids) writer.string(id)
 }
 
 const readIds = (reader: Reader): ReadonlyArray<IncarnationId> => {
   const ids: Array<IncarnationId> = []
-  for (let left = reader.count(1); left > 0 && reader.problem === undefined; left--) {
-    const id = reader.text()
-    const last = ids.at(-1)
-    if (last !== undefined && compareIds(last, id) >= 0) reader.fail("ids are not in order")
+  for (
+    let remaining = reader.listLength(1);
+    remaining > 0 && reader.error === undefined;
+    remaining--
+  ) {
+    const id = reader.string()
+    const previous = ids.at(-1)
+    if (previous !== undefined && compareIds(previous, id) >= 0) reader.fail("ids are not in order")
     ids.push(id)
   }
   return ids

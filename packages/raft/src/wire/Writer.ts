@@ -1,10 +1,10 @@
 /**
  * Encodes numbers, strings and bytes into a buffer. Each value has exactly one encoding.
  *
- * - number: a varint of seven bits per byte, lowest first. The high bit is set if more bytes follow.
- * - text: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
+ * - varint: seven bits per byte, lowest first. The high bit is set if more bytes follow.
+ * - string: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
  *   that every string round-trips.
- * - data: length, then the bytes.
+ * - byteArray: length, then the bytes.
  *
  * If the `size` given to the constructor is too small, the buffer grows, which only costs time.
  */
@@ -18,7 +18,7 @@ export class Writer {
   private length = 0
 
   constructor(size: number) {
-    this.bytes = slab.take(size)
+    this.bytes = slab.allocate(size)
   }
 
   byte(value: number): void {
@@ -26,12 +26,12 @@ export class Writer {
     this.bytes[this.length++] = value
   }
 
-  flag(value: boolean): void {
+  boolean(value: boolean): void {
     this.byte(value ? 1 : 0)
   }
 
-  /** A whole number from 0 to 2^53 - 1. */
-  number(value: number): void {
+  /** An integer from 0 to 2^53 - 1. */
+  varint(value: number): void {
     invariant(
       Number.isSafeInteger(value) && value >= 0,
       "RA7: a number is whole and from 0 to 2^53 - 1"
@@ -52,34 +52,34 @@ export class Writer {
     this.length = length
   }
 
-  data(data: Uint8Array): void {
-    this.number(data.length)
+  byteArray(data: Uint8Array): void {
+    this.varint(data.length)
     if (this.length + data.length > this.bytes.length) this.grow(data.length)
     this.bytes.set(data, this.length)
     this.length += data.length
   }
 
-  text(text: string): void {
-    const size = textBytes(text)
-    this.number(size)
+  string(text: string): void {
+    const size = utf8Length(text)
+    this.varint(size)
     if (this.length + size > this.bytes.length) this.grow(size)
     const bytes = this.bytes
     let length = this.length
-    for (let at = 0; at < text.length; at++) {
-      const unit = text.charCodeAt(at)
+    for (let index = 0; index < text.length; index++) {
+      const unit = text.charCodeAt(index)
       if (unit < 0x80) bytes[length++] = unit
       else if (unit < 0x800) {
         bytes[length++] = 0xc0 | (unit >> 6)
         bytes[length++] = 0x80 | (unit & 63)
       } else {
-        const point = text.codePointAt(at)!
-        if (point > 0xffff) {
-          at++
-          bytes[length++] = 0xf0 | (point >> 18)
-          bytes[length++] = 0x80 | ((point >> 12) & 63)
-        } else bytes[length++] = 0xe0 | (point >> 12)
-        bytes[length++] = 0x80 | ((point >> 6) & 63)
-        bytes[length++] = 0x80 | (point & 63)
+        const codePoint = text.codePointAt(index)!
+        if (codePoint > 0xffff) {
+          index++
+          bytes[length++] = 0xf0 | (codePoint >> 18)
+          bytes[length++] = 0x80 | ((codePoint >> 12) & 63)
+        } else bytes[length++] = 0xe0 | (codePoint >> 12)
+        bytes[length++] = 0x80 | ((codePoint >> 6) & 63)
+        bytes[length++] = 0x80 | (codePoint & 63)
       }
     }
     this.length = length
@@ -90,20 +90,20 @@ export class Writer {
     return this.bytes.subarray(0, this.length)
   }
 
-  private grow(by: number): void {
-    const larger = new Uint8Array(Math.max(2 * this.bytes.length, this.length + by, 32))
+  private grow(extraBytes: number): void {
+    const larger = new Uint8Array(Math.max(2 * this.bytes.length, this.length + extraBytes, 32))
     larger.set(this.bytes.subarray(0, this.length))
     this.bytes = larger
   }
 }
 
-const textBytes = (text: string): number => {
+const utf8Length = (text: string): number => {
   let size = text.length
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at)
+  for (let index = 0; index < text.length; index++) {
+    const unit = text.charCodeAt(index)
     if (unit >= 0x80) size += unit < 0x800 ? 1 : 2
     // A surrogate pair takes four bytes, which are all counted now, so skip its second half.
-    if (unit >= 0xd800 && text.codePointAt(at)! > 0xffff) at++
+    if (unit >= 0xd800 && text.codePointAt(index)! > 0xffff) index++
   }
   return size
 }

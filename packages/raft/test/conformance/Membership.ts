@@ -43,7 +43,7 @@ const change = (configuration: Configuration, directive: Directive) => {
 }
 
 /** The error messages of the reference, etcd-io/raft. */
-const problems: Record<Change.ChangeProblem, string> = {
+const problems: Record<Change.ConfChangeError, string> = {
   AlreadyJoint: "config is already joint",
   NotJoint: "can't leave a non-joint config",
   Joint: "can't apply simple config change in joint config",

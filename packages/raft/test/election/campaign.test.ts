@@ -114,7 +114,7 @@ describe("a voter", () => {
   })
 
   it("[RA8] a build that votes twice elects two leaders in a term", () => {
-    const cluster = new Cluster(members, { ...plain, breaks: { voteTwice: true } })
+    const cluster = new Cluster(members, { ...plain, injectedBugs: { voteTwice: true } })
     cluster.cut("a", "c")
     cluster.loses = ({ _tag }) => _tag === "App"
     cluster.campaign("a")

@@ -4,7 +4,7 @@ import type { Message } from "../../src/Message.ts"
 import type { Batch } from "../../src/Output.ts"
 import type { Restored } from "../../src/Restored.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
-import { decodeBatch, encodeBatch, type Stored } from "../../src/wire/RecordCodec.ts"
+import { decodeBatch, encodeBatch, type StoredBatch } from "../../src/wire/RecordCodec.ts"
 
 interface Pending {
   readonly batch: number
@@ -49,7 +49,7 @@ export class Disk {
   /** The next batch becomes durable. */
   sync(): Pending {
     const pending = this.pending.shift()!
-    this.store(decodeBatch(pending.bytes) as Stored)
+    this.store(decodeBatch(pending.bytes) as StoredBatch)
     return pending
   }
 
@@ -67,7 +67,7 @@ export class Disk {
     this.entries = this.entries.filter((entry) => entry.index >= keepFrom)
   }
 
-  private store({ hardState, snapshot, truncateFrom, entries }: Stored): void {
+  private store({ hardState, snapshot, truncateFrom, entries }: StoredBatch): void {
     this.hardState = hardState
     if (snapshot !== undefined) {
       this.snapshot = snapshot

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { Breaks } from "../../src/internal/breaks.ts"
+import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { Schedule } from "./Schedule.ts"
 
 // SEED=7 repeats one run, RUNS=100000 searches longer.
@@ -18,9 +18,9 @@ const explain = (seed: number): string => {
   return (schedule.trace ?? []).slice(-40).join("\n")
 }
 
-const problemOf = (seed: number, breaks: Breaks): string | undefined => {
+const problemOf = (seed: number, injectedBugs: InjectedBugs): string | undefined => {
   try {
-    new Schedule(seed, { breaks }).run(steps)
+    new Schedule(seed, { injectedBugs }).run(steps)
     return undefined
   } catch (error) {
     return (error as Error).message
@@ -64,7 +64,7 @@ describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered 
     }
   })
 
-  it.each<readonly [what: string, rules: RegExp, breaks: Breaks]>([
+  it.each<readonly [what: string, rules: RegExp, injectedBugs: InjectedBugs]>([
     ["[RA6] earlier terms committed by counting", /^RA(4|6)/, { commitEarlierTerms: true }],
     ["[RA8] a second vote in a term", /^RA(1|7|8)/, { voteTwice: true }],
     ["[RA11] append answers before they are durable", /^RA(4|9|11)/, { answerAppendEarly: true }],
@@ -76,9 +76,9 @@ describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered 
     ],
     ["[RA4] votes for candidates that are behind", /^RA(4|5)/, { voteForStaleLog: true }],
     ["[RA7] truncation without a conflict", /^RA(4|7|9)/, { truncateOnEveryAppend: true }]
-  ])("finds %s", (_, rules, breaks) => {
+  ])("finds %s", (_, rules, injectedBugs) => {
     for (let seed = 0; seed < 500; seed++) {
-      const problem = problemOf(seed, breaks)
+      const problem = problemOf(seed, injectedBugs)
       if (problem === undefined) continue
       assert.match(problem, rules)
       return

@@ -1,5 +1,5 @@
 /** Draws each run's action frequencies and node options (Groce, "Swarm testing"). */
-import type { Breaks } from "../../src/internal/breaks.ts"
+import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { defaults, type RaftConfig } from "../../src/RaftConfig.ts"
 import type { Random } from "./Random.ts"
 
@@ -39,7 +39,10 @@ export const drawWeights = (random: Random): Record<Action, number> => {
   return weights
 }
 
-export const drawConfig = (random: Random, breaks: Breaks = {}): Omit<RaftConfig, "id"> => ({
+export const drawConfig = (
+  random: Random,
+  injectedBugs: InjectedBugs = {}
+): Omit<RaftConfig, "id"> => ({
   ...defaults,
   electionTicks: random.pick([3, 5, 10]),
   checkQuorum: random.chance(0.7),
@@ -49,5 +52,5 @@ export const drawConfig = (random: Random, breaks: Breaks = {}): Omit<RaftConfig
   inflightMax: random.pick([1, 2, 100]),
   inflightMaxBytes: random.pick([1000, 100_000]),
   uncommittedMaxBytes: random.pick([300, 100_000]),
-  breaks
+  injectedBugs
 })

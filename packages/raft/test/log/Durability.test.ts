@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { Breaks } from "../../src/internal/breaks.ts"
+import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { InvariantViolation } from "../../src/invariant.ts"
 import { Log } from "../../src/log/Log.ts"
 import { entries, logOf, snapshot } from "./entries.ts"
@@ -7,14 +7,14 @@ import { entries, logOf, snapshot } from "./entries.ts"
 const fresh = snapshot(0, 0)
 
 /** Index 5 holds an entry of leader A, then of C, then A's again; each is a batch in flight. */
-const returningTerms = (breaks: Breaks): Log => {
-  const log = new Log({ snapshot: snapshot(4, 1), entries: [], commit: 0 }, breaks)
+const returningTerms = (injectedBugs: InjectedBugs): Log => {
+  const log = new Log({ snapshot: snapshot(4, 1), entries: [], commit: 0 }, injectedBugs)
   log.maybeAppend(4, 1, entries(5, 2))
-  log.handOut(1)
+  log.submitBatch(1)
   log.maybeAppend(4, 1, entries(5, 3))
-  log.handOut(2)
+  log.submitBatch(2)
   log.maybeAppend(4, 1, entries(5, 2))
-  log.handOut(3)
+  log.submitBatch(3)
   return log
 }
 
@@ -22,7 +22,7 @@ describe("Durability", () => {
   it("[RA9] confirming a write of replaced entries does not make them durable, even if the terms match again", () => {
     const log = returningTerms({})
     const seen = [1, 2, 3].map((batch) => {
-      log.persisted(batch)
+      log.onPersisted(batch)
       return log.durable
     })
     assert.deepStrictEqual(seen, [4, 4, 5])
@@ -30,24 +30,24 @@ describe("Durability", () => {
 
   it("[RA9] the broken build accepts the stale confirmation", () => {
     const log = returningTerms({ staleStorageAnswer: true })
-    log.persisted(1)
+    log.onPersisted(1)
     assert.strictEqual(log.durable, 5)
   })
 
   it("a truncation counts before it is handed out", () => {
     const log = logOf(fresh, 1, 1, 1)
     log.append(entries(4, 1, 1))
-    log.handOut(1)
+    log.submitBatch(1)
     log.maybeAppend(2, 1, entries(3, 2, 2, 2))
     assert.strictEqual(log.durable, 2)
-    log.persisted(1)
+    log.onPersisted(1)
     assert.strictEqual(log.durable, 2)
-    assert.deepStrictEqual(log.handOut(2), {
+    assert.deepStrictEqual(log.submitBatch(2), {
       truncateFrom: 3,
       entries: entries(3, 2, 2, 2),
       snapshot: undefined
     })
-    log.persisted(2)
+    log.onPersisted(2)
     assert.strictEqual(log.durable, 5)
   })
 
@@ -90,14 +90,14 @@ describe("Durability", () => {
     ]) {
       const log = logOf(fresh, 1, 1, 1)
       log.append(entries(4, 1, 1))
-      assert.deepStrictEqual(log.handOut(1).entries, entries(4, 1, 1))
+      assert.deepStrictEqual(log.submitBatch(1).entries, entries(4, 1, 1))
       for (const [prev, term, ...sent] of appends) {
         log.maybeAppend(prev!, term!, entries(prev! + 1, ...sent))
       }
       assert.strictEqual(log.hasUnpersisted, terms.length > 0)
       const change = { truncateFrom, entries: entries(from, ...terms), snapshot: undefined }
       assert.deepStrictEqual(log.unpersisted(), terms.length > 0 ? change : undefined)
-      assert.deepStrictEqual(log.handOut(2), change)
+      assert.deepStrictEqual(log.submitBatch(2), change)
       assert.isFalse(log.hasUnpersisted)
     }
   })
@@ -105,13 +105,13 @@ describe("Durability", () => {
   it("one confirmation covers all earlier batches, including empty ones", () => {
     const log = logOf(fresh, 1)
     log.append(entries(2, 1))
-    log.handOut(1)
-    log.handOut(2)
+    log.submitBatch(1)
+    log.submitBatch(2)
     log.append(entries(3, 1))
-    log.handOut(3)
-    log.persisted(2)
+    log.submitBatch(3)
+    log.onPersisted(2)
     assert.strictEqual(log.durable, 2)
-    log.persisted(3)
+    log.onPersisted(3)
     assert.strictEqual(log.durable, 3)
   })
 
@@ -121,32 +121,32 @@ describe("Durability", () => {
     log.maybeAppend(1, 1, entries(2, 2, 2, 2))
     const received = snapshot(9, 3)
     log.restore(received)
-    assert.deepStrictEqual(log.handOut(1), {
+    assert.deepStrictEqual(log.submitBatch(1), {
       truncateFrom: undefined,
       entries: [],
       snapshot: received
     })
     log.maybeAppend(9, 3, entries(10, 3, 3))
-    log.handOut(2)
+    log.submitBatch(2)
     log.maybeAppend(10, 3, entries(11, 4))
     assert.strictEqual(log.durable, 1)
-    assert.strictEqual(log.persisted(2), received)
+    assert.strictEqual(log.onPersisted(2), received)
     assert.strictEqual(log.durable, 10)
-    assert.strictEqual(log.handOut(3).truncateFrom, 11)
+    assert.strictEqual(log.submitBatch(3).truncateFrom, 11)
   })
 
   it("[RA11] a batch that is not in flight cannot become durable", () => {
     const log = logOf(fresh, 1)
-    assert.throws(() => log.persisted(1), InvariantViolation, "RA11")
-    log.handOut(1)
-    log.persisted(1)
-    log.handOut(2)
-    assert.throws(() => log.persisted(1), InvariantViolation, "RA11")
+    assert.throws(() => log.onPersisted(1), InvariantViolation, "RA11")
+    log.submitBatch(1)
+    log.onPersisted(1)
+    log.submitBatch(2)
+    assert.throws(() => log.onPersisted(1), InvariantViolation, "RA11")
     const other = logOf(fresh, 1)
-    other.handOut(1)
-    assert.throws(() => other.persisted(2), InvariantViolation, "RA11")
+    other.submitBatch(1)
+    assert.throws(() => other.onPersisted(2), InvariantViolation, "RA11")
     const twice = logOf(fresh, 1)
-    twice.handOut(1)
-    assert.throws(() => twice.handOut(1), InvariantViolation, "RA11")
+    twice.submitBatch(1)
+    assert.throws(() => twice.submitBatch(1), InvariantViolation, "RA11")
   })
 })

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { entryBytes } from "../../src/Entry.ts"
-import type { Breaks } from "../../src/internal/breaks.ts"
+import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import type { Log } from "../../src/log/Log.ts"
 import { LogModel } from "./LogModel.ts"
 import { common } from "./Plain.ts"
@@ -37,8 +37,12 @@ const schedules = fc.array(
 
 type Schedule = typeof schedules extends fc.Arbitrary<infer S> ? S : never
 
-const play = (schedule: Schedule, check: (model: LogModel) => void, breaks: Breaks = {}) => {
-  const model = new LogModel(breaks)
+const play = (
+  schedule: Schedule,
+  check: (model: LogModel) => void,
+  injectedBugs: InjectedBugs = {}
+) => {
+  const model = new LogModel(injectedBugs)
   const commands: Record<Command, (a: number, b: number, c: number) => void> = model.commands
   for (const [command, a, b, c] of schedule) {
     commands[command](a, b, c)
@@ -108,9 +112,9 @@ describe("Log, compared with a model of plain lists and a disk", () => {
   }, 60_000)
 
   it("[RA9] these schedules detect the bug staleStorageAnswer", () => {
-    const breaks = { staleStorageAnswer: true }
+    const injectedBugs = { staleStorageAnswer: true }
     const found = fc.check(
-      fc.property(schedules, (schedule) => void play(schedule, survives, breaks)),
+      fc.property(schedules, (schedule) => void play(schedule, survives, injectedBugs)),
       { numRuns: 5000, seed: 1 }
     )
     assert.isTrue(found.failed)

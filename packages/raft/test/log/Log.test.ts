@@ -46,7 +46,7 @@ describe("Log, entries of a leader", () => {
     )
     broken.maybeAppend(1, 1, [])
     assert.strictEqual(broken.lastIndex, 1)
-    assert.deepStrictEqual(broken.handOut(1), {
+    assert.deepStrictEqual(broken.submitBatch(1), {
       truncateFrom: 2,
       entries: [],
       snapshot: undefined

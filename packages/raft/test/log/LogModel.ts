@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import type { Breaks } from "../../src/internal/breaks.ts"
+import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { Log } from "../../src/log/Log.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
 import { entry, snapshot } from "./entries.ts"
@@ -30,11 +30,11 @@ export class LogModel {
   private committed: Plain = []
   private leaders: Array<Plain> = [[]]
   private readonly contents = new Map<SnapshotMeta, Plain>()
-  private readonly breaks: Breaks
+  private readonly injectedBugs: InjectedBugs
 
-  constructor(breaks: Breaks) {
-    this.breaks = breaks
-    this.log = new Log({ snapshot: this.snapshot, entries: [], commit: 0 }, breaks)
+  constructor(injectedBugs: InjectedBugs) {
+    this.injectedBugs = injectedBugs
+    this.log = new Log({ snapshot: this.snapshot, entries: [], commit: 0 }, injectedBugs)
   }
 
   get batches(): number {
@@ -88,7 +88,7 @@ export class LogModel {
       const before = this.images.at(-1)!
       const change = this.log.unpersisted()
       assert.strictEqual(this.log.hasUnpersisted, change !== undefined)
-      const given = this.log.handOut(this.batches + 1)
+      const given = this.log.submitBatch(this.batches + 1)
       if (change !== undefined) assert.deepStrictEqual(given, change)
       assert.isTrue((given.truncateFrom ?? 1) <= Math.max(before.held.length, 1))
       const base = given.snapshot === undefined ? before.held : this.contents.get(given.snapshot)!
@@ -104,7 +104,7 @@ export class LogModel {
       if (to === this.confirmed) return
       const received = this.images[to]!.received
       const replaces = received !== undefined && received !== this.images[this.confirmed]!.received
-      assert.strictEqual(this.log.persisted(to), replaces ? received : undefined)
+      assert.strictEqual(this.log.onPersisted(to), replaces ? received : undefined)
       this.confirmed = to
       if (!replaces) return
       this.handedOut = received.index
@@ -158,7 +158,7 @@ export class LogModel {
       const from = received.index > taken.index ? received : taken
       const first = from.index + 1 - (keep % (from.index + 1))
       const kept = image.held.slice(first - 1)
-      this.log = new Log({ snapshot: from, entries: kept, commit: image.commit }, this.breaks)
+      this.log = new Log({ snapshot: from, entries: kept, commit: image.commit }, this.injectedBugs)
       this.plain = image.held
       // The first of the entries only supplies its term.
       this.first = first <= from.index ? first + 1 : first

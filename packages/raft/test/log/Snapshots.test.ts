@@ -52,13 +52,13 @@ describe("Log, snapshots", () => {
     // Two were handed out before, and all that is committed is still on the disk.
     assert.deepStrictEqual([log.handedOut, log.durable, log.hasPendingSnapshot], [2, 2, true])
     assert.isFalse(log.hasCommits(true))
-    assert.deepStrictEqual(log.handOut(1), {
+    assert.deepStrictEqual(log.submitBatch(1), {
       truncateFrom: undefined,
       entries: entries(9, 2, 2),
       snapshot: received
     })
     log.appliedTo(2)
-    assert.strictEqual(log.persisted(1), received)
+    assert.strictEqual(log.onPersisted(1), received)
     assert.deepStrictEqual([log.handedOut, log.applied, log.durable], [8, 8, 10])
     assert.isFalse(log.hasPendingSnapshot)
     assert.deepStrictEqual(log.takeCommits(false), entries(9, 2, 2))
@@ -72,15 +72,15 @@ describe("Log, snapshots", () => {
   it("a second snapshot that arrives before the first is durable delays commits further", () => {
     const log = logOf(fresh)
     log.restore(snapshot(5, 1))
-    log.handOut(1)
+    log.submitBatch(1)
     log.restore(snapshot(9, 1))
-    assert.strictEqual(log.persisted(1)?.index, 5)
+    assert.strictEqual(log.onPersisted(1)?.index, 5)
     assert.deepStrictEqual([log.applied, log.hasPendingSnapshot], [5, true])
     // A local snapshot at the first one's index is stale.
     log.compact(snapshot(5, 1), 6)
     assert.strictEqual(log.snapshot.index, 9)
-    log.handOut(2)
-    assert.strictEqual(log.persisted(2)?.index, 9)
+    log.submitBatch(2)
+    assert.strictEqual(log.onPersisted(2)?.index, 9)
     assert.isFalse(log.hasPendingSnapshot)
   })
 

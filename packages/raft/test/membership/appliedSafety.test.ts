@@ -146,7 +146,7 @@ describe("(b) no campaign with a committed change that is not applied", () => {
   })
 
   it("[RA16] a build that campaigns anyway commits two histories", () => {
-    const cluster = twoChanges({ breaks: { campaignUnapplied: true } }, slowly)
+    const cluster = twoChanges({ injectedBugs: { campaignUnapplied: true } }, slowly)
     assert.throws(() => cluster.campaign("b"), /RA5: two histories at 4/)
   })
 })
@@ -161,7 +161,7 @@ describe("(c) entries and the commit index that came with them are one write", (
   })
 
   it("[RA16] a build that writes them separately forgets in a crash that the change is committed", () => {
-    const cluster = crashed({ breaks: { dropCommitFromBatch: true } })
+    const cluster = crashed({ injectedBugs: { dropCommitFromBatch: true } })
     const b = cluster.node("b")
     assert.strictEqual(b.disk.entries.length, 3)
     assert.isBelow(b.disk.hardState.commit, 2)

@@ -3,7 +3,7 @@ import * as fc from "fast-check"
 import type { IncarnationId } from "../../src/IncarnationId.ts"
 import {
   applyChange,
-  type ChangeProblem,
+  type ConfChangeError,
   enterJoint,
   leaveJoint,
   applySimple
@@ -27,7 +27,7 @@ const steps = (text: string): ReadonlyArray<ConfChangeStep> =>
 
 const auto = (text: string): ConfChange => ({ transition: "Auto", changes: steps(text) })
 
-const brief = (outcome: Configuration | ChangeProblem) =>
+const brief = (outcome: Configuration | ConfChangeError) =>
   typeof outcome === "string"
     ? outcome
     : [

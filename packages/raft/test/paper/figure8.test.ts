@@ -101,7 +101,7 @@ describe("figure 8", () => {
   })
 
   it("[RA6] a build that commits by counting has two histories after (d)", () => {
-    const cluster = figure({ breaks: { commitEarlierTerms: true } })
+    const cluster = figure({ injectedBugs: { commitEarlierTerms: true } })
     upToC(cluster)
     assert.strictEqual(cluster.node("s1").view.log.commit, 2)
     assert.throws(() => s5Returns(cluster), /RA5: two histories at 2/)

@@ -6,8 +6,8 @@ import { accepted, app, following, leading, vote, voteResp } from "../messages.t
 const members = ["a", "b", "c"]
 
 /** Runs an election in which c lacks a committed entry and can reach only b. */
-const roleWithout2 = (breaks: { readonly voteForStaleLog?: boolean }) => {
-  const cluster = new Cluster(members, { ...plain, breaks })
+const roleWithout2 = (injectedBugs: { readonly voteForStaleLog?: boolean }) => {
+  const cluster = new Cluster(members, { ...plain, injectedBugs })
   cluster.campaign("a")
   cluster.isolate("c")
   cluster.propose("a", "x")

@@ -77,7 +77,7 @@ describe("single-server changes by two leaders", () => {
   })
 
   it("[RA10] without the guard two quorums do not overlap, and two histories are committed", () => {
-    const cluster = secondLeader({ breaks: { changeWhilePending: true } })
+    const cluster = secondLeader({ injectedBugs: { changeWhilePending: true } })
     const b = cluster.node("b")
     cluster.heal()
     cluster.isolate("a")

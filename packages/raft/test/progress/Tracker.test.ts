@@ -12,8 +12,8 @@ import { matches, runs, voters } from "../quorum/quorums.ts"
 
 const limits = { inflightMax: 4, inflightMaxBytes: 100 }
 
-const tracked = (configuration: Configuration, breaks = {}) =>
-  new Tracker(configuration, limits, breaks)
+const tracked = (configuration: Configuration, injectedBugs = {}) =>
+  new Tracker(configuration, limits, injectedBugs)
 
 const abc = withVoters(["a/1", "b/1", "c/1"])
 const withLearner: Configuration = { ...abc, learners: ["d/1"] }

@@ -6,7 +6,7 @@ import { matches, quorums, runs, voters, votes } from "./quorums.ts"
 
 const electorate = fc.record({ voters, votersOutgoing: voters })
 
-const swapped = (one: Joint.Electorate): Joint.Electorate => ({
+const swapped = (one: Joint.VoterSets): Joint.VoterSets => ({
   voters: one.votersOutgoing,
   votersOutgoing: one.voters
 })

@@ -162,7 +162,7 @@ describe("a read at a new leader", () => {
 
   it("[RA13] a build that does not wait returns an index below what was acknowledged", () => {
     assert.deepEqual(indexesAtB(plain), [])
-    assert.deepEqual(indexesAtB({ ...plain, breaks: { readBeforeOwnCommit: true } }), [1])
+    assert.deepEqual(indexesAtB({ ...plain, injectedBugs: { readBeforeOwnCommit: true } }), [1])
   })
 })
 
@@ -216,7 +216,7 @@ describe("a read that cannot be served", () => {
   })
 
   it("[RA13] a build without the heartbeat round returns a stale index at a replaced leader", () => {
-    const cluster = new Cluster(members, { ...plain, breaks: { readWithoutRound: true } })
+    const cluster = new Cluster(members, { ...plain, injectedBugs: { readWithoutRound: true } })
     cluster.campaign("a")
     cluster.isolate("a")
     cluster.campaign("b")

@@ -125,6 +125,8 @@ describe("a stream", () => {
 
   it("[RA7] a late message does not delete the entries of a newer one", () => {
     assert.strictEqual(entriesAfterBoth({}), 3)
+    assert.strictEqual(entriesAfterBoth({ injectedBugs: { truncateOnEveryAppend: true } }), 1)
+    // The deprecated name of the option.
     assert.strictEqual(entriesAfterBoth({ breaks: { truncateOnEveryAppend: true } }), 1)
   })
 })

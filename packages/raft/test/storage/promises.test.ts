@@ -81,7 +81,7 @@ describe("answers", () => {
     ["answerVoteEarly", vote("b", "a", 3, [9, 2], "Vote", true)],
     ["answerAppendEarly", app("b", "a", 2, [2, 1], [2])]
   ] as const)("[RA11] a build with %s does not wait", (name, message) => {
-    const node = follower({ breaks: { [name]: true } })
+    const node = follower({ injectedBugs: { [name]: true } })
     node.receive(message)
     assert.strictEqual(node.sent().length, 1)
     assert.strictEqual(node.writes.length, 1)
@@ -183,7 +183,7 @@ describe("an entry that is replaced and then restored", () => {
   })
 
   it("[RA9] a build that treats it as durable applies an entry that a crash then loses", () => {
-    const node = returning({ breaks: { staleStorageAnswer: true } })
+    const node = returning({ injectedBugs: { staleStorageAnswer: true } })
     node.persist(2)
     assert.strictEqual(node.applied.length, 2)
     assert.deepEqual(

@@ -14,12 +14,12 @@ const written = (write: (writer: Writer) => void): Uint8Array => {
 
 const numberOf = (...bytes: Array<number>) => {
   const reader = new Reader(Uint8Array.from(bytes))
-  return reader.finish(reader.number())
+  return reader.finish(reader.varint())
 }
 
 const textOf = (...bytes: Array<number>) => {
   const reader = new Reader(Uint8Array.of(bytes.length, ...bytes))
-  return reader.finish(reader.text())
+  return reader.finish(reader.string())
 }
 
 describe("Writer and Reader", () => {
@@ -29,20 +29,20 @@ describe("Writer and Reader", () => {
       fc.property(fc.array(value), fc.nat({ max: 100 }), (values, size) => {
         const writer = new Writer(size)
         for (const value of values) {
-          if (typeof value === "number") writer.number(value)
-          else if (typeof value === "string") writer.text(value)
-          else if (typeof value === "boolean") writer.flag(value)
-          else writer.data(value)
+          if (typeof value === "number") writer.varint(value)
+          else if (typeof value === "string") writer.string(value)
+          else if (typeof value === "boolean") writer.boolean(value)
+          else writer.byteArray(value)
         }
         const reader = new Reader(writer.finish())
         const read = values.map((value) =>
           typeof value === "number"
-            ? reader.number()
+            ? reader.varint()
             : typeof value === "string"
-              ? reader.text()
+              ? reader.string()
               : typeof value === "boolean"
-                ? reader.flag()
-                : reader.data()
+                ? reader.boolean()
+                : reader.byteArray()
         )
         assert.deepStrictEqual(reader.finish(read), values)
       }),
@@ -53,13 +53,13 @@ describe("Writer and Reader", () => {
   it("take seven bits a byte for a number, up to 2^53 - 1", () => {
     const lengths = [0, 127, 128, 2 ** 14, 2 ** 28 - 1, 2 ** 28, 2 ** 49 - 1, 2 ** 49, 2 ** 53 - 1]
     assert.deepStrictEqual(
-      lengths.map((value) => written((writer) => writer.number(value)).length),
+      lengths.map((value) => written((writer) => writer.varint(value)).length),
       [1, 1, 2, 3, 4, 5, 7, 8, 8]
     )
   })
 
   it.each([2 ** 53, -1, 0.5, Number.NaN, Infinity])("a number is never %d", (value) => {
-    assert.throws(() => written((writer) => writer.number(value)), InvariantViolation, "RA7")
+    assert.throws(() => written((writer) => writer.varint(value)), InvariantViolation, "RA7")
   })
 
   it("refuse numbers above 2^53 - 1, and those that are not in their shortest form", () => {
@@ -83,7 +83,7 @@ describe("Writer and Reader", () => {
       fc.property(fc.string({ unit: "binary" }), (text) => {
         const expected = [...new TextEncoder().encode(text)]
         assert.deepStrictEqual(
-          [...written((writer) => writer.text(text))].slice(-expected.length || Infinity),
+          [...written((writer) => writer.string(text))].slice(-expected.length || Infinity),
           expected
         )
       }),
@@ -115,9 +115,9 @@ describe("Writer and Reader", () => {
 
   it("remember the first problem and go on with empty values", () => {
     const reader = new Reader(Uint8Array.of(9, 1))
-    assert.strictEqual(reader.text(), "")
-    assert.strictEqual(reader.number(), 0)
-    assert.deepStrictEqual(reader.data(), new Uint8Array())
+    assert.strictEqual(reader.string(), "")
+    assert.strictEqual(reader.varint(), 0)
+    assert.deepStrictEqual(reader.byteArray(), new Uint8Array())
     assert.deepStrictEqual(reader.finish(1), { _tag: "Malformed", problem: "ends too early" })
   })
 })

@@ -5,7 +5,7 @@ import { compareIds } from "../../src/IncarnationId.ts"
 import type { Configuration } from "../../src/membership/Configuration.ts"
 import type { Message } from "../../src/Message.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
-import type { Stored } from "../../src/wire/RecordCodec.ts"
+import type { StoredBatch } from "../../src/wire/RecordCodec.ts"
 import { anyText } from "./strings.ts"
 
 export const runs = (few: number) => ({ numRuns: Number(process.env["RUNS"] ?? few) })
@@ -163,7 +163,7 @@ export const anyHardState = fc.record({
   commit: anyNumber
 })
 
-export const anyStored: fc.Arbitrary<Stored> = fc.record({
+export const anyStored: fc.Arbitrary<StoredBatch> = fc.record({
   hardState: anyHardState,
   truncateFrom: fc.option(anyNumber, { nil: undefined }),
   entries: anyRun,

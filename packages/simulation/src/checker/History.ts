@@ -44,13 +44,13 @@ interface MutableOperation<Input, Output> extends Operation<Input, Output> {
  * @since 0.1.0
  */
 export class History<Input, Output> {
-  private readonly recorded = new Set<MutableOperation<Input, Output>>()
+  private readonly recordedOperations = new Set<MutableOperation<Input, Output>>()
   private readonly busyClients = new Set<string>()
   private nextTimestamp = 0
 
   /** The operations recorded so far, in call order. Calls in progress have an unknown outcome. */
   get operations(): ReadonlyArray<Operation<Input, Output>> {
-    return Array.from(this.recorded, (operation) => ({ ...operation }))
+    return Array.from(this.recordedOperations, (operation) => ({ ...operation }))
   }
 
   /** Begins an operation. Throws `HistoryMisuse` if `client` already has one in progress. */
@@ -66,11 +66,11 @@ export class History<Input, Output> {
       returned: Infinity,
       outcome: undefined
     }
-    this.recorded.add(operation)
-    let ended = false
+    this.recordedOperations.add(operation)
+    let hasEnded = false
     const end = () => {
-      if (ended) throw new HistoryMisuse(`a call of client ${client} ends twice`)
-      ended = true
+      if (hasEnded) throw new HistoryMisuse(`a call of client ${client} ends twice`)
+      hasEnded = true
       this.busyClients.delete(client)
     }
     return {
@@ -81,7 +81,7 @@ export class History<Input, Output> {
       },
       refused: () => {
         end()
-        this.recorded.delete(operation)
+        this.recordedOperations.delete(operation)
       },
       lost: end
     }

@@ -11,7 +11,7 @@
  * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
  * operations per partition and 10 concurrent clients.
  */
-import { historyProblem } from "./historyProblem.ts"
+import { validateHistory } from "./validateHistory.ts"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 import type { Placed, Report } from "./Report.ts"
@@ -44,7 +44,7 @@ export const check = <State, Input, Output>(
   options: Options = {}
 ): Report<State, Input, Output> => {
   const maxSteps = options.maxSteps ?? 10_000_000
-  const problem = historyProblem(history)
+  const problem = validateHistory(history)
   if (problem !== undefined) return { _tag: "Refused", problem }
   const partitions = partitionsOf(model, history)
   if (!Array.isArray(partitions)) return partitions
@@ -113,16 +113,16 @@ const checkPartition = <State, Input, Output>(
     const { steps } = search
     if (verdict === "linearizable") return { _tag: "Linearizable", steps }
     if (verdict === "unknown") return { _tag: "Unknown", steps, partitions: [partition] }
-    const prefix = replay(model, partition, operations, search.longest)
+    const prefix = replay(model, partition, operations, search.longestOrder)
     const last = prefix.at(-1)
     const state = last === undefined ? model.initial(partition, operations) : last.state
-    const stuck = nextCandidates(operations, new Set(search.longest))
+    const stuck = nextCandidates(operations, new Set(search.longestOrder))
     return { _tag: "NotLinearizable", steps, partition, operations, prefix, state, stuck }
   } catch (cause) {
     return {
       _tag: "ModelFailed",
       partition,
-      operation: search?.current,
+      operation: search?.currentOperation,
       state: search?.state,
       cause
     }
@@ -138,23 +138,28 @@ const replay = <State, Input, Output>(
   let state = model.initial(partition, operations)
   return order.map((index) => {
     const operation = operations[index]!
-    const after = model.step(state, operation.input, operation.outcome)
-    if (after === impossible)
+    const nextState = model.step(state, operation.input, operation.outcome)
+    if (nextState === impossible)
       throw new Error("the model is not deterministic: a replayed step is impossible")
-    state = after
+    state = nextState
     return { operation, state }
   })
 }
 
 /**
- * The operations that could follow the order found so far, whose indexes are in `placed`: the remaining
+ * The operations that could follow the order found so far, whose indexes are in `linearized`: the remaining
  * operations that were called before any of them returned.
  */
 const nextCandidates = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,
-  placed: ReadonlySet<number>
+  linearized: ReadonlySet<number>
 ): Array<Operation<Input, Output>> => {
-  const left = operations.filter((operation, at) => !placed.has(at) && !isOptional(operation))
-  const end = left.reduce((earliest, { returned }) => Math.min(earliest, returned), Infinity)
-  return left.filter(({ called }) => called <= end)
+  const remaining = operations.filter(
+    (operation, index) => !linearized.has(index) && !isOptional(operation)
+  )
+  const firstReturn = remaining.reduce(
+    (earliest, { returned }) => Math.min(earliest, returned),
+    Infinity
+  )
+  return remaining.filter(({ called }) => called <= firstReturn)
 }

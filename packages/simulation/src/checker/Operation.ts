@@ -18,8 +18,9 @@ export interface Operation<Input, Output> {
   /** A client runs one operation at a time: it calls again only after a return, or after giving up. */
   readonly client: string
   readonly input: Input
+  /** The time of the call. */
   readonly called: number
-  /** Infinity when the client gave up: the operation may take effect at any later time, or never. */
+  /** The time of the return. Infinity if the client gave up: the operation may take effect later, or never. */
   readonly returned: number
   /** Undefined if the client received no result. */
   readonly outcome: Outcome<Output> | undefined

@@ -72,8 +72,14 @@ export const describe = <State, Input, Output>(
   model: Model<State, Input, Output>,
   report: Report<State, Input, Output>
 ): string => {
-  const state = (of: State) => shorten(model.describeState?.(of) ?? formatValue(of))
-  const line = ({ client, input, outcome, called, returned }: Operation<Input, Output>) =>
+  const formatState = (state: State) => shorten(model.describeState?.(state) ?? formatValue(state))
+  const formatOperation = ({
+    client,
+    input,
+    outcome,
+    called,
+    returned
+  }: Operation<Input, Output>) =>
     `[${called}, ${returned === Infinity ? "?" : returned}] client ${client}: ` +
     shorten(
       model.describe?.(input, outcome) ??
@@ -91,21 +97,23 @@ export const describe = <State, Input, Output>(
     case "ModelFailed":
       return [
         `the model failed in partition "${report.partition ?? "?"}": ${String(report.cause)}`,
-        `  at ${report.operation === undefined ? "the start" : line(report.operation)}`,
-        ...(report.state === undefined ? [] : [`  in state ${state(report.state)}`])
+        `  at ${report.operation === undefined ? "the start" : formatOperation(report.operation)}`,
+        ...(report.state === undefined ? [] : [`  in state ${formatState(report.state)}`])
       ].join("\n")
     case "NotLinearizable": {
       const { prefix, stuck, operations, partition } = report
-      const hidden = Math.max(0, prefix.length - shownOperationsMax)
+      const omittedCount = Math.max(0, prefix.length - shownOperationsMax)
       return [
         `not linearizable: partition "${partition}", ${operations.length} operations, ${report.steps} steps`,
         `the longest order found has ${prefix.length} of them:`,
-        ...(hidden === 0 ? [] : [`  ... ${hidden} before`]),
+        ...(omittedCount === 0 ? [] : [`  ... ${omittedCount} before`]),
         ...prefix
-          .slice(hidden)
-          .map((placed) => `  ${line(placed.operation)}  => ${state(placed.state)}`),
-        `in state ${state(report.state)}, one of these has to be next, and none can:`,
-        ...stuck.map((operation) => `  ${line(operation)}`)
+          .slice(omittedCount)
+          .map(
+            (placed) => `  ${formatOperation(placed.operation)}  => ${formatState(placed.state)}`
+          ),
+        `in state ${formatState(report.state)}, one of these has to be next, and none can:`,
+        ...stuck.map((operation) => `  ${formatOperation(operation)}`)
       ].join("\n")
     }
   }

@@ -28,28 +28,28 @@ export class Search<State, Input, Output> {
   steps = 0
   state: State
   /** The operation most recently passed to `model.step`. */
-  current: Operation<Input, Output> | undefined = undefined
+  currentOperation: Operation<Input, Output> | undefined = undefined
   /** The best order so far, as operation indexes: the one that places the most required operations. */
-  readonly longest: Array<number> = []
+  readonly longestOrder: Array<number> = []
 
   private readonly model: Model<State, Input, Output>
   private readonly operations: ReadonlyArray<Operation<Input, Output>>
   private readonly timeline: Timeline
   private readonly visited: Visited
   /** For each operation: its bit in `Visited`. */
-  private readonly bits: Int32Array
-  private readonly optional: Uint8Array
-  private readonly onlyReads: Uint8Array
+  private readonly visitedBits: Int32Array
+  private readonly optionalFlags: Uint8Array
+  private readonly readOnlyFlags: Uint8Array
   private stateId: number
   /** The number of required operations that are not placed yet. */
-  private remaining: number
+  private remainingCount: number
   private remainingOfLongest: number
 
   /** The placed operations in order, and the state before each. */
   private readonly order: Array<number> = []
   private readonly statesBefore: Array<State> = []
   private readonly stateIdsBefore: Array<number> = []
-  /** The length of the common prefix of `longest` and `order`. */
+  /** The length of the common prefix of `longestOrder` and `order`. */
   private commonPrefixLength = 0
 
   /** `operations` are in the order of their calls. `cacheLimit`: the size at which `Visited` is cleared. */
@@ -62,17 +62,17 @@ export class Search<State, Input, Output> {
     this.model = model
     this.operations = operations
     this.timeline = new Timeline(operations, isOptional)
-    this.optional = Uint8Array.from(operations, (operation) => Number(isOptional(operation)))
-    this.onlyReads = Uint8Array.from(operations, ({ input, outcome }) =>
+    this.optionalFlags = Uint8Array.from(operations, (operation) => Number(isOptional(operation)))
+    this.readOnlyFlags = Uint8Array.from(operations, ({ input, outcome }) =>
       Number(model.onlyReads?.(input, outcome) ?? false)
     )
-    const optionals = this.optional.reduce((sum, flag) => sum + flag, 0)
-    this.remaining = operations.length - optionals
-    this.remainingOfLongest = this.remaining
-    this.visited = new Visited(this.remaining, optionals, cacheLimit)
+    const optionalCount = this.optionalFlags.reduce((sum, flag) => sum + flag, 0)
+    this.remainingCount = operations.length - optionalCount
+    this.remainingOfLongest = this.remainingCount
+    this.visited = new Visited(this.remainingCount, optionalCount, cacheLimit)
     let required = 0
     let optional = 0
-    this.bits = Int32Array.from(this.optional, (flag) =>
+    this.visitedBits = Int32Array.from(this.optionalFlags, (flag) =>
       flag === 0 ? required++ : this.visited.optionalBit(optional++)
     )
     this.state = model.initial(partition, operations)
@@ -84,17 +84,17 @@ export class Search<State, Input, Output> {
     const { timeline } = this
     this.placeReads()
     let event = timeline.first
-    while (this.remaining > 0) {
+    while (this.remainingCount > 0) {
       // In `Timeline`, event 2i is the call of operation i, and event 2i + 1 is its return.
       if ((event & 1) === 1) {
-        this.keepLongest()
+        this.saveIfLongest()
         const index = this.undo()
         if (index === undefined) return "not linearizable"
         event = timeline.after(2 * index)
       } else if (!(this.steps < maxSteps)) {
         return "unknown"
       } else {
-        event = this.choose(event >> 1) ? timeline.first : timeline.after(event)
+        event = this.tryPlace(event >> 1) ? timeline.first : timeline.after(event)
       }
     }
     return "linearizable"
@@ -106,21 +106,21 @@ export class Search<State, Input, Output> {
 
   private stepModel(state: State, index: number): State | typeof impossible {
     const operation = this.operations[index]!
-    this.current = operation
+    this.currentOperation = operation
     this.steps++
     return this.model.step(state, operation.input, operation.outcome)
   }
 
   /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
-  private choose(index: number): boolean {
-    if (this.onlyReads[index] === 1) return false
-    const after = this.stepModel(this.state, index)
-    if (after === impossible) return false
-    const afterId = this.idOf(after)
+  private tryPlace(index: number): boolean {
+    if (this.readOnlyFlags[index] === 1) return false
+    const nextState = this.stepModel(this.state, index)
+    if (nextState === impossible) return false
+    const nextStateId = this.idOf(nextState)
     // An optional operation that does not change the state can be omitted.
-    if (this.optional[index] === 1 && afterId === this.stateId) return false
-    if (this.isLastRedundant(index, afterId)) return false
-    this.place(index, after, afterId)
+    if (this.optionalFlags[index] === 1 && nextStateId === this.stateId) return false
+    if (this.isLastRedundant(index, nextStateId)) return false
+    this.place(index, nextState, nextStateId)
     this.placeReads()
     if (this.visited.add(this.stateId)) return true
     this.undo()
@@ -131,49 +131,49 @@ export class Search<State, Input, Output> {
    * Whether the last placed operation could equally be omitted or follow operation `index`. If both are
    * optional, only the one called later is postponed; otherwise both orders would be pruned.
    */
-  private isLastRedundant(index: number, afterId: number): boolean {
+  private isLastRedundant(index: number, nextStateId: number): boolean {
     const last = this.order.at(-1)
-    if (last === undefined || this.optional[last] === 0) return false
-    const without = this.stepModel(this.statesBefore.at(-1)!, index)
-    if (without === impossible) return false
-    if (this.idOf(without) === afterId) return true
-    if (this.optional[index] === 1 && index > last) return false
-    const swapped = this.stepModel(without, last)
-    return swapped !== impossible && this.idOf(swapped) === afterId
+    if (last === undefined || this.optionalFlags[last] === 0) return false
+    const stateWithoutLast = this.stepModel(this.statesBefore.at(-1)!, index)
+    if (stateWithoutLast === impossible) return false
+    if (this.idOf(stateWithoutLast) === nextStateId) return true
+    if (this.optionalFlags[index] === 1 && index > last) return false
+    const stateIfSwapped = this.stepModel(stateWithoutLast, last)
+    return stateIfSwapped !== impossible && this.idOf(stateIfSwapped) === nextStateId
   }
 
   /** Places every read that can come next. One pass is enough, because reads do not change the state. */
   private placeReads(): void {
     const { timeline } = this
     let event = timeline.first
-    while ((event & 1) === 0 && event !== timeline.head) {
+    while ((event & 1) === 0 && event !== timeline.sentinel) {
       const isPlaced = this.placeRead(event >> 1)
       event = isPlaced ? timeline.afterUnlinked(event) : timeline.after(event)
     }
   }
 
   private placeRead(index: number): boolean {
-    if (this.onlyReads[index] === 0 || this.optional[index] === 1) return false
-    const after = this.stepModel(this.state, index)
-    if (after === impossible) return false
-    const afterId = this.idOf(after)
-    if (afterId !== this.stateId)
+    if (this.readOnlyFlags[index] === 0 || this.optionalFlags[index] === 1) return false
+    const nextState = this.stepModel(this.state, index)
+    if (nextState === impossible) return false
+    const nextStateId = this.idOf(nextState)
+    if (nextStateId !== this.stateId)
       throw new Error("an operation marked by onlyReads changed the state")
-    this.place(index, after, afterId)
+    this.place(index, nextState, nextStateId)
     return true
   }
 
-  private place(index: number, after: State, afterId: number): void {
-    this.visited.place(this.bits[index]!)
+  private place(index: number, nextState: State, nextStateId: number): void {
+    this.visited.place(this.visitedBits[index]!)
     this.order.push(index)
     this.statesBefore.push(this.state)
     this.stateIdsBefore.push(this.stateId)
-    this.state = after
-    this.stateId = afterId
+    this.state = nextState
+    this.stateId = nextStateId
     this.timeline.unlink(2 * index)
-    if (this.optional[index] === 1) return
+    if (this.optionalFlags[index] === 1) return
     this.timeline.unlink(2 * index + 1)
-    this.remaining--
+    this.remainingCount--
   }
 
   /** Undoes the last chosen operation and the reads after it. Returns that operation's index, if any. */
@@ -183,14 +183,14 @@ export class Search<State, Input, Output> {
       if (index === undefined) return undefined
       this.state = this.statesBefore.pop()!
       this.stateId = this.stateIdsBefore.pop()!
-      this.visited.undo(this.bits[index]!)
-      if (this.optional[index] === 0) {
+      this.visited.undo(this.visitedBits[index]!)
+      if (this.optionalFlags[index] === 0) {
         this.timeline.relink(2 * index + 1)
-        this.remaining++
+        this.remainingCount++
       }
       this.timeline.relink(2 * index)
       if (this.order.length < this.commonPrefixLength) this.commonPrefixLength = this.order.length
-      if (this.onlyReads[index] === 0) return index
+      if (this.readOnlyFlags[index] === 0) return index
     }
   }
 
@@ -198,14 +198,15 @@ export class Search<State, Input, Output> {
    * If the current order is the best so far, saves it without its trailing optional operations. Copies only
    * the part that changed, to avoid copying long histories repeatedly.
    */
-  private keepLongest(): void {
-    if (this.remaining >= this.remainingOfLongest) return
-    this.remainingOfLongest = this.remaining
-    const { longest, order } = this
+  private saveIfLongest(): void {
+    if (this.remainingCount >= this.remainingOfLongest) return
+    this.remainingOfLongest = this.remainingCount
+    const { longestOrder, order } = this
     let end = order.length
-    while (end > 0 && this.optional[order[end - 1]!] === 1) end--
-    longest.length = Math.min(this.commonPrefixLength, end)
-    for (let at = longest.length; at < end; at++) longest.push(order[at]!)
+    while (end > 0 && this.optionalFlags[order[end - 1]!] === 1) end--
+    longestOrder.length = Math.min(this.commonPrefixLength, end)
+    for (let position = longestOrder.length; position < end; position++)
+      longestOrder.push(order[position]!)
     this.commonPrefixLength = end
   }
 }

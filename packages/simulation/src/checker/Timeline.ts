@@ -9,24 +9,24 @@ import type { Operation } from "./Operation.ts"
  * 2i + 1. Events must be relinked in reverse order of unlinking, so that their stored neighbours are valid.
  */
 export class Timeline {
-  /** The sentinel: it precedes the first event and follows the last. */
-  readonly head: number
-  private readonly following: Int32Array
-  private readonly preceding: Int32Array
+  /** Precedes the first event and follows the last. */
+  readonly sentinel: number
+  private readonly next: Int32Array
+  private readonly previous: Int32Array
 
   /** Operations that satisfy `isOptional` never return, so they get no return event. */
   constructor(
     operations: ReadonlyArray<Operation<unknown, unknown>>,
     isOptional: (operation: Operation<unknown, unknown>) => boolean
   ) {
-    this.head = 2 * operations.length
-    this.following = new Int32Array(this.head + 1)
-    this.preceding = new Int32Array(this.head + 1)
+    this.sentinel = 2 * operations.length
+    this.next = new Int32Array(this.sentinel + 1)
+    this.previous = new Int32Array(this.sentinel + 1)
     const timeOf = (event: number): number => {
       const operation = operations[event >> 1]!
       return (event & 1) === 0 ? operation.called : operation.returned
     }
-    const events = Array.from({ length: this.head }, (_, event) => event)
+    const events = Array.from({ length: this.sentinel }, (_, event) => event)
       .filter((event) => (event & 1) === 0 || !isOptional(operations[event >> 1]!))
       // No subtraction, because Infinity - Infinity is NaN. At equal times calls sort before returns, so that
       // the operations overlap.
@@ -37,36 +37,36 @@ export class Timeline {
             ? 1
             : (left & 1) - (right & 1)
       )
-    let last = this.head
+    let last = this.sentinel
     for (const event of events) {
-      this.following[last] = event
-      this.preceding[event] = last
+      this.next[last] = event
+      this.previous[event] = last
       last = event
     }
-    this.following[last] = this.head
-    this.preceding[this.head] = last
+    this.next[last] = this.sentinel
+    this.previous[this.sentinel] = last
   }
 
   get first(): number {
-    return this.following[this.head]!
+    return this.next[this.sentinel]!
   }
 
   after(event: number): number {
-    return this.following[event]!
+    return this.next[event]!
   }
 
   /** The event now at the position of an unlinked event, whose own successor may have been unlinked too. */
   afterUnlinked(event: number): number {
-    return this.following[this.preceding[event]!]!
+    return this.next[this.previous[event]!]!
   }
 
   unlink(event: number): void {
-    this.following[this.preceding[event]!] = this.following[event]!
-    this.preceding[this.following[event]!] = this.preceding[event]!
+    this.next[this.previous[event]!] = this.next[event]!
+    this.previous[this.next[event]!] = this.previous[event]!
   }
 
   relink(event: number): void {
-    this.following[this.preceding[event]!] = event
-    this.preceding[this.following[event]!] = event
+    this.next[this.previous[event]!] = event
+    this.previous[this.next[event]!] = event
   }
 }

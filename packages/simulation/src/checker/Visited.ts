@@ -12,24 +12,24 @@
  */
 export class Visited {
   private readonly limit: number
-  private readonly placed: Uint16Array
-  /** How many words of `placed` belong to required operations. */
+  private readonly bitset: Uint16Array
+  /** How many words of `bitset` belong to required operations. */
   private readonly requiredWords: number
-  /** Of the required words, those below `low` are all ones, and those above `high` are all zeros. */
-  private low = 0
-  private high = -1
+  /** Of the required words, those below `lowWord` are all ones, and those above `highWord` are all zeros. */
+  private lowWord = 0
+  private highWord = -1
   private readonly keyBuffer: Uint16Array
-  private readonly seen = new Set<string>()
+  private readonly keys = new Set<string>()
   private readonly stateIds = new Map<unknown, number>()
   private nextStateId = 0
   private cacheSize = 0
 
   /** `limit`: the size at which the cache is cleared, in units of about two bytes. */
-  constructor(required: number, optional: number, limit = 1 << 27) {
+  constructor(requiredCount: number, optionalCount: number, limit = 1 << 27) {
     this.limit = limit
-    this.requiredWords = (required + 15) >> 4
-    this.placed = new Uint16Array(this.requiredWords + ((optional + 15) >> 4))
-    this.keyBuffer = new Uint16Array(this.placed.length + 4)
+    this.requiredWords = (requiredCount + 15) >> 4
+    this.bitset = new Uint16Array(this.requiredWords + ((optionalCount + 15) >> 4))
+    this.keyBuffer = new Uint16Array(this.bitset.length + 4)
   }
 
   /** The bit of the n-th optional operation. The n-th required operation has bit n. */
@@ -49,30 +49,30 @@ export class Visited {
 
   place(bit: number): void {
     const word = bit >> 4
-    this.placed[word]! |= 1 << (bit & 15)
+    this.bitset[word]! |= 1 << (bit & 15)
     if (word >= this.requiredWords) return
-    if (word > this.high) this.high = word
-    while (this.low <= this.high && this.placed[this.low] === 0xffff) this.low++
+    if (word > this.highWord) this.highWord = word
+    while (this.lowWord <= this.highWord && this.bitset[this.lowWord] === 0xffff) this.lowWord++
   }
 
   undo(bit: number): void {
     const word = bit >> 4
-    this.placed[word]! &= ~(1 << (bit & 15))
+    this.bitset[word]! &= ~(1 << (bit & 15))
     if (word >= this.requiredWords) return
-    if (word < this.low) this.low = word
-    while (this.high >= 0 && this.placed[this.high] === 0) this.high--
+    if (word < this.lowWord) this.lowWord = word
+    while (this.highWord >= 0 && this.bitset[this.highWord] === 0) this.highWord--
   }
 
   /** Caches the current set of placed operations with a state. Returns false if the pair is already cached. */
   add(stateId: number): boolean {
     const key = this.key(stateId)
-    const before = this.seen.size
-    this.seen.add(key)
-    if (this.seen.size === before) return false
+    const sizeBefore = this.keys.size
+    this.keys.add(key)
+    if (this.keys.size === sizeBefore) return false
     // The set entry, the string header and the entry in `stateIds` cost about 100 bytes.
     this.cacheSize += key.length + 50
     if (this.cacheSize > this.limit) {
-      this.seen.clear()
+      this.keys.clear()
       this.stateIds.clear()
       this.cacheSize = 0
     }
@@ -80,15 +80,15 @@ export class Visited {
   }
 
   private key(stateId: number): string {
-    const { keyBuffer, placed } = this
+    const { keyBuffer, bitset } = this
     keyBuffer[0] = stateId
     keyBuffer[1] = stateId >>> 16
-    keyBuffer[2] = this.low
-    keyBuffer[3] = this.low >>> 16
+    keyBuffer[2] = this.lowWord
+    keyBuffer[3] = this.lowWord >>> 16
     let length = 4
-    for (let word = this.low; word <= this.high; word++) keyBuffer[length++] = placed[word]!
-    for (let word = this.requiredWords; word < placed.length; word++)
-      keyBuffer[length++] = placed[word]!
+    for (let word = this.lowWord; word <= this.highWord; word++) keyBuffer[length++] = bitset[word]!
+    for (let word = this.requiredWords; word < bitset.length; word++)
+      keyBuffer[length++] = bitset[word]!
     let key = ""
     // Convert in chunks, because the number of arguments of a call is limited.
     for (let from = 0; from < length; from += 8192) {

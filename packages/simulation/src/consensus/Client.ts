@@ -7,7 +7,7 @@
 import { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
 import type { Operation } from "./History.ts"
-import { registersMax } from "./StateMachine.ts"
+import { registerCount } from "./StateMachine.ts"
 import type { Process } from "./Process.ts"
 import type { Reply } from "./process/Requests.ts"
 import { leaderOf, oldestLeader } from "./quorums.ts"
@@ -16,7 +16,7 @@ const attemptsMax = 10
 
 export class Client {
   private readonly cloud: Cloud
-  private readonly number: number
+  private readonly clientIndex: number
   private readonly random: Random
   private operation: Operation | undefined = undefined
   private lastKind: Operation["kind"] = "read"
@@ -24,13 +24,13 @@ export class Client {
   /** Increases across operations, so that a reply to an older attempt does not trigger a retry. */
   private attempt = 0
   private attemptsLeft = 0
-  private believedLeader: Process | undefined = undefined
+  private leaderHint: Process | undefined = undefined
   private isStopped = false
 
-  constructor(cloud: Cloud, number: number) {
+  constructor(cloud: Cloud, clientIndex: number) {
     this.cloud = cloud
-    this.number = number
-    this.random = new Random(cloud.seed, `client/${number}`)
+    this.clientIndex = clientIndex
+    this.random = new Random(cloud.seed, `client/${clientIndex}`)
     this.scheduleNextCall()
   }
 
@@ -38,30 +38,30 @@ export class Client {
     this.isStopped = true
   }
 
-  private after(ms: number, task: () => void): void {
-    this.cloud.heap.set(this.cloud.nowMs + ms, task)
+  private schedule(ms: number, task: () => void): void {
+    this.cloud.timers.schedule(this.cloud.nowMs + ms, task)
   }
 
   private scheduleNextCall(): void {
     this.operation = undefined
-    this.after(this.random.next() * this.cloud.profile.thinkMaxMs, () => this.call())
+    this.schedule(this.random.next() * this.cloud.profile.thinkTimeMaxMs, () => this.call())
   }
 
   private call(): void {
     if (this.isStopped) return
-    const { random, cloud, number } = this
-    // Once the faults have ended, a write follows each read, because `checkCommits` waits for a write.
-    const mayRead = cloud.isFaulty || this.lastKind !== "read"
+    const { random, cloud, clientIndex } = this
+    // Once the faults have ended, a write follows each read, because the liveness check waits for a write.
+    const mayRead = cloud.isFaultPhase || this.lastKind !== "read"
     const isRead = random.chance(cloud.profile.readRatio) && mayRead
     const isCompareAndSet = random.chance(0.25)
     const operation = cloud.history.call({
-      client: number,
-      session: number + 1,
+      client: clientIndex,
+      session: clientIndex + 1,
       seq: isRead ? 0 : ++this.seq,
       kind: isRead ? "read" : isCompareAndSet ? "compareAndSet" : "write",
-      key: random.below(registersMax),
+      key: random.below(registerCount),
       // Values are unique within a run, so that a read identifies the write that it saw.
-      value: isRead ? 0 : 1_000 * this.seq + number + 1,
+      value: isRead ? 0 : 1_000 * this.seq + clientIndex + 1,
       expected: this.guessValue()
     })
     this.operation = operation
@@ -83,43 +83,43 @@ export class Client {
     const attempt = ++this.attempt
     const prefersLeader = random.chance(operation.kind === "read" ? 0.4 : 0.9)
     const randomNode = random.pick(cloud.nodes)
-    // After the faults, the run tests whether writes commit, not leader discovery, so the leader is given.
-    const leader = cloud.isFaulty ? this.believedLeader : leaderOf(cloud)
+    // Once the faults have ended, the client is told the true leader: leader discovery is not under test.
+    const leader = cloud.isFaultPhase ? this.leaderHint : leaderOf(cloud)
     // Send some reads to a deposed leader, which is the node most likely to return stale data.
-    const deposed =
+    const staleLeader =
       operation.kind === "read" && random.chance(0.2) ? oldestLeader(cloud) : undefined
-    const target = deposed ?? (prefersLeader ? leader : undefined) ?? randomNode
+    const target = staleLeader ?? (prefersLeader ? leader : undefined) ?? randomNode
     const paddingBytes = random.below(cloud.profile.paddingMaxBytes + 1)
     const sendReply = (reply: Reply) => this.onReply(operation, attempt, target, reply)
-    const isLost = random.chance(0.01) && cloud.isFaulty
+    const isLost = random.chance(0.01) && cloud.isFaultPhase
     const delayMs = random.between(0.2, 5)
     if (!isLost) {
-      this.after(delayMs, () =>
+      this.schedule(delayMs, () =>
         target.run(() => target.requests.add({ operation, paddingBytes, sendReply }))
       )
     }
-    this.after(cloud.profile.clientTimeoutMs, () => {
+    this.schedule(cloud.profile.clientTimeoutMs, () => {
       if (this.attempt !== attempt || this.operation !== operation) return
-      this.believedLeader = undefined
+      this.leaderHint = undefined
       this.send(operation)
     })
   }
 
   private onReply(operation: Operation, attempt: number, from: Process, reply: Reply): void {
     const { random, cloud } = this
-    if (random.chance(0.01) && cloud.isFaulty) return
-    this.after(random.between(0.2, 5), () => {
+    if (random.chance(0.01) && cloud.isFaultPhase) return
+    this.schedule(random.between(0.2, 5), () => {
       if (this.operation !== operation) return
       if (reply._tag === "Done") {
         cloud.history.recordReply(operation, reply.result, reply.index)
         cloud.emit({ _tag: "Answered", operation })
-        if (operation.kind !== "read") this.believedLeader = from
+        if (operation.kind !== "read") this.leaderHint = from
         this.scheduleNextCall()
       } else if (this.attempt === attempt) {
         const { leader } = reply
-        this.believedLeader = leader === undefined ? undefined : cloud.named(leader)
+        this.leaderHint = leader === undefined ? undefined : cloud.nodeByName(leader)
         this.attempt++
-        this.after(random.between(20, 200), () => {
+        this.schedule(random.between(20, 200), () => {
           if (this.operation === operation) this.send(operation)
         })
       }

@@ -6,7 +6,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Message, Snap } from "@distri/raft/Message"
 import type { Restored } from "@distri/raft/Restored"
 import { Random } from "../random/Random.ts"
-import type { Breaks } from "./Breaks.ts"
+import type { InjectedBugs } from "./InjectedBugs.ts"
 import { EventHeap } from "./EventHeap.ts"
 import { initialVoterState } from "./bootstrap.ts"
 import { History } from "./History.ts"
@@ -20,11 +20,11 @@ import type { Journal } from "./Journal.ts"
 export interface CloudOptions {
   readonly seed: number
   /** The number of initial voters, and of spare nodes that may join later. */
-  readonly founders: number
-  readonly spares: number
+  readonly voterCount: number
+  readonly spareCount: number
   readonly profile: Profile
   readonly config: NodeConfig
-  readonly breaks: Breaks
+  readonly injectedBugs: InjectedBugs
   readonly journal: Journal
 }
 
@@ -32,18 +32,18 @@ export class Cloud implements World {
   readonly seed: number
   readonly profile: Profile
   readonly config: NodeConfig
-  readonly breaks: Breaks
-  readonly heap = new EventHeap()
+  readonly injectedBugs: InjectedBugs
+  readonly timers = new EventHeap()
   readonly history = new History()
   readonly network: Network<Message>
   readonly nodes: ReadonlyArray<Process>
   /** The initial disk contents of each initial voter. */
-  readonly founding: Restored
+  readonly bootstrapState: Restored
   nowMs = 0
-  /** True until `Faults.heal` ends all faults. */
-  isFaulty = true
+  /** True while faults are being injected. */
+  isFaultPhase = true
   /** The node whose Raft core (`@distri/raft`) ran last. An exception is attributed to this node. */
-  stepping: Process | undefined = undefined
+  currentNode: Process | undefined = undefined
   private readonly journal: Journal
   private readonly byId = new Map<IncarnationId, Process>()
   /** Random streams for snapshot transfers and for send failures, indexed by sender and receiver. */
@@ -52,24 +52,25 @@ export class Cloud implements World {
   private lastToken = 0
 
   constructor(options: CloudOptions) {
-    const { seed, founders, spares, profile } = options
+    const { seed, voterCount, spareCount, profile } = options
     this.seed = seed
     this.profile = profile
     this.config = options.config
-    this.breaks = options.breaks
+    this.injectedBugs = options.injectedBugs
     this.journal = options.journal
-    this.founding = initialVoterState(founders, profile.foundedAt)
-    const numbers = Array.from({ length: founders + spares }, (_, number) => number)
-    this.nodes = numbers.map(
-      (number) => new Process(this, number, number < founders ? this.founding : undefined)
+    this.bootstrapState = initialVoterState(voterCount, profile.bootstrapIndex)
+    const nodeIndexes = Array.from({ length: voterCount + spareCount }, (_, nodeIndex) => nodeIndex)
+    this.nodes = nodeIndexes.map(
+      (nodeIndex) =>
+        new Process(this, nodeIndex, nodeIndex < voterCount ? this.bootstrapState : undefined)
     )
     for (const node of this.nodes) this.byId.set(node.id, node)
     const names = this.nodes.map(({ name }) => name)
-    const streams = (purpose: string) =>
+    const makeLinkRandoms = (purpose: string) =>
       names.map((from) => names.map((to) => new Random(seed, `${purpose}/${from}>${to}`)))
-    this.transferRandoms = streams("transfers")
-    this.failureRandoms = streams("failures")
-    this.network = new Network(seed, names, profile, this.heap, (to, message) =>
+    this.transferRandoms = makeLinkRandoms("transfers")
+    this.failureRandoms = makeLinkRandoms("failures")
+    this.network = new Network(seed, names, profile, this.timers, (to, message) =>
       this.nodes[to]!.receive(message)
     )
   }
@@ -78,13 +79,13 @@ export class Cloud implements World {
     return this.byId.get(id)
   }
 
-  named(name: string): Process | undefined {
+  nodeByName(name: string): Process | undefined {
     return this.nodes.find((node) => node.name === name)
   }
 
-  /** Registers the process under its current id, and unregisters the id `old`. */
-  rename(process: Process, old: IncarnationId | undefined): void {
-    if (old !== undefined) this.byId.delete(old)
+  /** Registers the process under its current id, and unregisters the id `oldId`. */
+  updateId(process: Process, oldId: IncarnationId | undefined): void {
+    if (oldId !== undefined) this.byId.delete(oldId)
     this.byId.set(process.id, process)
   }
 
@@ -104,12 +105,12 @@ export class Cloud implements World {
   send(from: Process, message: Message): void {
     this.emit({ _tag: "Sent", node: from, message })
     const to = this.byId.get(message.to)
-    if (message._tag === "Snap") return this.transfer(from, to, message)
+    if (message._tag === "Snap") return this.transferSnapshot(from, to, message)
     if (to === undefined) return
-    this.network.send(this.nowMs, from.number, to.number, message)
-    const isNoticed = this.failureRandoms[from.number]![to.number]!.chance(0.05)
-    if (isNoticed && !this.network.isOpen(from.number, to.number)) {
-      from.after(1, () => from.step({ _tag: "PeerUnreachable", peer: message.to }))
+    this.network.send(this.nowMs, from.nodeIndex, to.nodeIndex, message)
+    const reportsFailure = this.failureRandoms[from.nodeIndex]![to.nodeIndex]!.chance(0.05)
+    if (reportsFailure && !this.network.isConnected(from.nodeIndex, to.nodeIndex)) {
+      from.schedule(1, () => from.step({ _tag: "PeerUnreachable", peer: message.to }))
     }
   }
 
@@ -118,26 +119,26 @@ export class Cloud implements World {
    * arrived. Both nodes must be up and connected at that time. A successful transfer is sometimes reported to
    * the sender as failed.
    */
-  private transfer(from: Process, to: Process | undefined, message: Snap): void {
+  private transferSnapshot(from: Process, to: Process | undefined, message: Snap): void {
     const { transferMinMs, transferMaxMs, transferFailRatio } = this.profile
     const peer = message.to
-    const random = this.transferRandoms[from.number]![numberOf(peer)]!
-    const ms = random.between(transferMinMs, transferMaxMs)
-    const fails = random.chance(transferFailRatio) && this.isFaulty
-    const isReported = random.chance(0.9) || !this.isFaulty
+    const random = this.transferRandoms[from.nodeIndex]![nodeIndexOf(peer)]!
+    const transferMs = random.between(transferMinMs, transferMaxMs)
+    const fails = random.chance(transferFailRatio) && this.isFaultPhase
+    const isReported = random.chance(0.9) || !this.isFaultPhase
     const { index, reference } = message.snapshot
-    from.after(ms, () => {
-      const contents = from.disk.image(reference)
+    from.schedule(transferMs, () => {
+      const contents = from.disk.readSnapshot(reference)
       const arrives =
         to !== undefined &&
         to.id === peer &&
         to.isUp &&
         contents !== undefined &&
-        this.network.isOpen(from.number, to.number) &&
-        this.network.isOpen(to.number, from.number)
+        this.network.isConnected(from.nodeIndex, to.nodeIndex) &&
+        this.network.isConnected(to.nodeIndex, from.nodeIndex)
       if (arrives && !fails) {
         to.run(() => {
-          to.disk.store(message.snapshot, contents)
+          to.disk.storeSnapshot(message.snapshot, contents)
           to.step({ _tag: "Received", message })
         })
       }
@@ -147,5 +148,5 @@ export class Cloud implements World {
   }
 }
 
-/** The zero-based node number in an id: "n3/2", which is n3 on its second disk, gives 2. */
-const numberOf = (id: IncarnationId): number => Number(id.slice(1, id.indexOf("/"))) - 1
+/** The zero-based index of the node in an id of the form "name/incarnation": "n3/2" gives 2. */
+const nodeIndexOf = (id: IncarnationId): number => Number(id.slice(1, id.indexOf("/"))) - 1

@@ -1,12 +1,15 @@
 /**
- * Encodes the commands in the simulated log: six numbers, plus padding that varies the entry size. A `noise`
+ * Encodes the commands in the simulated log: six numbers, plus padding that varies the entry size. A `filler`
  * command only adds load: it changes no register of `StateMachine.ts`, and no client waits for it.
  */
 import type { Operation } from "./History.ts"
 
-/** `Operation` in `History.ts` explains the fields. */
+/**
+ * Sets register `key` to `value`; `compareAndSet` only if it holds `expected`. `session` and `seq` identify
+ * retries.
+ */
 export interface Command {
-  readonly kind: "write" | "compareAndSet" | "noise"
+  readonly kind: "write" | "compareAndSet" | "filler"
   readonly session: number
   readonly seq: number
   readonly key: number
@@ -34,7 +37,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
     headerBytes / 4
   )
   return {
-    kind: kind === 1 ? "write" : kind === 2 ? "compareAndSet" : "noise",
+    kind: kind === 1 ? "write" : kind === 2 ? "compareAndSet" : "filler",
     session: session!,
     seq: seq!,
     key: key!,
@@ -43,8 +46,8 @@ export const decodeCommand = (data: Uint8Array): Command => {
   }
 }
 
-/** Noise uses session 0, which no client has. `seq` must exceed that of all earlier noise. */
-export const encodeNoise = (seq: number): Uint8Array => {
+/** Filler uses session 0, which no client has. `seq` must exceed that of all earlier filler commands. */
+export const encodeFiller = (seq: number): Uint8Array => {
   const numbers = new Uint32Array(headerBytes / 4)
   numbers[0] = 3
   numbers[2] = seq

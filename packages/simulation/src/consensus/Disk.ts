@@ -11,9 +11,9 @@ import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { ShellBreaks } from "./Breaks.ts"
+import type { IoBugs } from "./InjectedBugs.ts"
 import type { DiskView } from "./Invariant.ts"
-import type { StateMachineImage } from "./StateMachine.ts"
+import type { SnapshotData } from "./StateMachine.ts"
 
 /** How much of the unsynced data survives a crash. */
 interface CrashOutcome {
@@ -25,28 +25,27 @@ interface CrashOutcome {
 interface SurvivingBatch {
   readonly batch: Batch
   readonly length: number
-  readonly hasEnd: boolean
+  readonly hasEndMarker: boolean
 }
 
-const snapshotsKept = 20
+const snapshotsMax = 20
 
 export class Disk implements DiskView {
   hardState: HardState
   snapshot: SnapshotMeta
   private indexBeforeFirst: LogIndex
   private entries: Array<Entry> = []
-  private unsynced: Array<Batch> = []
+  private unsyncedBatches: Array<Batch> = []
   /** The contents of the stored snapshots, by `SnapshotMeta.reference`. */
-  private readonly images = new Map<string, StateMachineImage>()
-  /** The deliberate bugs that are switched on. */
-  private readonly breaks: ShellBreaks
+  private readonly snapshotContents = new Map<string, SnapshotData>()
+  private readonly injectedBugs: IoBugs
 
-  constructor(restored: Restored, image: StateMachineImage, breaks: ShellBreaks) {
+  constructor(restored: Restored, contents: SnapshotData, injectedBugs: IoBugs) {
     this.hardState = restored.hardState
     this.snapshot = restored.snapshot
     this.indexBeforeFirst = restored.snapshot.index
-    this.breaks = breaks
-    this.store(restored.snapshot, image)
+    this.injectedBugs = injectedBugs
+    this.storeSnapshot(restored.snapshot, contents)
   }
 
   get firstIndex(): LogIndex {
@@ -58,8 +57,8 @@ export class Disk implements DiskView {
   }
 
   entry(index: LogIndex): Entry | undefined {
-    const at = index - this.indexBeforeFirst - 1
-    return at >= 0 && at < this.entries.length ? this.entries[at] : undefined
+    const position = index - this.indexBeforeFirst - 1
+    return position >= 0 && position < this.entries.length ? this.entries[position] : undefined
   }
 
   term(index: LogIndex): Term | undefined {
@@ -68,36 +67,36 @@ export class Disk implements DiskView {
 
   /** The number of batches that are written and not synced. */
   get unsyncedCount(): number {
-    return this.unsynced.length
+    return this.unsyncedBatches.length
   }
 
   write(batch: Batch): void {
-    this.unsynced.push(batch)
+    this.unsyncedBatches.push(batch)
   }
 
   /** Makes the oldest unsynced batch durable. */
   syncOne(): Batch {
-    const batch = this.unsynced.shift()!
+    const batch = this.unsyncedBatches.shift()!
     this.persist(batch)
     return batch
   }
 
-  /** Stores a snapshot durably. Above `snapshotsKept`, evicts the oldest snapshots that are not in use. */
-  store(snapshot: SnapshotMeta, image: StateMachineImage): void {
+  /** Stores a snapshot durably. Above `snapshotsMax`, evicts the oldest snapshots that are not in use. */
+  storeSnapshot(snapshot: SnapshotMeta, contents: SnapshotData): void {
     // Delete first, so that a snapshot that is stored again moves to the end of the eviction order.
-    this.images.delete(snapshot.reference)
-    this.images.set(snapshot.reference, image)
-    for (const reference of this.images.keys()) {
-      if (this.images.size <= snapshotsKept) break
+    this.snapshotContents.delete(snapshot.reference)
+    this.snapshotContents.set(snapshot.reference, contents)
+    for (const reference of this.snapshotContents.keys()) {
+      if (this.snapshotContents.size <= snapshotsMax) break
       const isUsed =
         reference === this.snapshot.reference ||
-        this.unsynced.some((batch) => batch.snapshot?.reference === reference)
-      if (!isUsed) this.images.delete(reference)
+        this.unsyncedBatches.some((batch) => batch.snapshot?.reference === reference)
+      if (!isUsed) this.snapshotContents.delete(reference)
     }
   }
 
-  image(reference: string): StateMachineImage | undefined {
-    return this.images.get(reference)
+  readSnapshot(reference: string): SnapshotData | undefined {
+    return this.snapshotContents.get(reference)
   }
 
   /** Replaces the entries before `keepFrom` with a snapshot that this node took. */
@@ -109,36 +108,36 @@ export class Disk implements DiskView {
   }
 
   crash({ keepRatio, isTorn }: CrashOutcome): void {
-    const kept = Math.floor(keepRatio * (this.unsynced.length + 1))
-    const written: Array<SurvivingBatch> = []
-    for (const [at, batch] of this.unsynced.entries()) {
+    const survivorCount = Math.floor(keepRatio * (this.unsyncedBatches.length + 1))
+    const survivors: Array<SurvivingBatch> = []
+    for (const [position, batch] of this.unsyncedBatches.entries()) {
       const { length } = batch.entries
-      if (at < kept) written.push({ batch, length, hasEnd: true })
-      else if (at === kept && isTorn) {
+      if (position < survivorCount) survivors.push({ batch, length, hasEndMarker: true })
+      else if (position === survivorCount && isTorn) {
         const entries = batch.entries.slice(0, length >> 1)
-        written.push({ batch: { ...batch, entries }, length, hasEnd: false })
+        survivors.push({ batch: { ...batch, entries }, length, hasEndMarker: false })
       }
     }
-    this.unsynced = []
-    this.recover(written)
+    this.unsyncedBatches = []
+    this.recover(survivors)
   }
 
   /** The state that a node restores when it starts from this disk. */
-  restored(): Restored {
-    const { hardState, snapshot, entries, breaks } = this
+  restore(): Restored {
+    const { hardState, snapshot, entries, injectedBugs } = this
     return {
       hardState:
-        breaks.forgetVoteOnRestart === true ? { ...hardState, vote: undefined } : hardState,
+        injectedBugs.forgetVoteOnRestart === true ? { ...hardState, vote: undefined } : hardState,
       snapshot,
       entries: [...entries]
     }
   }
 
   /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
-  private recover(written: ReadonlyArray<SurvivingBatch>): void {
-    for (const { batch, length, hasEnd } of written) {
-      const isWhole = hasEnd && batch.entries.length === length
-      if (!isWhole && this.breaks.acceptTornBatch !== true) return
+  private recover(survivors: ReadonlyArray<SurvivingBatch>): void {
+    for (const { batch, length, hasEndMarker } of survivors) {
+      const isComplete = hasEndMarker && batch.entries.length === length
+      if (!isComplete && this.injectedBugs.acceptTornBatch !== true) return
       this.persist(batch)
     }
   }
@@ -149,7 +148,7 @@ export class Disk implements DiskView {
       this.snapshot = batch.snapshot
       this.indexBeforeFirst = batch.snapshot.index
       this.entries = []
-    } else if (batch.truncateFrom !== undefined && this.breaks.losesTruncation !== true) {
+    } else if (batch.truncateFrom !== undefined && this.injectedBugs.losesTruncation !== true) {
       this.entries.length = batch.truncateFrom - this.firstIndex
     }
     for (const entry of batch.entries) this.entries[entry.index - this.firstIndex] = entry

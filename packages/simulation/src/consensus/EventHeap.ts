@@ -9,9 +9,9 @@ export type Task = () => void
 export class EventHeap {
   private readonly times: Array<number> = []
   /** For each task: how many tasks were inserted before it. */
-  private readonly orders: Array<number> = []
+  private readonly sequenceNumbers: Array<number> = []
   private readonly tasks: Array<Task> = []
-  private nextOrder = 0
+  private nextSequence = 0
 
   get size(): number {
     return this.tasks.length
@@ -22,57 +22,64 @@ export class EventHeap {
     return this.times[0] ?? Infinity
   }
 
-  set(atMs: number, task: Task): void {
-    const order = this.nextOrder++
-    const { times, orders, tasks } = this
+  schedule(atMs: number, task: Task): void {
+    const sequence = this.nextSequence++
+    const { times, sequenceNumbers, tasks } = this
     let position = tasks.length
     times.push(atMs)
-    orders.push(order)
+    sequenceNumbers.push(sequence)
     tasks.push(task)
     // A new task was inserted last and loses every tie, so only an earlier time moves it up.
     while (position > 0) {
       const parent = (position - 1) >> 1
       if (times[parent]! <= atMs) break
       times[position] = times[parent]!
-      orders[position] = orders[parent]!
+      sequenceNumbers[position] = sequenceNumbers[parent]!
       tasks[position] = tasks[parent]!
       position = parent
     }
     times[position] = atMs
-    orders[position] = order
+    sequenceNumbers[position] = sequence
     tasks[position] = task
   }
 
   /** Removes and returns the earliest task. The heap must not be empty. */
-  take(): Task {
+  pop(): Task {
     const first = this.tasks[0]!
     const time = this.times.pop()!
-    const order = this.orders.pop()!
+    const sequence = this.sequenceNumbers.pop()!
     const task = this.tasks.pop()!
-    if (this.tasks.length > 0) this.siftDown(time, order, task)
+    if (this.tasks.length > 0) this.siftDown(time, sequence, task)
     return first
   }
 
-  private siftDown(time: number, order: number, task: Task): void {
-    const { times, orders, tasks } = this
+  private siftDown(time: number, sequence: number, task: Task): void {
+    const { times, sequenceNumbers, tasks } = this
     const size = tasks.length
     let position = 0
     for (let child = 1; child < size; child = 2 * position + 1) {
       const right = child + 1
-      if (right < size && isBefore(times[right]!, orders[right]!, times[child]!, orders[child]!)) {
+      if (
+        right < size &&
+        isBefore(times[right]!, sequenceNumbers[right]!, times[child]!, sequenceNumbers[child]!)
+      ) {
         child = right
       }
-      if (isBefore(time, order, times[child]!, orders[child]!)) break
+      if (isBefore(time, sequence, times[child]!, sequenceNumbers[child]!)) break
       times[position] = times[child]!
-      orders[position] = orders[child]!
+      sequenceNumbers[position] = sequenceNumbers[child]!
       tasks[position] = tasks[child]!
       position = child
     }
     times[position] = time
-    orders[position] = order
+    sequenceNumbers[position] = sequence
     tasks[position] = task
   }
 }
 
-const isBefore = (time: number, order: number, otherTime: number, otherOrder: number): boolean =>
-  time < otherTime || (time === otherTime && order < otherOrder)
+const isBefore = (
+  time: number,
+  sequence: number,
+  otherTime: number,
+  otherSequence: number
+): boolean => time < otherTime || (time === otherTime && sequence < otherSequence)

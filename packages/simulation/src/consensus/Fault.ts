@@ -20,16 +20,17 @@ export type CrashPoint =
   /** Entries are applied, but the replies to their clients are not sent yet. */
   | "beforeAnswer"
 
-interface Scheduled {
+interface ScheduledFault {
   /** Simulated milliseconds since the start. */
   readonly at: number
 }
 
-interface Lasting extends Scheduled {
+interface TemporaryFault extends ScheduledFault {
+  /** How long the fault lasts. */
   readonly forMs: number
 }
 
-export interface Partition extends Lasting {
+export interface Partition extends TemporaryFault {
   readonly kind: "partition"
   readonly shape: PartitionShape
   /** Node names. A `split` with a single name isolates that node. */
@@ -37,7 +38,7 @@ export interface Partition extends Lasting {
 }
 
 /** Degrades the whole network: more loss, duplication, delay and reordering. */
-export interface Storm extends Lasting {
+export interface Storm extends TemporaryFault {
   readonly kind: "storm"
   readonly lossRatio: number
   readonly duplicateRatio: number
@@ -45,14 +46,14 @@ export interface Storm extends Lasting {
   readonly extraMs: number
 }
 
-export interface SlowLink extends Lasting {
+export interface SlowLink extends TemporaryFault {
   readonly kind: "slowLink"
   readonly from: string
   readonly to: string
   readonly extraMs: number
 }
 
-export interface Crash extends Scheduled {
+export interface Crash extends ScheduledFault {
   readonly kind: "crash"
   /** If this node is already down, the next running node crashes instead. */
   readonly node: string
@@ -67,32 +68,32 @@ export interface Crash extends Scheduled {
   readonly losesDisk: boolean
 }
 
-export interface Pause extends Lasting {
+export interface Pause extends TemporaryFault {
   readonly kind: "pause"
   readonly node: string
 }
 
-export interface SlowDisk extends Lasting {
+export interface SlowDisk extends TemporaryFault {
   readonly kind: "slowDisk"
   readonly node: string
   readonly syncMs: number
 }
 
-export interface SlowApply extends Lasting {
+export interface SlowApply extends TemporaryFault {
   readonly kind: "slowApply"
   readonly node: string
   readonly applyMs: number
 }
 
 /** Injects one event into the Raft core of `node`, whether or not that node is the leader. */
-export interface InjectedEvent extends Scheduled {
+export interface InjectedEvent extends ScheduledFault {
   readonly kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"
   readonly node: string
   /** The target of a leadership `transfer`, or the node that is reported as `unreachable`. */
   readonly peer: string
 }
 
-export interface TakeSnapshot extends Scheduled {
+export interface TakeSnapshot extends ScheduledFault {
   readonly kind: "snapshot"
   readonly node: string
   /** How many of the entries that the snapshot covers stay in the log. */
@@ -100,7 +101,7 @@ export interface TakeSnapshot extends Scheduled {
 }
 
 /** Proposes `entries` entries at once on every node in the leader role, including a deposed leader. */
-export interface Flood extends Scheduled {
+export interface Flood extends ScheduledFault {
   readonly kind: "flood"
   readonly entries: number
 }
@@ -110,7 +111,7 @@ export interface Flood extends Scheduled {
  * `replace` removes `node` and makes another node, `peer`, a voter. `jointReplace` does both in one change by
  * joint consensus, and `jointDemote` also keeps `node` as a learner.
  */
-export interface Membership extends Scheduled {
+export interface MembershipChange extends ScheduledFault {
   readonly kind:
     | "add"
     | "promote"
@@ -134,4 +135,4 @@ export type Fault =
   | InjectedEvent
   | TakeSnapshot
   | Flood
-  | Membership
+  | MembershipChange

@@ -23,7 +23,7 @@ export interface Operation {
    * Undefined until a reply arrives. Without a reply, the operation may take effect at any time, or not at
    * all.
    */
-  answeredAt: number | undefined
+  returnedAt: number | undefined
   /** For a read, the value. For a compareAndSet, 1 on success and 0 otherwise. For a write, 1. */
   result: number | undefined
   /** The log index of a write, or the index at which a read was served. */
@@ -34,12 +34,12 @@ export interface Operation {
 export class History {
   readonly operations: Array<Operation> = []
   /** The highest log index of a write whose client has received the reply. */
-  acknowledged: LogIndex = 0
+  acknowledgedIndex: LogIndex = 0
   private nextTimestamp = 0
 
-  call(operation: Omit<Operation, "calledAt" | "answeredAt" | "result" | "index">): Operation {
+  call(operation: Omit<Operation, "calledAt" | "returnedAt" | "result" | "index">): Operation {
     const { client, session, seq, kind, key, value, expected } = operation
-    const called: Operation = {
+    const record: Operation = {
       client,
       session,
       seq,
@@ -48,18 +48,18 @@ export class History {
       value,
       expected,
       calledAt: this.nextTimestamp++,
-      answeredAt: undefined,
+      returnedAt: undefined,
       result: undefined,
       index: undefined
     }
-    this.operations.push(called)
-    return called
+    this.operations.push(record)
+    return record
   }
 
   recordReply(operation: Operation, result: number, index: LogIndex): void {
-    operation.answeredAt = this.nextTimestamp++
+    operation.returnedAt = this.nextTimestamp++
     operation.result = result
     operation.index = index
-    if (operation.kind !== "read") this.acknowledged = Math.max(this.acknowledged, index)
+    if (operation.kind !== "read") this.acknowledgedIndex = Math.max(this.acknowledgedIndex, index)
   }
 }

@@ -33,28 +33,30 @@ export interface DiskView {
 
 /** The replicated state machine of one node. */
 export interface StateMachineView {
-  readonly applied: LogIndex
+  readonly appliedIndex: LogIndex
   /** Rolling digest of all that was applied: the same at the same index on every node (RA5). */
   readonly digest: number
   /** Available for indexes since the process last started or installed a snapshot. */
   readonly digestAt: (index: LogIndex) => number | undefined
   /** The sequence number of the session's last command that took effect, and how many took effect. */
-  readonly session: (id: number) => { readonly seq: number; readonly effects: number } | undefined
+  readonly session: (
+    id: number
+  ) => { readonly seq: number; readonly executedCount: number } | undefined
 }
 
 /** A simulated node. After losing its disk, it keeps its name but gets a new id. */
 export interface SimNode {
   readonly name: string
-  /** 0, 1, 2, ... in the order of `World.nodes`. */
-  readonly number: number
+  /** The position in `World.nodes`. */
+  readonly nodeIndex: number
   readonly id: IncarnationId
   /** Undefined while the process is down. */
   readonly raft: RaftView | undefined
   readonly disk: DiskView
-  readonly machine: StateMachineView
-  readonly limits: RaftConfig
+  readonly stateMachine: StateMachineView
+  readonly config: RaftConfig
   /** The complete state of the Raft core (`@distri/raft`), in its canonical encoding. */
-  readonly encoded: () => Uint8Array | undefined
+  readonly encodeState: () => Uint8Array | undefined
 }
 
 /** The whole simulated cluster. */
@@ -67,31 +69,31 @@ export interface World {
   readonly history: {
     readonly operations: ReadonlyArray<Operation>
     /** The highest index of a write that was acknowledged to its client. */
-    readonly acknowledged: LogIndex
+    readonly acknowledgedIndex: LogIndex
   }
-  /** True until `Faults.heal` ends all faults. */
-  readonly isFaulty: boolean
+  /** True while faults are being injected. */
+  readonly isFaultPhase: boolean
 }
 
 /**
  * An event of the simulation.
  *
  * - `Stepped`: the Raft core processed an event.
- * - `Took`: output was taken from the core, but not executed yet.
+ * - `OutputTaken`: output was taken from the core, but not executed yet.
  * - `Sent`: the message is leaving the process.
  * - `Synced`: `batch` is now in `node.disk`; its `afterPersist` messages follow.
  * - `Applied`: the state machine applied an entry. `tookEffect` is true only for the first copy of a command.
  * - `SnapshotStored`: a snapshot that the node took is on disk.
  * - `SnapshotInstalled`: the state machine was restored from a received snapshot.
  * - `DiskLost`: the disk of `id` is lost permanently; `node` already has its new id.
- * - `ReadIndexed`: Raft gave a read the index that must be applied before the read is served. `acknowledged`
+ * - `ReadIndexAssigned`: Raft gave a read the index that must be applied before the read is served. `acknowledgedIndex`
  *   is the highest acknowledged index when the read arrived.
  * - `Healed`: all faults have ended.
  * - `Ended`: the run has ended, and the final state can be checked.
  */
 export type WorldEvent =
   | { readonly _tag: "Stepped"; readonly node: SimNode; readonly event: Event }
-  | { readonly _tag: "Took"; readonly node: SimNode; readonly output: Output }
+  | { readonly _tag: "OutputTaken"; readonly node: SimNode; readonly output: Output }
   | { readonly _tag: "Sent"; readonly node: SimNode; readonly message: Message }
   | { readonly _tag: "Synced"; readonly node: SimNode; readonly batch: Batch }
   | {
@@ -111,14 +113,14 @@ export type WorldEvent =
       readonly disk: DiskView
     }
   | {
-      readonly _tag: "ReadIndexed"
+      readonly _tag: "ReadIndexAssigned"
       readonly node: SimNode
       readonly index: LogIndex
-      readonly acknowledged: LogIndex
+      readonly acknowledgedIndex: LogIndex
     }
   | { readonly _tag: "Called"; readonly operation: Operation }
   | { readonly _tag: "Answered"; readonly operation: Operation }
-  | { readonly _tag: "FaultBegan"; readonly fault: Fault }
+  | { readonly _tag: "FaultInjected"; readonly fault: Fault }
   | { readonly _tag: "Healed" }
   | { readonly _tag: "Ended" }
 

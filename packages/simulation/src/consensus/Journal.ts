@@ -4,8 +4,8 @@
  * that diverge get different hashes (RA17, SIM1).
  */
 import type { Message } from "@distri/raft/Message"
-import type { Broken, RunStats } from "./Report.ts"
-import { eventTags, messageTags, worldTags } from "./tags.ts"
+import type { Violation, RunStats } from "./Report.ts"
+import { raftEventCodes, messageCodes, worldEventCodes } from "./tags.ts"
 import type { Check, Invariant, SimNode, World, WorldEvent } from "./Invariant.ts"
 
 interface RuleCheck {
@@ -24,83 +24,83 @@ export class BudgetExceeded extends Error {
   override readonly name = "BudgetExceeded"
 }
 
-const keptEvents = 50
-/** A `Stepped` event whose number is a multiple of this also hashes the node's whole Raft state. */
-const hashStateEvery = 1_000
+const recentEventsMax = 50
+/** The number of events between two hashes of a node's whole Raft state. */
+const stateHashInterval = 1_000
 
 const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
 const noChecks: ReadonlyArray<RuleCheck> = []
 const noBytes = new Uint8Array()
 
 export class Journal {
-  events = 0
+  eventCount = 0
   /** The first violation. */
-  broken: Broken | undefined = undefined
+  violation: Violation | undefined = undefined
   readonly stats = {
     elections: 0,
-    commits: 0,
-    acknowledged: 0,
+    appliedEntries: 0,
+    acknowledgedWrites: 0,
     reads: 0,
-    refused: 0,
+    rejections: 0,
     snapshots: 0,
-    installs: 0,
+    snapshotInstalls: 0,
     crashes: 0,
     disksLost: 0,
     confChanges: 0,
-    healed: 0,
-    minoritiesCut: 0,
+    livenessChecks: 0,
+    minorityPartitions: 0,
     lateElections: 0
   } satisfies Partial<Record<keyof RunStats, number>>
   private readonly eventsMax: number
   private readonly checksByTag: Record<string, Array<RuleCheck>> = {}
-  private readonly ring: Array<WorldEvent> = []
-  private readonly ringMs: Array<number> = []
+  private readonly eventRing: Array<WorldEvent> = []
+  private readonly timeRing: Array<number> = []
   /** The two 32-bit halves of the hash. */
-  private low = 0x811c9dc5
-  private high = 0x9e3779b9
+  private hashLow = 0x811c9dc5
+  private hashHigh = 0x9e3779b9
 
   constructor(invariants: ReadonlyArray<Invariant>, eventsMax: number) {
     this.eventsMax = eventsMax
     for (const { rule, on, make } of invariants) {
       const ruleCheck: RuleCheck = { rule, check: make() }
       for (const tag of on) {
-        const others = this.checksByTag[tag]
-        if (others === undefined) this.checksByTag[tag] = [ruleCheck]
-        else others.push(ruleCheck)
+        const checks = this.checksByTag[tag]
+        if (checks === undefined) this.checksByTag[tag] = [ruleCheck]
+        else checks.push(ruleCheck)
       }
     }
   }
 
   get hash(): string {
-    return toHex(this.high) + toHex(this.low)
+    return toHex(this.hashHigh) + toHex(this.hashLow)
   }
 
   /** The last events, oldest first. */
-  get last(): ReadonlyArray<TimedEvent> {
-    const first = Math.max(0, this.events - keptEvents)
-    return Array.from({ length: this.events - first }, (_, at) => {
-      const position = (first + at) % keptEvents
-      return { atMs: this.ringMs[position]!, event: this.ring[position]! }
+  get recentEvents(): ReadonlyArray<TimedEvent> {
+    const first = Math.max(0, this.eventCount - recentEventsMax)
+    return Array.from({ length: this.eventCount - first }, (_, index) => {
+      const position = (first + index) % recentEventsMax
+      return { atMs: this.timeRing[position]!, event: this.eventRing[position]! }
     })
   }
 
   add(world: World, event: WorldEvent): void {
     // Only the first violation matters; later ones may be its consequences.
-    if (this.broken !== undefined) return
-    const position = this.events++ % keptEvents
-    this.ring[position] = event
-    this.ringMs[position] = world.nowMs
+    if (this.violation !== undefined) return
+    const position = this.eventCount++ % recentEventsMax
+    this.eventRing[position] = event
+    this.timeRing[position] = world.nowMs
     this.mix(Math.round(world.nowMs * 1_000))
-    this.mix(worldTags[event._tag])
+    this.mix(worldEventCodes[event._tag])
     this.countAndHash(event)
     if (event._tag === "Ended") for (const node of world.nodes) this.mixState(node)
     const checks = this.checksByTag[event._tag] ?? noChecks
-    for (let at = 0; at < checks.length; at++) {
-      const { rule, check } = checks[at]!
+    for (let index = 0; index < checks.length; index++) {
+      const { rule, check } = checks[index]!
       const detail = check(world, event)
       if (detail !== undefined) return this.recordViolation(rule, detail, world.nowMs)
     }
-    if (this.events > this.eventsMax) throw new BudgetExceeded(`${this.events} events`)
+    if (this.eventCount > this.eventsMax) throw new BudgetExceeded(`${this.eventCount} events`)
   }
 
   /** Records `problem`, if defined, as a liveness violation (RA18). */
@@ -109,12 +109,12 @@ export class Journal {
   }
 
   recordViolation(rule: string, detail: string, atMs: number): void {
-    this.broken ??= { rule, detail, atMs: Math.round(atMs) }
+    this.violation ??= { rule, detail, atMs: Math.round(atMs) }
   }
 
   private mix(bits: number): void {
-    this.low = Math.imul(this.low ^ bits, 0x01000193)
-    this.high = Math.imul(this.high ^ bits ^ (this.low >>> 15), 0x85ebca6b)
+    this.hashLow = Math.imul(this.hashLow ^ bits, 0x01000193)
+    this.hashHigh = Math.imul(this.hashHigh ^ bits ^ (this.hashLow >>> 15), 0x85ebca6b)
   }
 
   private countAndHash(event: WorldEvent): void {
@@ -122,34 +122,34 @@ export class Journal {
     switch (event._tag) {
       case "Stepped": {
         const raft = event.node.raft!
-        this.mix(event.node.number + (eventTags[event.event._tag] << 4))
-        if (this.events % hashStateEvery === 0) this.mixState(event.node)
+        this.mix(event.node.nodeIndex + (raftEventCodes[event.event._tag] << 4))
+        if (this.eventCount % stateHashInterval === 0) this.mixState(event.node)
         this.mix(raft.term)
         this.mix(raft.log.lastIndex + (raft.log.commit << 16))
         return
       }
-      case "Took":
+      case "OutputTaken":
         if (event.output.status?.role === "leader") stats.elections++
-        stats.refused += event.output.refused.length
+        stats.rejections += event.output.refused.length
         this.mix(event.output.commits.length + (event.output.persist?.batch ?? 0))
         return
       case "Sent":
-        this.mixMessage(event.message, event.node.number)
+        this.mixMessage(event.message, event.node.nodeIndex)
         return
       case "Synced":
         this.mix(event.batch.batch)
         return
       case "Applied":
-        stats.commits++
+        stats.appliedEntries++
         if (event.entry.kind === "confChange") stats.confChanges++
-        this.mix(event.node.machine.digest)
+        this.mix(event.node.stateMachine.digest)
         return
       case "SnapshotStored":
         stats.snapshots++
         this.mix(event.snapshot.index)
         return
       case "SnapshotInstalled":
-        stats.installs++
+        stats.snapshotInstalls++
         this.mix(event.snapshot.index)
         return
       case "Crashed":
@@ -158,23 +158,23 @@ export class Journal {
         return
       case "DiskLost":
         stats.disksLost++
-        this.mix(event.node.number)
+        this.mix(event.node.nodeIndex)
         return
       case "Answered":
         if (event.operation.kind === "read") stats.reads++
-        else stats.acknowledged++
+        else stats.acknowledgedWrites++
         this.mix(event.operation.result ?? 0)
         return
-      case "ReadIndexed":
+      case "ReadIndexAssigned":
         this.mix(event.index)
         return
       case "Called":
         this.mix(event.operation.key + (event.operation.client << 8))
         return
       case "Started":
-        this.mix(event.node.number)
+        this.mix(event.node.nodeIndex)
         return
-      case "FaultBegan":
+      case "FaultInjected":
         this.mix(event.fault.at)
         return
       default:
@@ -183,8 +183,8 @@ export class Journal {
 
   private mixMessage(message: Message, from: number): void {
     const { to, term } = message
-    this.mix(messageTags[message._tag] + (from << 8))
-    for (let at = 0; at < to.length; at++) this.mix(to.charCodeAt(at))
+    this.mix(messageCodes[message._tag] + (from << 8))
+    for (let index = 0; index < to.length; index++) this.mix(to.charCodeAt(index))
     this.mix(term)
     if (message._tag === "App") {
       this.mix(message.prevIndex)
@@ -199,7 +199,7 @@ export class Journal {
    * persist.
    */
   private mixState(node: SimNode): void {
-    const bytes = node.encoded() ?? noBytes
-    for (let at = 0; at < bytes.length; at++) this.mix(bytes[at]!)
+    const bytes = node.encodeState() ?? noBytes
+    for (let index = 0; index < bytes.length; index++) this.mix(bytes[index]!)
   }
 }

@@ -35,8 +35,8 @@ export const linearizable: Invariant = {
 const toCheckerOperations = (
   operation: Operation
 ): ReadonlyArray<CheckerOperation<Input, Output>> => {
-  const { client, kind, key, value, expected, calledAt, answeredAt, result } = operation
-  if (kind === "read" && answeredAt === undefined) return []
+  const { client, kind, key, value, expected, calledAt, returnedAt, result } = operation
+  if (kind === "read" && returnedAt === undefined) return []
   const input: Input =
     kind === "compareAndSet"
       ? { kind, key, value, expected }
@@ -44,7 +44,7 @@ const toCheckerOperations = (
         ? { kind, key, value }
         : { kind, key }
   const outcome =
-    answeredAt === undefined
+    returnedAt === undefined
       ? undefined
       : { value: kind === "compareAndSet" ? result === 1 : result }
   return [
@@ -52,7 +52,7 @@ const toCheckerOperations = (
       client: `c${client}`,
       input,
       called: calledAt,
-      returned: answeredAt ?? Infinity,
+      returned: returnedAt ?? Infinity,
       outcome
     }
   ]

@@ -13,7 +13,7 @@ import type { Profile } from "./Profile.ts"
 interface Link {
   readonly random: Random
   /** The number of active partitions that cut this link. */
-  cuts: number
+  partitionCount: number
   extraMs: number
 }
 
@@ -24,11 +24,11 @@ export const isNetworkFault = (fault: Fault): fault is NetworkFault =>
   fault.kind === "partition" || fault.kind === "storm" || fault.kind === "slowLink"
 
 export class Network<Message> {
-  sent = 0
-  dropped = 0
+  sentCount = 0
+  droppedCount = 0
   private readonly names: ReadonlyArray<string>
   private readonly links: ReadonlyArray<ReadonlyArray<Link>>
-  private readonly heap: EventHeap
+  private readonly timers: EventHeap
   private readonly profile: Profile
   private readonly deliver: (to: number, message: Message) => void
   private lossRatio = 0
@@ -41,11 +41,11 @@ export class Network<Message> {
     seed: number,
     names: ReadonlyArray<string>,
     profile: Profile,
-    heap: EventHeap,
+    timers: EventHeap,
     deliver: (to: number, message: Message) => void
   ) {
     this.names = names
-    this.heap = heap
+    this.timers = timers
     this.profile = profile
     this.deliver = deliver
     this.lossRatio = profile.lossRatio
@@ -54,7 +54,7 @@ export class Network<Message> {
     this.links = names.map((from) =>
       names.map((to) => ({
         random: new Random(seed, `network/${from}>${to}`),
-        cuts: 0,
+        partitionCount: 0,
         extraMs: 0
       }))
     )
@@ -64,20 +64,20 @@ export class Network<Message> {
   send(nowMs: number, from: number, to: number, message: Message): void {
     const link = this.links[from]![to]!
     const { random } = link
-    this.sent++
+    this.sentCount++
     const isLost = random.chance(this.lossRatio)
     const delayMs = this.drawDelayMs(link)
     const isDuplicated = random.chance(this.duplicateRatio)
     const duplicateDelayMs = this.drawDelayMs(link)
-    if (isDuplicated && link.cuts === 0)
+    if (isDuplicated && link.partitionCount === 0)
       this.scheduleDelivery(nowMs + duplicateDelayMs, to, message)
-    if (isLost || link.cuts > 0) this.dropped++
+    if (isLost || link.partitionCount > 0) this.droppedCount++
     else this.scheduleDelivery(nowMs + delayMs, to, message)
   }
 
   /** Whether no partition cuts the link from `from` to `to`. */
-  isOpen(from: number, to: number): boolean {
-    return this.links[from]![to]!.cuts === 0
+  isConnected(from: number, to: number): boolean {
+    return this.links[from]![to]!.partitionCount === 0
   }
 
   begin(fault: NetworkFault): void {
@@ -113,7 +113,7 @@ export class Network<Message> {
         for (let from = 0; from < this.names.length; from++) {
           for (let to = 0; to < this.names.length; to++) {
             if (isCut(fault, this.names[from]!, this.names[to]!))
-              this.links[from]![to]!.cuts += sign
+              this.links[from]![to]!.partitionCount += sign
           }
         }
     }
@@ -127,6 +127,6 @@ export class Network<Message> {
   }
 
   private scheduleDelivery(atMs: number, to: number, message: Message): void {
-    this.heap.set(atMs, () => this.deliver(to, message))
+    this.timers.schedule(atMs, () => this.deliver(to, message))
   }
 }

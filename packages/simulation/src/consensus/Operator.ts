@@ -9,7 +9,7 @@ import type { ConfChange, ConfChangeStep } from "@distri/raft/membership/ConfCha
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
-import type { Membership } from "./Fault.ts"
+import type { MembershipChange } from "./Fault.ts"
 import type { Process } from "./Process.ts"
 import { hasQuorum, leaderOf } from "./quorums.ts"
 
@@ -17,11 +17,11 @@ type Role = "voter" | "learner" | "none"
 
 /** The target role of one node, or of two nodes that change together by joint consensus, with a deadline. */
 interface Plan {
-  readonly goals: ReadonlyArray<{ readonly node: Process; readonly role: Role }>
-  readonly untilMs: number
+  readonly targets: ReadonlyArray<{ readonly node: Process; readonly role: Role }>
+  readonly deadlineMs: number
 }
 
-const pollEveryMs = 100
+const pollIntervalMs = 100
 const planTimeoutMs = 8_000
 
 export class Operator {
@@ -39,9 +39,9 @@ export class Operator {
     this.scheduleNext()
   }
 
-  add(fault: Membership): void {
-    const node = this.cloud.named(fault.node)
-    const peer = this.cloud.named(fault.peer)
+  add(fault: MembershipChange): void {
+    const node = this.cloud.nodeByName(fault.node)
+    const peer = this.cloud.nodeByName(fault.peer)
     if (node === undefined || peer === undefined) return
     switch (fault.kind) {
       case "add":
@@ -75,15 +75,15 @@ export class Operator {
     this.isLivenessPhase = true
   }
 
-  private addPlan(goals: ReadonlyArray<readonly [Process, Role]>): void {
+  private addPlan(targets: ReadonlyArray<readonly [Process, Role]>): void {
     this.plans.push({
-      goals: goals.map(([node, role]) => ({ node, role })),
-      untilMs: this.cloud.nowMs + planTimeoutMs * (this.plans.length + 1)
+      targets: targets.map(([node, role]) => ({ node, role })),
+      deadlineMs: this.cloud.nowMs + planTimeoutMs * (this.plans.length + 1)
     })
   }
 
   private scheduleNext(): void {
-    this.cloud.heap.set(this.cloud.nowMs + pollEveryMs, () => {
+    this.cloud.timers.schedule(this.cloud.nowMs + pollIntervalMs, () => {
       this.proposeNextChange()
       this.scheduleNext()
     })
@@ -99,19 +99,21 @@ export class Operator {
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
     }
-    const lost = this.memberWithLostDisk(configuration)
-    if (lost !== undefined) return this.replaceMember(leader, configuration, lost)
+    const lostId = this.memberWithLostDisk(configuration)
+    if (lostId !== undefined) return this.replaceMember(leader, configuration, lostId)
     const plan = this.plans[0]
     if (plan === undefined || this.isLivenessPhase) return
-    const steps = plan.goals.flatMap(({ node, role }) => stepTo(configuration, node.id, role))
-    if (steps.length === 0 || this.cloud.nowMs > plan.untilMs) this.plans.shift()
+    const steps = plan.targets.flatMap(({ node, role }) =>
+      stepsToRole(configuration, node.id, role)
+    )
+    if (steps.length === 0 || this.cloud.nowMs > plan.deadlineMs) this.plans.shift()
     else this.proposeSteps(leader, plan, steps)
   }
 
   private proposeSteps(leader: Process, plan: Plan, steps: ReadonlyArray<ConfChangeStep>): void {
-    for (const { node } of plan.goals) provision(node)
+    for (const { node } of plan.targets) provision(node)
     const { configuration } = leader.raft!
-    if (!this.isSurvivable(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
+    if (!this.keepsQuorum(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
     const isJoint = steps.length > 1 || this.random.chance(0.1)
     const transition = isJoint
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
@@ -138,17 +140,23 @@ export class Operator {
   }
 
   /**
-   * A node that lost its disk has a new id. Removes the old id `lost`. If that was a voter, plans to add the
+   * A node that lost its disk has a new id. Removes the old id `lostId`. If that was a voter, plans to add the
    * new id as a learner and promote it.
    */
-  private replaceMember(leader: Process, configuration: Configuration, lost: IncarnationId): void {
-    const node = this.cloud.named(lost.split("/")[0]!)!
-    if (configuration.voters.includes(lost)) this.planRejoin(node)
-    this.propose(leader, "Auto", [{ kind: "Remove", node: lost }])
+  private replaceMember(
+    leader: Process,
+    configuration: Configuration,
+    lostId: IncarnationId
+  ): void {
+    const node = this.cloud.nodeByName(lostId.split("/")[0]!)!
+    if (configuration.voters.includes(lostId)) this.planRejoin(node)
+    this.propose(leader, "Auto", [{ kind: "Remove", node: lostId }])
   }
 
   private planRejoin(node: Process): void {
-    const isPlanned = this.plans.some(({ goals }) => goals.some((goal) => goal.node === node))
+    const isPlanned = this.plans.some(({ targets }) =>
+      targets.some((target) => target.node === node)
+    )
     if (isPlanned || this.isLivenessPhase) return
     this.addPlan([[node, "learner"]])
     this.addPlan([[node, "voter"]])
@@ -160,14 +168,11 @@ export class Operator {
   }
 
   /** Whether a quorum remains after `steps`. Crashed voters count, unless they lost their disks. */
-  private isSurvivable(
-    configuration: Configuration,
-    steps: ReadonlyArray<ConfChangeStep>
-  ): boolean {
+  private keepsQuorum(configuration: Configuration, steps: ReadonlyArray<ConfChangeStep>): boolean {
     const removed = steps.filter(({ kind }) => kind !== "AddVoter").map(({ node }) => node)
     const added = steps.filter(({ kind }) => kind === "AddVoter").map(({ node }) => node)
-    const kept = configuration.voters.filter((id) => !removed.includes(id))
-    const voters = [...kept, ...added]
+    const remainingVoters = configuration.voters.filter((id) => !removed.includes(id))
+    const voters = [...remainingVoters, ...added]
     const hasDisk = (id: IncarnationId) => this.cloud.node(id) !== undefined
     return voters.length > 0 && hasQuorum({ ...configuration, voters }, hasDisk)
   }
@@ -187,7 +192,7 @@ export class Operator {
 }
 
 /** The step that gives `id` its target role, or no step if it has that role. */
-const stepTo = (
+const stepsToRole = (
   configuration: Configuration,
   id: IncarnationId,
   role: Role

@@ -16,29 +16,28 @@ import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
 import { joining, type Restored } from "@distri/raft/Restored"
 import { Random } from "../random/Random.ts"
-import type { Breaks } from "./Breaks.ts"
+import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { Cloud } from "./Cloud.ts"
 import { Disk } from "./Disk.ts"
 import type { Task } from "./EventHeap.ts"
 import type { Crash, CrashPoint, Fault } from "./Fault.ts"
 import type { SimNode } from "./Invariant.ts"
-import { emptyImage, StateMachine } from "./StateMachine.ts"
+import { emptySnapshotData, StateMachine } from "./StateMachine.ts"
 import { Applier } from "./process/Applier.ts"
-import { SpeedProfile } from "./process/SpeedProfile.ts"
+import { NodeTiming } from "./process/NodeTiming.ts"
 import { Requests } from "./process/Requests.ts"
 import { Writer } from "./process/Writer.ts"
 
 export class Process implements SimNode {
   readonly name: string
-  readonly number: number
+  readonly nodeIndex: number
   readonly cloud: Cloud
-  /** The deliberate bugs that are switched on. */
-  readonly breaks: Breaks
+  readonly injectedBugs: InjectedBugs
   id: IncarnationId
   raft: RaftView | undefined = undefined
   disk: Disk
-  machine: StateMachine
-  limits: RaftConfig
+  stateMachine: StateMachine
+  config: RaftConfig
   generation = 0
   /** False for a spare node that has never been added to the cluster, and so does not run. */
   isProvisioned: boolean
@@ -46,7 +45,7 @@ export class Process implements SimNode {
   requests: Requests
   /** The configuration at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
-  readonly speed: SpeedProfile
+  readonly timing: NodeTiming
 
   /** The second part of `id`. It increases when the disk is lost. */
   private incarnation = 1
@@ -54,43 +53,43 @@ export class Process implements SimNode {
   private writer: Writer
   private pendingCrash: Crash | undefined = undefined
   /**
-   * The faults that pause this process; `undefined` stands for a pause by `scheduleStalls`. The process
-   * resumes when all have ended.
+   * The faults that pause this process, which resumes when all have ended. `undefined` stands for a pause by
+   * `liveness.ts`.
    */
   private readonly pauses = new Set<Fault | undefined>()
-  private buffered: Array<Task> = []
+  private bufferedTasks: Array<Task> = []
   private missedTicks = 0
   private isFlushing = false
   private isFlushScheduled = false
   private env = { random: () => 0 }
 
-  constructor(cloud: Cloud, number: number, restored: Restored | undefined) {
+  constructor(cloud: Cloud, nodeIndex: number, restored: Restored | undefined) {
     this.cloud = cloud
-    this.number = number
-    this.name = `n${number + 1}`
-    this.breaks = cloud.breaks
+    this.nodeIndex = nodeIndex
+    this.name = `n${nodeIndex + 1}`
+    this.injectedBugs = cloud.injectedBugs
     this.id = `${this.name}/1`
     this.isProvisioned = restored !== undefined
-    this.limits = { ...cloud.config, id: this.id, breaks: cloud.breaks }
-    this.disk = this.emptyDisk(restored)
-    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
+    this.config = { ...cloud.config, id: this.id, injectedBugs: cloud.injectedBugs }
+    this.disk = this.makeDisk(restored)
+    this.stateMachine = new StateMachine(emptySnapshotData(this.disk.snapshot.index))
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
-    this.speed = new SpeedProfile(cloud.seed, this.name, cloud.profile)
+    this.timing = new NodeTiming(cloud.seed, this.name, cloud.profile)
   }
 
   get isUp(): boolean {
     return this.core !== undefined
   }
 
-  encoded(): Uint8Array | undefined {
+  encodeState(): Uint8Array | undefined {
     return this.core === undefined ? undefined : encode(this.core)
   }
 
   /** The wall clock of this node. */
   clockMs(): number {
-    return this.speed.clockMs(this.cloud.nowMs)
+    return this.timing.clockMs(this.cloud.nowMs)
   }
 
   start(): void {
@@ -99,7 +98,7 @@ export class Process implements SimNode {
     const { cloud, disk } = this
     const random = new Random(cloud.seed, `${this.name}#${this.generation}`)
     this.env = { random: () => random.next() }
-    this.machine = new StateMachine(disk.image(disk.snapshot.reference)!)
+    this.stateMachine = new StateMachine(disk.readSnapshot(disk.snapshot.reference)!)
     this.applier = new Applier(this)
     this.requests = new Requests(this)
     this.writer = new Writer(this)
@@ -108,11 +107,11 @@ export class Process implements SimNode {
     this.isFlushing = false
     this.isFlushScheduled = false
     this.missedTicks = 0
-    cloud.stepping = this
-    this.core = make(this.limits, disk.restored())
+    cloud.currentNode = this
+    this.core = make(this.config, disk.restore())
     this.raft = view(this.core)
     cloud.emit({ _tag: "Started", node: this })
-    this.scheduleTick(this.speed.firstTickMs())
+    this.scheduleTick(this.timing.firstTickMs())
     this.scheduleFlush()
   }
 
@@ -124,24 +123,24 @@ export class Process implements SimNode {
     this.core = undefined
     this.raft = undefined
     this.pendingCrash = undefined
-    this.buffered = []
+    this.bufferedTasks = []
     this.disk.crash(fault)
     this.cloud.emit({ _tag: "Crashed", node: this })
     if (fault.losesDisk && this.cloud.canLoseDisk(this)) this.loseDisk()
-    this.cloud.heap.set(this.cloud.nowMs + fault.downMs, () => this.start())
+    this.cloud.timers.schedule(this.cloud.nowMs + fault.downMs, () => this.start())
   }
 
   /** Schedules a crash for when the process next reaches `fault.point`, or after one second at the latest. */
   scheduleCrash(fault: Crash): void {
     if (fault.point === "now") return this.crash(fault)
     this.pendingCrash = fault
-    this.after(1_000, () => {
+    this.schedule(1_000, () => {
       if (this.pendingCrash === fault) this.crash(fault)
     })
   }
 
   /** Crashes the process if a crash is pending for `point`. If this returns true, the caller must stop. */
-  crashesAt(point: CrashPoint): boolean {
+  crashIfDue(point: CrashPoint): boolean {
     if (this.pendingCrash?.point !== point) return false
     this.crash(this.pendingCrash)
     return true
@@ -158,34 +157,36 @@ export class Process implements SimNode {
   /** Ends one pause. Does nothing if a restart has already cleared that pause. */
   resume(cause?: Fault): void {
     if (!this.pauses.delete(cause) || this.pauses.size > 0) return
-    const { buffered, generation } = this
-    this.buffered = []
-    const missed = this.missedTicks
+    const { bufferedTasks, generation } = this
+    this.bufferedTasks = []
+    const missedTicks = this.missedTicks
     this.missedTicks = 0
-    const catchesUp = this.breaks.catchUpMissedTicks === true
-    if (catchesUp) for (let tick = 0; tick < missed; tick++) this.step({ _tag: "Ticked" })
-    for (const task of buffered) if (generation === this.generation) task()
-    if (missed > 0 && !catchesUp && generation === this.generation) this.step({ _tag: "Ticked" })
+    const catchesUp = this.injectedBugs.catchUpMissedTicks === true
+    if (catchesUp) for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" })
+    for (const task of bufferedTasks) if (generation === this.generation) task()
+    if (missedTicks > 0 && !catchesUp && generation === this.generation)
+      this.step({ _tag: "Ticked" })
   }
 
   /** Schedules a task. A crash cancels the task, and a pause defers it. */
-  after(ms: number, task: Task): void {
+  schedule(delayMs: number, task: Task): void {
     const { generation } = this
-    this.cloud.heap.set(this.cloud.nowMs + ms, () => {
+    this.cloud.timers.schedule(this.cloud.nowMs + delayMs, () => {
       if (generation === this.generation) this.run(task)
     })
   }
 
   receive(message: Message): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.buffered.push(() => this.step({ _tag: "Received", message }))
+    if (this.pauses.size > 0)
+      this.bufferedTasks.push(() => this.step({ _tag: "Received", message }))
     else this.step({ _tag: "Received", message })
   }
 
   /** Runs a task now. Buffers the task if the process is paused, and drops it if the process is down. */
   run(task: Task): void {
     if (this.core === undefined) return
-    if (this.pauses.size > 0) this.buffered.push(task)
+    if (this.pauses.size > 0) this.bufferedTasks.push(task)
     else task()
   }
 
@@ -193,7 +194,7 @@ export class Process implements SimNode {
   step(event: Event): boolean {
     const { core, cloud, generation } = this
     if (core === undefined) return false
-    cloud.stepping = this
+    cloud.currentNode = this
     step(core, event, this.env)
     cloud.emit({ _tag: "Stepped", node: this, event })
     this.scheduleFlush()
@@ -202,37 +203,37 @@ export class Process implements SimNode {
 
   /** Returns false if the process crashed between two messages. */
   sendAll(messages: ReadonlyArray<Message>): boolean {
-    for (let at = 0; at < messages.length; at++) {
-      if (at > 0 && this.crashesAt("betweenSends")) return false
-      this.cloud.send(this, messages[at]!)
+    for (let index = 0; index < messages.length; index++) {
+      if (index > 0 && this.crashIfDue("betweenSends")) return false
+      this.cloud.send(this, messages[index]!)
     }
     return true
   }
 
   private loseDisk(): void {
     const { id, disk, cloud } = this
-    const keepsId = this.breaks.memoryKeepsId === true
+    const keepsId = this.injectedBugs.memoryKeepsId === true
     if (!keepsId) {
       this.incarnation++
       this.id = `${this.name}/${this.incarnation}`
-      this.limits = { ...this.limits, id: this.id }
+      this.config = { ...this.config, id: this.id }
     }
-    this.disk = this.emptyDisk(keepsId ? cloud.founding : undefined)
-    this.machine = new StateMachine(emptyImage(this.disk.snapshot.index))
-    cloud.rename(this, keepsId ? undefined : id)
+    this.disk = this.makeDisk(keepsId ? cloud.bootstrapState : undefined)
+    this.stateMachine = new StateMachine(emptySnapshotData(this.disk.snapshot.index))
+    cloud.updateId(this, keepsId ? undefined : id)
     cloud.emit({ _tag: "DiskLost", node: this, id, disk })
   }
 
-  private emptyDisk(restored: Restored | undefined): Disk {
+  private makeDisk(restored: Restored | undefined): Disk {
     const initial = restored ?? joining
-    return new Disk(initial, emptyImage(initial.snapshot.index), this.breaks)
+    return new Disk(initial, emptySnapshotData(initial.snapshot.index), this.injectedBugs)
   }
 
-  private scheduleTick(ms: number): void {
+  private scheduleTick(delayMs: number): void {
     const { generation, cloud } = this
-    cloud.heap.set(cloud.nowMs + ms, () => {
+    cloud.timers.schedule(cloud.nowMs + delayMs, () => {
       if (generation !== this.generation) return
-      this.scheduleTick(this.speed.tickMs())
+      this.scheduleTick(this.timing.tickMs())
       if (this.pauses.size > 0) this.missedTicks++
       else this.step({ _tag: "Ticked" })
     })
@@ -240,9 +241,9 @@ export class Process implements SimNode {
 
   private scheduleFlush(): void {
     if (this.isFlushing || this.isFlushScheduled) return
-    if (this.cloud.profile.turnMaxMs === 0) return this.flushOutput()
+    if (this.cloud.profile.batchWindowMaxMs === 0) return this.flushOutput()
     this.isFlushScheduled = true
-    this.after(this.speed.turnMs(), () => {
+    this.schedule(this.timing.batchWindowMs(), () => {
       this.isFlushScheduled = false
       this.flushOutput()
     })
@@ -258,8 +259,8 @@ export class Process implements SimNode {
 
   private execute(output: Output): void {
     const { generation } = this
-    this.cloud.emit({ _tag: "Took", node: this, output })
-    if (this.crashesAt("beforeWrite")) return
+    this.cloud.emit({ _tag: "OutputTaken", node: this, output })
+    if (this.crashIfDue("beforeWrite")) return
     if (!this.sendAll(output.messages)) return
     this.requests.onOutput(output)
     if (output.persist !== undefined) this.writer.write(output.persist)

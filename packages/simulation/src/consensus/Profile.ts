@@ -6,7 +6,7 @@
 import { defaults, type RaftConfig } from "@distri/raft/RaftConfig"
 import { Random } from "../random/Random.ts"
 
-export type NodeConfig = Omit<RaftConfig, "id" | "breaks">
+export type NodeConfig = Omit<RaftConfig, "id" | "injectedBugs">
 
 export interface Profile {
   readonly tickMs: number
@@ -23,17 +23,17 @@ export interface Profile {
   readonly syncMaxMs: number
   readonly applyMaxMs: number
   /** The maximum delay between applying entries and reporting `Applied` to the Raft core. */
-  readonly reportMaxMs: number
+  readonly applyReportMaxMs: number
   /**
    * How long events may accumulate before the core's output is taken. With 0, it is taken after each event.
    */
-  readonly turnMaxMs: number
+  readonly batchWindowMaxMs: number
   /** Reports `Persisted` once per sync instead of once per write (`Batch`) that the sync covers. */
   readonly mergesBatches: boolean
   /** The number of applied entries between two snapshots. */
-  readonly snapshotEvery: number
+  readonly snapshotThreshold: number
   /** How many of the entries that a snapshot covers stay in the log. */
-  readonly snapshotKeep: number
+  readonly trailingEntries: number
   /** How long storing a snapshot takes. */
   readonly snapshotMs: number
   /** A transfer sends a snapshot to another node. */
@@ -44,10 +44,10 @@ export interface Profile {
    * The index of the snapshot from which the initial voters start. If it is above 0, a joining node needs a
    * snapshot.
    */
-  readonly foundedAt: number
+  readonly bootstrapIndex: number
   readonly clients: number
   /** The longest wait of a client between two operations. */
-  readonly thinkMaxMs: number
+  readonly thinkTimeMaxMs: number
   readonly readRatio: number
   /** Commands are padded by up to this much, to vary the entry size. */
   readonly paddingMaxBytes: number
@@ -73,18 +73,18 @@ export const drawProfile = (seed: number): Profile => {
     syncMinMs: random.between(0.1, 1),
     syncMaxMs: random.pick([2, 10, 50]),
     applyMaxMs: random.pick([0, 5, 50]),
-    reportMaxMs: random.pick([0, 0, 30]),
-    turnMaxMs: random.pick([0, 0, 2]),
+    applyReportMaxMs: random.pick([0, 0, 30]),
+    batchWindowMaxMs: random.pick([0, 0, 2]),
     mergesBatches: random.chance(0.5),
-    snapshotEvery: random.pick([10, 40, 150, 100_000]),
-    snapshotKeep: random.pick([0, 5, 50]),
+    snapshotThreshold: random.pick([10, 40, 150, 100_000]),
+    trailingEntries: random.pick([0, 5, 50]),
     snapshotMs: random.pick([1, 100]),
     transferMinMs: 5,
     transferMaxMs: random.pick([50, 1_000]),
     transferFailRatio: isNetworkReliable ? 0 : random.pick([0, 0.1, 0.5]),
-    foundedAt: random.pick([1, 10]),
+    bootstrapIndex: random.pick([1, 10]),
     clients: 2 + random.below(4),
-    thinkMaxMs: random.pick([200, 800, 2_000]),
+    thinkTimeMaxMs: random.pick([200, 800, 2_000]),
     readRatio: random.pick([0.1, 0.3, 0.5]),
     paddingMaxBytes: random.pick([0, 200]),
     clientTimeoutMs: random.pick([500, 2_000]),

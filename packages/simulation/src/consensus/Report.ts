@@ -1,6 +1,6 @@
 /** The options and the result of one run of the Raft simulator. */
 import type { RaftConfig } from "@distri/raft/RaftConfig"
-import type { Breaks } from "./Breaks.ts"
+import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { Fault } from "./Fault.ts"
 import type { Invariant } from "./Invariant.ts"
 
@@ -19,9 +19,9 @@ export interface RunOptions {
    */
   readonly faults?: ReadonlyArray<Fault>
   /** Deliberate bugs to switch on. */
-  readonly breaks?: Breaks
+  readonly injectedBugs?: InjectedBugs
   /** Overrides Raft's defaults and the values drawn from the seed. */
-  readonly config?: Partial<Omit<RaftConfig, "id" | "breaks">>
+  readonly config?: Partial<Omit<RaftConfig, "id" | "injectedBugs">>
   /** Default: all. */
   readonly invariants?: ReadonlyArray<Invariant>
   /** The function of `Schedule.ts` that generated these options. Used only to print the replay command. */
@@ -33,7 +33,7 @@ export interface RunOptions {
 }
 
 /** A violation of a rule. */
-export interface Broken {
+export interface Violation {
   /** The id in SPEC.md, such as "RA4". */
   readonly rule: string
   readonly detail: string
@@ -43,28 +43,28 @@ export interface Broken {
 export interface RunStats {
   readonly elections: number
   /** Applied entries, summed over all nodes. */
-  readonly commits: number
+  readonly appliedEntries: number
   /** Writes whose client received the result. */
-  readonly acknowledged: number
+  readonly acknowledgedWrites: number
   readonly reads: number
   /** Proposals and reads that Raft rejected. */
-  readonly refused: number
+  readonly rejections: number
   readonly snapshots: number
   /** Snapshots that a node received and installed. */
-  readonly installs: number
+  readonly snapshotInstalls: number
   readonly crashes: number
   readonly disksLost: number
   readonly confChanges: number
   /** 1 if liveness (RA18) was checked. */
-  readonly healed: number
+  readonly livenessChecks: number
   /** 1 if the liveness phase cut off a minority. */
-  readonly minoritiesCut: number
+  readonly minorityPartitions: number
   /** How often ten election timeouts were not enough to recover, because votes were split. */
   readonly lateElections: number
   /** 1 if liveness could not be required, for example because a majority of the voters lost their disks. */
   readonly quorumLost: number
   readonly messages: number
-  readonly dropped: number
+  readonly droppedMessages: number
 }
 
 export interface Report {
@@ -74,8 +74,8 @@ export interface Report {
   readonly hash: string
   readonly events: number
   readonly simulatedMs: number
-  readonly broken: Broken | undefined
-  /** The last 50 events as lines. Empty when nothing is broken. */
+  readonly violation: Violation | undefined
+  /** The last 50 events as lines. Empty if there is no violation. */
   readonly lastEvents: ReadonlyArray<string>
   readonly faults: ReadonlyArray<Fault>
   readonly clients: number

@@ -13,8 +13,8 @@ const clusterSizes = [3, 5, 7] as const
 /** Leaves the faults to `Swarm.ts`, which draws them from the seed. */
 export const swarm: Schedule = (seed) => ({ seed, nodes: clusterSizes[seed % 3]! })
 
-const namesOf = (nodes: number): ReadonlyArray<string> =>
-  Array.from({ length: nodes }, (_, number) => `n${number + 1}`)
+const nodeNames = (nodes: number): ReadonlyArray<string> =>
+  Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
 
 /**
  * Frequent competing elections, with crashes and fast restarts. This provokes double votes after a restart,
@@ -24,11 +24,11 @@ const namesOf = (nodes: number): ReadonlyArray<string> =>
 export const duels: Schedule = (seed) => {
   const random = new Random(seed, "duels")
   const nodes = random.pick([3, 3, 5] as const)
-  const names = namesOf(nodes)
-  const everyMs = random.pick([20, 60, 150])
-  const durationMs = 400 * everyMs
+  const names = nodeNames(nodes)
+  const intervalMs = random.pick([20, 60, 150])
+  const durationMs = 400 * intervalMs
   const faults: Array<Fault> = []
-  for (let at = 500; at < durationMs; at += 2 * everyMs * random.next()) {
+  for (let at = 500; at < durationMs; at += 2 * intervalMs * random.next()) {
     faults.push(drawDuelFault(random, Math.round(at), names))
   }
   const config = { preVote: false, checkQuorum: false }
@@ -45,18 +45,18 @@ const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>)
       at,
       node,
       point: random.pick(["now", "beforeWrite", "beforeSync", "afterSync", "betweenSends"]),
-      downMs: random.whole(5, random.pick([20, 200])),
+      downMs: random.integer(5, random.pick([20, 200])),
       keepRatio: random.pick([0, 0, 0.5, 1]),
       isTorn: random.chance(0.5),
       losesDisk: false
     }
   }
   if (roll < 0.95) {
-    const nodes = random.some(names, 1 + random.below(names.length - 1))
-    return { kind: "partition", at, forMs: random.whole(50, 600), shape: "split", nodes }
+    const nodes = random.sample(names, 1 + random.below(names.length - 1))
+    return { kind: "partition", at, forMs: random.integer(50, 600), shape: "split", nodes }
   }
   const syncMs = random.pick([20, 100])
-  return { kind: "slowDisk", at, forMs: random.whole(100, 600), node, syncMs }
+  return { kind: "slowDisk", at, forMs: random.integer(100, 600), node, syncMs }
 }
 
 /**
@@ -66,16 +66,16 @@ const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>)
 export const isolations: Schedule = (seed) => {
   const random = new Random(seed, "isolations")
   const nodes = random.pick([3, 3, 5] as const)
-  const names = namesOf(nodes)
+  const names = nodeNames(nodes)
   const durationMs = 40_000
   const faults: Array<Fault> = []
-  for (let at = 1_500; at < durationMs; at += random.whole(1_000, 6_000)) {
+  for (let at = 1_500; at < durationMs; at += random.integer(1_000, 6_000)) {
     faults.push({
       kind: "partition",
       at,
-      forMs: random.whole(1_500, 5_000),
+      forMs: random.integer(1_500, 5_000),
       shape: random.pick(["split", "split", "oneWay"]),
-      nodes: random.some(names, random.chance(0.7) ? 1 : 2)
+      nodes: random.sample(names, random.chance(0.7) ? 1 : 2)
     })
   }
   const config = { preVote: random.chance(0.5), checkQuorum: random.chance(0.5) }

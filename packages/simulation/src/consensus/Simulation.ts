@@ -8,7 +8,7 @@ import { Client } from "./Client.ts"
 import { Cloud } from "./Cloud.ts"
 import { describeEvent } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
-import { Faults } from "./Faults.ts"
+import { FaultInjector } from "./FaultInjector.ts"
 import { Random } from "../random/Random.ts"
 import {
   canRecover,
@@ -31,12 +31,12 @@ import type { Report, RunOptions } from "./Report.ts"
 import { drawFaults } from "./Swarm.ts"
 
 /** The number of nodes that are not initial voters and may join later. */
-const spares = 2
+const spareCount = 2
 const settleMs = 3_000
 /** How many extra waits of ten election timeouts RA18 allows after split votes. Most runs need none. */
 const extraWaitsMax = 2
 
-/** The invariants checked by default, in addition to RA17 and RA18. */
+/** The invariants checked by default. Determinism (RA17) and liveness (RA18) are always checked. */
 export const allInvariants: ReadonlyArray<Invariant> = [...invariants, linearizable]
 
 /** Draws the faults of a run whose options list none. */
@@ -45,8 +45,8 @@ export const faultsOf = ({
   nodes,
   durationMs = 60_000
 }: RunOptions): ReadonlyArray<Fault> => {
-  const all = Array.from({ length: nodes + spares }, (_, number) => `n${number + 1}`)
-  return drawFaults(seed, { all, founders: all.slice(0, nodes) }, durationMs)
+  const all = Array.from({ length: nodes + spareCount }, (_, index) => `n${index + 1}`)
+  return drawFaults(seed, { all, initialVoters: all.slice(0, nodes) }, durationMs)
 }
 
 export const run = (options: RunOptions): Report => {
@@ -56,11 +56,11 @@ export const run = (options: RunOptions): Report => {
   const profile = drawProfile(seed)
   const cloud = new Cloud({
     seed,
-    founders: nodes,
-    spares,
+    voterCount: nodes,
+    spareCount,
     profile,
     config: { ...profile.config, ...options.config },
-    breaks: options.breaks ?? {},
+    injectedBugs: options.injectedBugs ?? {},
     journal
   })
   const runRecordingExceptions = (body: () => void) => {
@@ -77,17 +77,17 @@ export const run = (options: RunOptions): Report => {
     seed,
     nodes,
     hash: journal.hash,
-    events: journal.events,
+    events: journal.eventCount,
     simulatedMs: Math.round(cloud.nowMs),
-    broken: journal.broken,
-    lastEvents: journal.broken === undefined ? [] : journal.last.map(describeEvent),
+    violation: journal.violation,
+    lastEvents: journal.violation === undefined ? [] : journal.recentEvents.map(describeEvent),
     faults,
     clients,
     stats: {
       ...journal.stats,
       quorumLost: canRecover(cloud) ? 0 : 1,
-      messages: network.sent,
-      dropped: network.dropped
+      messages: network.sentCount,
+      droppedMessages: network.droppedCount
     }
   }
 }
@@ -96,13 +96,13 @@ export const run = (options: RunOptions): Report => {
  * Like `run`, but runs every twentieth seed twice and requires equal hashes (RA17). A difference means that
  * something outside the simulation influenced the run.
  */
-export const runTwice = (options: RunOptions): Report => {
+export const runAndCheckDeterminism = (options: RunOptions): Report => {
   const report = run(options)
-  if (options.seed % 20 !== 0 || report.broken !== undefined) return report
-  const again = run(options)
-  if (again.hash === report.hash) return report
-  const detail = `a second run has hash ${again.hash}, the first ${report.hash}`
-  return { ...report, broken: { rule: "RA17", detail, atMs: report.simulatedMs } }
+  if (options.seed % 20 !== 0 || report.violation !== undefined) return report
+  const secondRun = run(options)
+  if (secondRun.hash === report.hash) return report
+  const detail = `a second run has hash ${secondRun.hash}, the first ${report.hash}`
+  return { ...report, violation: { rule: "RA17", detail, atMs: report.simulatedMs } }
 }
 
 const runPhases = (
@@ -113,8 +113,8 @@ const runPhases = (
   durationMs: number
 ): void => {
   const operator = new Operator(cloud)
-  const faults = new Faults(cloud, operator, faultList)
-  const clients = Array.from({ length: clientCount }, (_, number) => new Client(cloud, number))
+  const faults = new FaultInjector(cloud, operator, faultList)
+  const clients = Array.from({ length: clientCount }, (_, index) => new Client(cloud, index))
   for (const node of cloud.nodes) if (node.isProvisioned) node.start()
   advance(cloud, journal, durationMs)
   faults.heal()
@@ -126,15 +126,15 @@ const runPhases = (
   if (isRecoverable) {
     // A follower that is sent one message at a time catches up slowly, so wait while there is progress.
     for (
-      let before = -1;
-      checkConverged(cloud) !== undefined && sumAppliedIndexes(cloud) > before;
+      let previousSum = -1;
+      checkConverged(cloud) !== undefined && sumAppliedIndexes(cloud) > previousSum;
     ) {
-      before = sumAppliedIndexes(cloud)
+      previousSum = sumAppliedIndexes(cloud)
       advance(cloud, journal, settleMs)
     }
     if (canRecover(cloud)) journal.recordLiveness(checkConverged(cloud), cloud.nowMs)
   }
-  if (journal.broken === undefined) cloud.emit({ _tag: "Ended" })
+  if (journal.violation === undefined) cloud.emit({ _tag: "Ended" })
 }
 
 /** Checks RA18. In six of ten runs, a minority is cut off first, and the majority must continue without it. */
@@ -143,14 +143,14 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   const random = new Random(cloud.seed, "healing")
   const tenTimeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
   const expectRecoveryWithin = (ms: number, checkLeader: () => string | undefined): void => {
-    const { acknowledged } = history
+    const { acknowledgedIndex } = history
     const problem = () =>
-      checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledged) : undefined)
+      checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledgedIndex) : undefined)
     let term = highestTerm(cloud)
     advance(cloud, journal, ms)
     // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
     // no new term began, a split vote is not the cause.
-    for (let more = 0; more < extraWaitsMax && problem() !== undefined; more++) {
+    for (let extraWaits = 0; extraWaits < extraWaitsMax && problem() !== undefined; extraWaits++) {
       if (highestTerm(cloud) === term) break
       term = highestTerm(cloud)
       journal.stats.lateElections++
@@ -164,16 +164,16 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   }
   // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
   const expectsStableLeader = config.preVote && config.checkQuorum
-  const isCut = random.chance(0.6)
-  if (isCut) advance(cloud, journal, random.between(0, 2_000))
-  const minority = isCut ? drawMinority(cloud, random) : undefined
+  const partitionsMinority = random.chance(0.6)
+  if (partitionsMinority) advance(cloud, journal, random.between(0, 2_000))
+  const minority = partitionsMinority ? drawMinority(cloud, random) : undefined
   let term = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
     expectRecoveryWithin(tenTimeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
     term = leaderOf(cloud)?.raft?.term ?? 0
-    journal.stats.minoritiesCut++
+    journal.stats.minorityPartitions++
   }
   expectRecoveryWithin(tenTimeoutsMs, () => checkLeader(cloud))
   if (minority !== undefined && expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
@@ -181,7 +181,7 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   sendDisruptiveVotes(cloud, random)
   advance(cloud, journal, scheduleStalls(cloud))
   if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
-  if (canRecover(cloud)) journal.stats.healed++
+  if (canRecover(cloud)) journal.stats.livenessChecks++
 }
 
 const highestTerm = ({ nodes }: Cloud): number =>
@@ -189,17 +189,17 @@ const highestTerm = ({ nodes }: Cloud): number =>
 
 /** The sum of all applied indexes. Without crashes it never decreases, so it measures progress. */
 const sumAppliedIndexes = (cloud: Cloud): number =>
-  cloud.nodes.reduce((sum, { machine }) => sum + machine.applied, 0)
+  cloud.nodes.reduce((sum, { stateMachine }) => sum + stateMachine.appliedIndex, 0)
 
 /** Advances simulated time by `ms`, stopping early at a violation. */
 const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   const untilMs = cloud.nowMs + ms
-  const { heap } = cloud
-  while (heap.nextMs <= untilMs && journal.broken === undefined) {
-    cloud.nowMs = heap.nextMs
-    heap.take()()
+  const { timers } = cloud
+  while (timers.nextMs <= untilMs && journal.violation === undefined) {
+    cloud.nowMs = timers.nextMs
+    timers.pop()()
   }
-  if (journal.broken === undefined) cloud.nowMs = untilMs
+  if (journal.violation === undefined) cloud.nowMs = untilMs
 }
 
 /**
@@ -209,9 +209,9 @@ const recordException = (cloud: Cloud, journal: Journal, cause: unknown): void =
   const message = cause instanceof Error ? cause.message : String(cause)
   if (cause instanceof BudgetExceeded)
     return journal.recordViolation(cause.name, message, cloud.nowMs)
-  const name = cloud.stepping?.name ?? "an unknown node"
-  const isRule = cause instanceof InvariantViolation
-  const rule = isRule ? message.slice(0, message.indexOf(":")) : "Thrown"
-  const trace = isRule || !(cause instanceof Error) ? "" : `\n${cause.stack}`
+  const name = cloud.currentNode?.name ?? "an unknown node"
+  const isInvariantViolation = cause instanceof InvariantViolation
+  const rule = isInvariantViolation ? message.slice(0, message.indexOf(":")) : "Thrown"
+  const trace = isInvariantViolation || !(cause instanceof Error) ? "" : `\n${cause.stack}`
   journal.recordViolation(rule, `${name} stopped: ${message}${trace}`, cloud.nowMs)
 }

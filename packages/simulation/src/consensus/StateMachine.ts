@@ -11,18 +11,18 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "./Command.ts"
 import type { StateMachineView } from "./Invariant.ts"
 
-/** `seq` and `result` belong to the session's last command. `effects` counts its commands that took effect. */
+/** `seq` and `result` belong to the session's last command. `executedCount` counts its commands that took effect. */
 interface Session {
   readonly seq: number
-  readonly effects: number
+  readonly executedCount: number
   readonly result: number
 }
 
 /** The contents of a snapshot: a copy of the state machine at an index. */
-export interface StateMachineImage {
-  readonly applied: LogIndex
-  /** The rolling hash of all entries and results up to `applied`. */
-  readonly history: number
+export interface SnapshotData {
+  readonly appliedIndex: LogIndex
+  /** The rolling hash of all entries and results up to `appliedIndex`. */
+  readonly historyHash: number
   readonly registers: ReadonlyArray<number>
   readonly sessions: ReadonlyMap<number, Session>
 }
@@ -33,53 +33,53 @@ export interface ApplyResult {
   readonly result: number | undefined
 }
 
-export const registersMax = 4
+export const registerCount = 4
 
 /** An empty state machine whose applied index is `index`. */
-export const emptyImage = (index: LogIndex): StateMachineImage => ({
-  applied: index,
-  history: index,
-  registers: Array.from({ length: registersMax }, () => 0),
+export const emptySnapshotData = (index: LogIndex): SnapshotData => ({
+  appliedIndex: index,
+  historyHash: index,
+  registers: Array.from({ length: registerCount }, () => 0),
   sessions: new Map()
 })
 
 const noEffect: ApplyResult = { tookEffect: false, result: undefined }
 
 export class StateMachine implements StateMachineView {
-  applied: LogIndex = 0
+  appliedIndex: LogIndex = 0
   digest = 0
-  private history = 0
+  private historyHash = 0
   private registers: Array<number> = []
   private sessions = new Map<number, Session>()
   private digests: Array<number> = []
-  private digestsFrom: LogIndex = 0
+  private firstDigestIndex: LogIndex = 0
 
-  constructor(image: StateMachineImage) {
-    this.install(image)
+  constructor(contents: SnapshotData) {
+    this.install(contents)
   }
 
-  install(image: StateMachineImage): void {
-    this.applied = image.applied
-    this.history = image.history
-    this.registers = [...image.registers]
-    this.sessions = new Map(image.sessions)
-    this.digest = hashRegisters(this.history, this.registers)
+  install(contents: SnapshotData): void {
+    this.appliedIndex = contents.appliedIndex
+    this.historyHash = contents.historyHash
+    this.registers = [...contents.registers]
+    this.sessions = new Map(contents.sessions)
+    this.digest = hashRegisters(this.historyHash, this.registers)
     this.digests = [this.digest]
-    this.digestsFrom = image.applied
+    this.firstDigestIndex = contents.appliedIndex
   }
 
-  image(): StateMachineImage {
+  snapshot(): SnapshotData {
     return {
-      applied: this.applied,
-      history: this.history,
+      appliedIndex: this.appliedIndex,
+      historyHash: this.historyHash,
       registers: [...this.registers],
       sessions: new Map(this.sessions)
     }
   }
 
   digestAt(index: LogIndex): number | undefined {
-    const at = index - this.digestsFrom
-    return at >= 0 && at < this.digests.length ? this.digests[at] : undefined
+    const offset = index - this.firstDigestIndex
+    return offset >= 0 && offset < this.digests.length ? this.digests[offset] : undefined
   }
 
   session(id: number): Session | undefined {
@@ -91,25 +91,25 @@ export class StateMachine implements StateMachineView {
   }
 
   apply(entry: Entry): ApplyResult {
-    this.applied = entry.index
-    const applied = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
-    this.history = hashEntry(this.history, entry, applied)
-    this.digest = hashRegisters(this.history, this.registers)
+    this.appliedIndex = entry.index
+    const outcome = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
+    this.historyHash = hashEntry(this.historyHash, entry, outcome)
+    this.digest = hashRegisters(this.historyHash, this.registers)
     this.digests.push(this.digest)
-    return applied
+    return outcome
   }
 
   private execute(command: Command): ApplyResult {
     const { session, seq, key, value } = command
-    const before = this.sessions.get(session)
-    if (before !== undefined && seq <= before.seq) {
-      return seq === before.seq ? { tookEffect: false, result: before.result } : noEffect
+    const previous = this.sessions.get(session)
+    if (previous !== undefined && seq <= previous.seq) {
+      return seq === previous.seq ? { tookEffect: false, result: previous.result } : noEffect
     }
     const { kind, expected } = command
     const succeeds = kind !== "compareAndSet" || this.registers[key] === expected
-    if (succeeds && kind !== "noise") this.registers[key] = value
+    if (succeeds && kind !== "filler") this.registers[key] = value
     const result = succeeds ? 1 : 0
-    this.sessions.set(session, { seq, result, effects: (before?.effects ?? 0) + 1 })
+    this.sessions.set(session, { seq, result, executedCount: (previous?.executedCount ?? 0) + 1 })
     return { tookEffect: true, result }
   }
 }
@@ -120,18 +120,22 @@ const kindCodes: Record<Entry["kind"], number> = { command: 1, confChange: 2, no
  * Adds an entry to the FNV-1a hash. Only the first 24 data bytes are hashed, because a command has only zeros
  * after them (`Command.ts`).
  */
-const hashEntry = (before: number, entry: Entry, { tookEffect, result }: ApplyResult): number => {
+const hashEntry = (
+  historyHash: number,
+  entry: Entry,
+  { tookEffect, result }: ApplyResult
+): number => {
   const { data } = entry
-  let digest = mix(mix(before, entry.index), entry.term)
+  let digest = mix(mix(historyHash, entry.index), entry.term)
   digest = mix(mix(digest, kindCodes[entry.kind]), entry.time)
   digest = mix(digest, data.length)
   const size = Math.min(data.length, 24)
-  for (let at = 0; at < size; at++) digest = mix(digest, data[at]!)
+  for (let offset = 0; offset < size; offset++) digest = mix(digest, data[offset]!)
   return mix(digest, (tookEffect ? 4 : 0) + (result ?? 2)) >>> 0
 }
 
-const hashRegisters = (history: number, registers: ReadonlyArray<number>): number => {
-  let digest = history
+const hashRegisters = (historyHash: number, registers: ReadonlyArray<number>): number => {
+  let digest = historyHash
   for (let key = 0; key < registers.length; key++) digest = mix(digest, registers[key]!)
   return digest >>> 0
 }

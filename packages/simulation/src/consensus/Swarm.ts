@@ -6,17 +6,17 @@
 import { Random } from "../random/Random.ts"
 import type { CrashPoint, Fault } from "./Fault.ts"
 
-type DrawFault = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
+type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
-/** Node names. `founders` are the initial voters; `all` adds the spares, which may join later. */
+/** Node names. `all` includes the spare nodes, which may join later. */
 interface Names {
   readonly all: ReadonlyArray<string>
-  readonly founders: ReadonlyArray<string>
+  readonly initialVoters: ReadonlyArray<string>
 }
 
 /** Prefers the initial voters, because a spare is often not running. */
-const pickNode = (random: Random, { all, founders }: Names): string =>
-  random.pick(random.chance(0.7) ? founders : all)
+const pickNode = (random: Random, { all, initialVoters }: Names): string =>
+  random.pick(random.chance(0.7) ? initialVoters : all)
 
 const crashPoints: ReadonlyArray<CrashPoint> = [
   "now",
@@ -29,104 +29,104 @@ const crashPoints: ReadonlyArray<CrashPoint> = [
   "beforeAnswer"
 ]
 
-const partition: DrawFault = (random, at, { all }) => ({
+const partition: FaultGenerator = (random, at, { all }) => ({
   kind: "partition",
   at,
-  forMs: random.whole(300, 8_000),
+  forMs: random.integer(300, 8_000),
   shape: random.pick(["split", "split", "oneWay"] as const),
-  nodes: random.some(all, 1 + random.below(all.length - 1))
+  nodes: random.sample(all, 1 + random.below(all.length - 1))
 })
 
-const isolation: DrawFault = (random, at, { founders }) => ({
+const isolation: FaultGenerator = (random, at, { initialVoters }) => ({
   kind: "partition",
   at,
-  forMs: random.whole(300, 8_000),
+  forMs: random.integer(300, 8_000),
   shape: random.pick(["split", "oneWay"] as const),
-  nodes: [random.pick(founders)]
+  nodes: [random.pick(initialVoters)]
 })
 
-const ring: DrawFault = (random, at, { all }) => ({
+const ring: FaultGenerator = (random, at, { all }) => ({
   kind: "partition",
   at,
-  forMs: random.whole(300, 5_000),
+  forMs: random.integer(300, 5_000),
   shape: "ring",
-  nodes: random.some(all, all.length)
+  nodes: random.sample(all, all.length)
 })
 
-const storm: DrawFault = (random, at) => ({
+const storm: FaultGenerator = (random, at) => ({
   kind: "storm",
   at,
-  forMs: random.whole(200, 5_000),
+  forMs: random.integer(200, 5_000),
   lossRatio: random.pick([0, 0.1, 0.4, 0.8]),
   duplicateRatio: random.pick([0, 0.3]),
   extraMs: random.pick([0, 100, 1_500])
 })
 
-const slowLink: DrawFault = (random, at, { all }) => {
-  const [from, to] = random.some(all, 2)
+const slowLink: FaultGenerator = (random, at, { all }) => {
+  const [from, to] = random.sample(all, 2)
   return {
     kind: "slowLink",
     at,
-    forMs: random.whole(1_000, 10_000),
+    forMs: random.integer(1_000, 10_000),
     from: from!,
     to: to!,
-    extraMs: random.whole(100, 2_500)
+    extraMs: random.integer(100, 2_500)
   }
 }
 
 const crash =
-  (losesDisk: boolean): DrawFault =>
+  (losesDisk: boolean): FaultGenerator =>
   (random, at, names) => ({
     kind: "crash",
     at,
     node: pickNode(random, names),
     point: random.pick(crashPoints),
-    downMs: random.whole(10, random.pick([100, 1_000, 6_000])),
+    downMs: random.integer(10, random.pick([100, 1_000, 6_000])),
     keepRatio: random.pick([0, 0, 0.3, 0.6, 1]),
     isTorn: random.chance(0.5),
     losesDisk
   })
 
 /** A power loss on all nodes or on a majority. Only synced data is guaranteed to survive. */
-const blackout: DrawFault = (random, at, { all }) => {
+const powerOutage: FaultGenerator = (random, at, { all }) => {
   const count = random.chance(0.5) ? all.length : 1 + (all.length >> 1)
-  return random.some(all, count).map((node) => ({
+  return random.sample(all, count).map((node) => ({
     kind: "crash",
     at,
     node,
     point: "now",
-    downMs: random.whole(10, 3_000),
+    downMs: random.integer(10, 3_000),
     keepRatio: random.pick([0, 0, 0.5]),
     isTorn: random.chance(0.5),
     losesDisk: false
   }))
 }
 
-const pause: DrawFault = (random, at, names) => ({
+const pause: FaultGenerator = (random, at, names) => ({
   kind: "pause",
   at,
-  forMs: random.whole(50, random.pick([500, 4_000])),
+  forMs: random.integer(50, random.pick([500, 4_000])),
   node: pickNode(random, names)
 })
 
-const slowDisk: DrawFault = (random, at, names) => ({
+const slowDisk: FaultGenerator = (random, at, names) => ({
   kind: "slowDisk",
   at,
-  forMs: random.whole(500, 8_000),
+  forMs: random.integer(500, 8_000),
   node: pickNode(random, names),
   syncMs: random.pick([30, 300, 2_500])
 })
 
-const slowApply: DrawFault = (random, at, names) => ({
+const slowApply: FaultGenerator = (random, at, names) => ({
   kind: "slowApply",
   at,
-  forMs: random.whole(500, 8_000),
+  forMs: random.integer(500, 8_000),
   node: pickNode(random, names),
   applyMs: random.pick([100, 1_000, 4_000])
 })
 
 const injectedEvent =
-  (kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"): DrawFault =>
+  (kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"): FaultGenerator =>
   (random, at, names) => ({
     kind,
     at,
@@ -134,16 +134,20 @@ const injectedEvent =
     peer: pickNode(random, names)
   })
 
-const snapshot: DrawFault = (random, at, names) => ({
+const snapshot: FaultGenerator = (random, at, names) => ({
   kind: "snapshot",
   at,
   node: pickNode(random, names),
   keep: random.pick([0, 0, 3, 30])
 })
 
-const flood: DrawFault = (random, at) => ({ kind: "flood", at, entries: random.pick([3, 20, 60]) })
+const flood: FaultGenerator = (random, at) => ({
+  kind: "flood",
+  at,
+  entries: random.pick([3, 20, 60])
+})
 
-const membership: DrawFault = (random, at, { all }) => ({
+const membership: FaultGenerator = (random, at, { all }) => ({
   kind: random.pick([
     "add",
     "promote",
@@ -161,7 +165,7 @@ const membership: DrawFault = (random, at, { all }) => ({
 })
 
 /** An entry that is listed twice is drawn more often. */
-const draws: ReadonlyArray<DrawFault> = [
+const generators: ReadonlyArray<FaultGenerator> = [
   partition,
   isolation,
   ring,
@@ -170,7 +174,7 @@ const draws: ReadonlyArray<DrawFault> = [
   crash(false),
   crash(false),
   crash(true),
-  blackout,
+  powerOutage,
   pause,
   slowDisk,
   slowApply,
@@ -191,18 +195,18 @@ export const drawFaults = (
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")
-  const weights = draws.map(() => (random.chance(0.5) ? random.next() : 0))
+  const weights = generators.map(() => (random.chance(0.5) ? random.next() : 0))
   const total = weights.reduce((sum, weight) => sum + weight, 0)
   const intervalMs = random.pick([150, 400, 1_000, 2_500])
   const faults: Array<Fault> = []
   if (total === 0) return faults
-  let drawn = 0
+  let faultCount = 0
   for (let at = random.next() * 1_000; at < durationMs; at += 2 * intervalMs * random.next()) {
     let roll = random.next() * total
     const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const faultRandom = new Random(seed, `faults/${drawn++}`)
-    faults.push(...[draws[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
+    const faultRandom = new Random(seed, `faults/${faultCount++}`)
+    faults.push(...[generators[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -4,7 +4,7 @@ import { founding as bootstrapState, type Restored } from "@distri/raft/Restored
 
 /** The initial disk contents: an empty snapshot at `index`, with `voterCount` voters in its configuration. */
 export const initialVoterState = (voterCount: number, index: number): Restored => {
-  const ids = Array.from({ length: voterCount }, (_, number) => `n${number + 1}/1`)
+  const ids = Array.from({ length: voterCount }, (_, index) => `n${index + 1}/1`)
   const { hardState, snapshot, entries } = bootstrapState(withVoters(ids))
   return {
     hardState: { ...hardState, commit: index },

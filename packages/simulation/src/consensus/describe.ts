@@ -8,7 +8,7 @@ import type { TimedEvent } from "./Journal.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { schedules } from "./Schedule.ts"
 
-const entriesText = (entries: Batch["entries"]): string => {
+const formatEntries = (entries: Batch["entries"]): string => {
   const first = entries[0]
   const last = entries.at(-1)
   if (first === undefined || last === undefined) return "nothing"
@@ -18,12 +18,12 @@ const entriesText = (entries: Batch["entries"]): string => {
   return `${range} of term ${terms}${changes.length > 0 ? ` (changes: ${changes.join(", ")})` : ""}`
 }
 
-const messageText = (message: Message): string => {
+const formatMessage = (message: Message): string => {
   const head = `${message._tag} ${message.from} -> ${message.to} term ${message.term}`
   switch (message._tag) {
     case "App": {
       const { prevIndex, prevTerm, entries, commit } = message
-      return `${head}: after ${prevIndex}/${prevTerm} ${entriesText(entries)}, commit ${commit}`
+      return `${head}: after ${prevIndex}/${prevTerm} ${formatEntries(entries)}, commit ${commit}`
     }
     case "AppResp": {
       const { index, hint } = message
@@ -54,10 +54,10 @@ const messageText = (message: Message): string => {
   }
 }
 
-const eventText = (event: Event): string => {
+const formatRaftEvent = (event: Event): string => {
   switch (event._tag) {
     case "Received":
-      return `received ${messageText(event.message)}`
+      return `received ${formatMessage(event.message)}`
     case "Proposed":
       return `was asked to append ${event.entries.length} entries`
     case "ConfChangeProposed": {
@@ -83,16 +83,16 @@ const eventText = (event: Event): string => {
   }
 }
 
-const operationText = (operation: Operation): string => {
+const formatOperation = (operation: Operation): string => {
   const { client, session, seq, kind, key, value, expected, result, index } = operation
-  const what =
+  const description =
     kind === "read"
       ? `reads ${key}`
       : kind === "write"
         ? `writes ${value} to ${key}`
         : `sets ${key} from ${expected} to ${value}`
   const name = seq > 0 ? ` (${session}, ${seq})` : ""
-  return `client ${client}${name} ${what}${result === undefined ? "" : ` = ${result} at ${index}`}`
+  return `client ${client}${name} ${description}${result === undefined ? "" : ` = ${result} at ${index}`}`
 }
 
 const describeFault = ({ at, kind, ...rest }: Fault): string =>
@@ -101,32 +101,35 @@ const describeFault = ({ at, kind, ...rest }: Fault): string =>
 /** Formats an event as one line: time, node, description. */
 export const describeEvent = ({ atMs, event }: TimedEvent): string => {
   const time = atMs.toFixed(3).padStart(11)
-  const line = (node: string, what: string) => `${time}  ${node.padEnd(3)} ${what}`
+  const line = (node: string, description: string) => `${time}  ${node.padEnd(3)} ${description}`
   switch (event._tag) {
     case "Stepped": {
-      return line(event.node.name, eventText(event.event))
+      return line(event.node.name, formatRaftEvent(event.event))
     }
-    case "Took": {
+    case "OutputTaken": {
       const { persist, commits, messages, status } = event.output
       const batch =
         persist === undefined
           ? ""
           : `batch ${persist.batch}: ${persist.snapshot === undefined ? "" : `snapshot ${persist.snapshot.index}, `}` +
-            `${persist.truncateFrom === undefined ? "" : `truncate from ${persist.truncateFrom}, `}${entriesText(persist.entries)}, ` +
+            `${persist.truncateFrom === undefined ? "" : `truncate from ${persist.truncateFrom}, `}${formatEntries(persist.entries)}, ` +
             `term ${persist.hardState.term} vote ${persist.hardState.vote ?? "-"} commit ${persist.hardState.commit}`
-      const applies = commits.length > 0 ? ` commits ${entriesText(commits)}` : ""
+      const commitsText = commits.length > 0 ? ` commits ${formatEntries(commits)}` : ""
       const role =
         status === undefined
           ? ""
           : ` now ${status.role}, leader ${status.leader ?? "unknown"}, term ${status.term}`
-      return line(event.node.name, `output: ${messages.length} messages ${batch}${applies}${role}`)
+      return line(
+        event.node.name,
+        `output: ${messages.length} messages ${batch}${commitsText}${role}`
+      )
     }
     case "Sent":
-      return line(event.node.name, `sends ${messageText(event.message)}`)
+      return line(event.node.name, `sends ${formatMessage(event.message)}`)
     case "Synced":
       return line(
         event.node.name,
-        `synced batch ${event.batch.batch}: ${entriesText(event.batch.entries)}`
+        `synced batch ${event.batch.batch}: ${formatEntries(event.batch.entries)}`
       )
     case "Applied": {
       const { entry, node, tookEffect } = event
@@ -143,15 +146,15 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
       return line(event.node.name, event._tag.toLowerCase())
     case "DiskLost":
       return line(event.node.name, `lost the disk of ${event.id}`)
-    case "ReadIndexed":
+    case "ReadIndexAssigned":
       return line(
         event.node.name,
-        `may read at ${event.index}, acknowledged was ${event.acknowledged}`
+        `may read at ${event.index}, acknowledged was ${event.acknowledgedIndex}`
       )
     case "Called":
     case "Answered":
-      return line("", `${operationText(event.operation)} ${event._tag.toLowerCase()}`)
-    case "FaultBegan":
+      return line("", `${formatOperation(event.operation)} ${event._tag.toLowerCase()}`)
+    case "FaultInjected":
       return line("", `fault ${event.fault.kind} ${JSON.stringify(event.fault)}`)
     default:
       return line("", event._tag)
@@ -162,8 +165,16 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
  * The command that replays a run. Faults that the seed does not generate are read from `faultsFile`. The
  * command cannot express a `config` that differs from the one that `Schedule.ts` generates.
  */
-export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => {
-  const { seed, nodes, durationMs, clients, faults, breaks = {}, schedule = "swarm" } = options
+export const replayCommand = (options: RunOptions, faultsFile = "FILE"): string => {
+  const {
+    seed,
+    nodes,
+    durationMs,
+    clients,
+    faults,
+    injectedBugs = {},
+    schedule = "swarm"
+  } = options
   const generated = schedules[schedule](seed)
   const areFaultsGenerated =
     faults === undefined || JSON.stringify(faults) === JSON.stringify(generated.faults)
@@ -175,7 +186,7 @@ export const replayLine = (options: RunOptions, faultsFile = "FILE"): string => 
       : ["--seconds", durationMs / 1_000]),
     ...(clients === undefined ? [] : ["--clients", clients]),
     ...(areFaultsGenerated ? [] : ["--faults", faultsFile]),
-    ...Object.keys(breaks).flatMap((name) => ["--break", name])
+    ...Object.keys(injectedBugs).flatMap((name) => ["--break", name])
   ]
   return `npx -y pnpm@12 simulate raft ${args.join(" ")}`
 }
@@ -186,11 +197,11 @@ export const describeFailure = (
   report: Report,
   faultsFile?: string
 ): string => {
-  const { broken, lastEvents, faults } = report
-  if (broken === undefined) return `seed ${report.seed} breaks no rule`
+  const { violation, lastEvents, faults } = report
+  if (violation === undefined) return `seed ${report.seed} breaks no rule`
   return [
-    replayLine(options, faultsFile),
-    `${broken.rule} after ${broken.atMs} ms: ${broken.detail}`,
+    replayCommand(options, faultsFile),
+    `${violation.rule} after ${violation.atMs} ms: ${violation.detail}`,
     `the last ${lastEvents.length} events:`,
     ...lastEvents,
     `${faults.length} faults:`,

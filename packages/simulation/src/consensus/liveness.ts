@@ -57,12 +57,12 @@ export const checkLeader = (cloud: Cloud): string | undefined => {
   return undefined
 }
 
-/** Checks that a write after index `acknowledged` was acknowledged. Called after ten election timeouts. */
-export const checkCommits = (cloud: Cloud, acknowledged: LogIndex): string | undefined =>
-  cloud.history.acknowledged > acknowledged ? undefined : "no proposal commits"
+/** Checks that a write after index `acknowledgedIndex` was acknowledged. Called after ten election timeouts. */
+export const checkCommits = (cloud: Cloud, acknowledgedIndex: LogIndex): string | undefined =>
+  cloud.history.acknowledgedIndex > acknowledgedIndex ? undefined : "no proposal commits"
 
 /** The time slot for one node's stalls. */
-const stallEveryMs = 2_200
+const stallSlotMs = 2_200
 
 /**
  * Schedules event loop stalls on each node in turn, each shorter than an election timeout. Returns how many
@@ -71,15 +71,15 @@ const stallEveryMs = 2_200
 export const scheduleStalls = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs
   const gapMs = 0.1 * cloud.profile.tickMs
-  const running = cloud.nodes.filter(({ isUp }) => isUp)
-  for (const [at, node] of running.entries()) {
-    for (let repeat = 0; repeat < 3; repeat++) {
-      const startMs = cloud.nowMs + stallEveryMs * (at + 0.5) + repeat * (stallMs + gapMs)
-      cloud.heap.set(startMs, () => node.pause())
-      cloud.heap.set(startMs + stallMs, () => node.resume())
+  const runningNodes = cloud.nodes.filter(({ isUp }) => isUp)
+  for (const [slot, node] of runningNodes.entries()) {
+    for (let stall = 0; stall < 3; stall++) {
+      const startMs = cloud.nowMs + stallSlotMs * (slot + 0.5) + stall * (stallMs + gapMs)
+      cloud.timers.schedule(startMs, () => node.pause())
+      cloud.timers.schedule(startMs + stallMs, () => node.resume())
     }
   }
-  return stallEveryMs * (running.length + 1)
+  return stallSlotMs * (runningNodes.length + 1)
 }
 
 /**
@@ -94,9 +94,9 @@ export const sendDisruptiveVotes = (cloud: Cloud, random: Random): void => {
   if (others.length === 0) return
   const candidate = random.pick(others)
   const { term, log } = candidate.raft!
-  for (const { id, number } of cloud.nodes) {
+  for (const { id, nodeIndex } of cloud.nodes) {
     if (id === candidate.id || !voters.includes(id)) continue
-    cloud.network.send(cloud.nowMs, candidate.number, number, {
+    cloud.network.send(cloud.nowMs, candidate.nodeIndex, nodeIndex, {
       _tag: "Vote",
       from: candidate.id,
       to: id,
@@ -125,13 +125,14 @@ export const checkLeaderStable = (cloud: Cloud, term: Term): string | undefined 
 export const checkConverged = (cloud: Cloud): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "there is no leader at the end"
-  const { applied, digest } = leader.machine
-  if (applied < leader.raft!.log.lastIndex) return `${leader.id} leads and has not applied its log`
-  for (const { id, machine } of membersOf(cloud, leader)) {
-    if (machine.applied !== applied) {
-      return `${id} has applied ${machine.applied}, its leader ${applied}`
+  const { appliedIndex, digest } = leader.stateMachine
+  if (appliedIndex < leader.raft!.log.lastIndex)
+    return `${leader.id} leads and has not applied its log`
+  for (const { id, stateMachine } of membersOf(cloud, leader)) {
+    if (stateMachine.appliedIndex !== appliedIndex) {
+      return `${id} has applied ${stateMachine.appliedIndex}, its leader ${appliedIndex}`
     }
-    if (machine.digest !== digest) return `${id} differs from its leader at ${applied}`
+    if (stateMachine.digest !== digest) return `${id} differs from its leader at ${appliedIndex}`
   }
   return undefined
 }

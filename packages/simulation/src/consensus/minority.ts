@@ -50,11 +50,12 @@ const drawPartition = (
   random: Random,
   minority: ReadonlyArray<Process>
 ): Partition => {
-  // A "mute" minority cannot send to the other nodes, and a "deaf" one cannot receive from them.
-  const kind = random.pick(["split", "mute", "deaf"] as const)
+  const kind = random.pick(["split", "dropOutgoing", "dropIncoming"] as const)
   const isOneWay = kind !== "split" && cloud.config.checkQuorum && cloud.config.preVote
   const senders =
-    isOneWay && kind === "deaf" ? cloud.nodes.filter((node) => !minority.includes(node)) : minority
+    isOneWay && kind === "dropIncoming"
+      ? cloud.nodes.filter((node) => !minority.includes(node))
+      : minority
   return {
     kind: "partition",
     at: cloud.nowMs,

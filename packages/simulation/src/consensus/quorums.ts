@@ -44,7 +44,7 @@ export const oldestLeader = (cloud: Cloud): Process | undefined => {
 export const latestConfiguration = (cloud: Cloud): Configuration | undefined => {
   let latest: Process | undefined
   for (const node of cloud.nodes) {
-    if (node.machine.applied >= (latest?.machine.applied ?? 0)) latest = node
+    if (node.stateMachine.appliedIndex >= (latest?.stateMachine.appliedIndex ?? 0)) latest = node
   }
   return latest?.raft?.configuration ?? latest?.lastConfiguration
 }

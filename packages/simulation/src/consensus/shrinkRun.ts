@@ -1,18 +1,18 @@
 /** Shrinks a failing Raft run to fewer faults, clients and nodes that still violate the same rule. */
 import type { Fault } from "./Fault.ts"
-import { faultProblem, nodeNames } from "./faultProblem.ts"
+import { validateFault, nodeNames } from "./validateFault.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { faultsOf, run } from "./Simulation.ts"
-import { type Axis, count, items, shrink } from "../fault/shrink.ts"
+import { type Shrinker, numberShrinker, listShrinker, shrink } from "../fault/shrink.ts"
 
 type FailingRun = RunOptions & { readonly faults: ReadonlyArray<Fault>; readonly clients: number }
 
 const clusterSizes = [1, 3, 5] as const
 
-const shrinkNodeCount: Axis<FailingRun> = (failing, stillFails) => {
+const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
   for (const size of clusterSizes) {
     const names = nodeNames(size)
-    const faults = failing.faults.filter((fault) => faultProblem(fault, names) === undefined)
+    const faults = failing.faults.filter((fault) => validateFault(fault, names) === undefined)
     const smaller = { ...failing, faults, nodes: size }
     if (size < failing.nodes && stillFails(smaller)) return smaller
   }
@@ -26,22 +26,22 @@ export const shrinkRun = (
   runsMax = 500
 ): { readonly options: RunOptions; readonly report: Report; readonly runs: number } => {
   const failing: FailingRun = { ...options, clients, faults: options.faults ?? faultsOf(options) }
-  const rule = run(failing).broken?.rule
+  const rule = run(failing).violation?.rule
   const { smallest, runs } = shrink<FailingRun>(
     failing,
     [
-      items<FailingRun, Fault>(
+      listShrinker<FailingRun, Fault>(
         ({ faults }) => faults,
-        (from, faults) => ({ ...from, faults })
+        (candidate, faults) => ({ ...candidate, faults })
       ),
-      count<FailingRun>(
-        (from) => from.clients,
-        (from, fewer) => ({ ...from, clients: fewer }),
+      numberShrinker<FailingRun>(
+        (candidate) => candidate.clients,
+        (candidate, clientCount) => ({ ...candidate, clients: clientCount }),
         0
       ),
       shrinkNodeCount
     ],
-    (candidate) => rule !== undefined && run(candidate).broken?.rule === rule,
+    (candidate) => rule !== undefined && run(candidate).violation?.rule === rule,
     runsMax
   )
   return { options: smallest, report: run(smallest), runs }

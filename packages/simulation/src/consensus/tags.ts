@@ -5,13 +5,13 @@ import type { WorldEvent } from "./Invariant.ts"
 
 /** Numbers the keys in order, starting at 1. */
 const numberKeys = <Name extends string>(names: Record<Name, true>): Record<Name, number> => {
-  const numbers = Object.keys(names).map((name, at) => [name, at + 1] as const)
+  const numbers = Object.keys(names).map((name, index) => [name, index + 1] as const)
   return Object.fromEntries(numbers) as Record<Name, number>
 }
 
-export const worldTags = numberKeys<WorldEvent["_tag"]>({
+export const worldEventCodes = numberKeys<WorldEvent["_tag"]>({
   Stepped: true,
-  Took: true,
+  OutputTaken: true,
   Sent: true,
   Synced: true,
   Applied: true,
@@ -20,15 +20,15 @@ export const worldTags = numberKeys<WorldEvent["_tag"]>({
   Crashed: true,
   Started: true,
   DiskLost: true,
-  ReadIndexed: true,
+  ReadIndexAssigned: true,
   Called: true,
   Answered: true,
-  FaultBegan: true,
+  FaultInjected: true,
   Healed: true,
   Ended: true
 })
 
-export const eventTags = numberKeys<Event["_tag"]>({
+export const raftEventCodes = numberKeys<Event["_tag"]>({
   Ticked: true,
   Received: true,
   Proposed: true,
@@ -45,7 +45,7 @@ export const eventTags = numberKeys<Event["_tag"]>({
   LeaderForgotten: true
 })
 
-export const messageTags = numberKeys<Message["_tag"]>({
+export const messageCodes = numberKeys<Message["_tag"]>({
   App: true,
   AppResp: true,
   Heartbeat: true,

@@ -55,7 +55,10 @@ export function assert(condition: boolean, expectation: string): asserts conditi
   if (!condition) throw new ContractViolation(expectation)
 }
 
-export const assertEqual = (found: unknown, expected: unknown, expectation: string): void => {
-  const [foundJson, expectedJson] = [JSON.stringify(found), JSON.stringify(expected)]
-  assert(foundJson === expectedJson, `${expectation}: expected ${expectedJson}, found ${foundJson}`)
+export const assertEqual = (actual: unknown, expected: unknown, expectation: string): void => {
+  const [actualJson, expectedJson] = [JSON.stringify(actual), JSON.stringify(expected)]
+  assert(
+    actualJson === expectedJson,
+    `${expectation}: expected ${expectedJson}, found ${actualJson}`
+  )
 }

@@ -6,18 +6,18 @@ import * as Stream from "effect/Stream"
 
 type Log = ReplicatedLog["Service"]
 
-export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
+export const encodeText = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 /** The data of the entries that `append` added, as strings. Omits the log's internal entries. */
-export const commands = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
+export const textsOf = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
   entries.filter(({ kind }) => kind === "command").map(({ data }) => String.fromCharCode(...data))
 
 /** Removes the duplicates that retried appends may leave (RL9). */
-export const deduplicate = (found: ReadonlyArray<string>): ReadonlyArray<string> =>
-  Array.from(new Set(found))
+export const deduplicate = (texts: ReadonlyArray<string>): ReadonlyArray<string> =>
+  Array.from(new Set(texts))
 
-export const bytesEqual = (one: Uint8Array, two: Uint8Array): boolean =>
-  one.length === two.length && one.every((byte, at) => byte === two[at])
+export const bytesEqual = (left: Uint8Array, right: Uint8Array): boolean =>
+  left.length === right.length && left.every((byte, offset) => byte === right[offset])
 
 /** Retries transient errors, so that a test also passes while the leader changes. */
 export const withRetry = <A, E extends { readonly _tag: string }, R>(
@@ -29,15 +29,16 @@ export const withRetry = <A, E extends { readonly _tag: string }, R>(
     while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous"
   })
 
-export const append = (log: Log, text: string) => withRetry(log.append(bytes(text), { id: "id" }))
+export const append = (log: Log, text: string) =>
+  withRetry(log.append(encodeText(text), { id: "id" }))
 /** Returns an index at or after every entry that was acknowledged or read before the call. */
 export const barrier = (log: Log) => withRetry(log.barrier)
-export const writeSnapshot = (log: Log, at: LogIndex, data: Stream.Stream<Uint8Array>) =>
-  withRetry(log.snapshots.write(at, data))
+export const writeSnapshot = (log: Log, index: LogIndex, data: Stream.Stream<Uint8Array>) =>
+  withRetry(log.snapshots.write(index, data))
 
-/** Polls until reading entry `at` fails, and returns the error. A log may compact asynchronously. */
-export const awaitReadError = (log: Log, at: LogIndex) =>
-  Effect.retry(Effect.flip(read(log, at, at)), Schedule.spaced("5 millis"))
+/** Polls until reading entry `index` fails, and returns the error. A log may compact asynchronously. */
+export const awaitReadError = (log: Log, index: LogIndex) =>
+  Effect.retry(Effect.flip(read(log, index, index)), Schedule.spaced("5 millis"))
 
 /** The entries from `from` up to and including `to`. */
 export const read = (log: Log, from: number, to: number) =>

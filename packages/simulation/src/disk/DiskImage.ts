@@ -6,7 +6,7 @@
  */
 import type { Random } from "../random/Random.ts"
 import { SimFile } from "./SimFile.ts"
-import { parentOf, SimNames } from "./SimNames.ts"
+import { parentOf, DirectoryEntries } from "./DirectoryEntries.ts"
 
 /** The lifetime of one process that uses the disk. */
 export interface ProcessLifetime {
@@ -22,7 +22,7 @@ export interface ProcessLifetime {
 export class DiskImage {
   /** How many bytes all files may have together. */
   capacityBytes = Number.POSITIVE_INFINITY
-  private directoryEntries = new SimNames()
+  private directoryEntries = new DirectoryEntries()
   private directories = new Set([""])
   private lifetimes: Array<ProcessLifetime> = []
   private locks = new Map<string, ProcessLifetime>()
@@ -59,7 +59,7 @@ export class DiskImage {
   /** Ends all processes and erases the disk, including synced data. */
   lose(): void {
     this.endProcesses()
-    this.directoryEntries = new SimNames()
+    this.directoryEntries = new DirectoryEntries()
     this.directories = new Set([""])
   }
 
@@ -91,7 +91,8 @@ export class DiskImage {
   }
 
   makeDirectory(path: string): void {
-    for (let at = path; !this.directories.has(at); at = parentOf(at)) this.directories.add(at)
+    for (let ancestor = path; !this.directories.has(ancestor); ancestor = parentOf(ancestor))
+      this.directories.add(ancestor)
   }
 
   hasDirectory(path: string): boolean {

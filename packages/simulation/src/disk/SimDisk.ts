@@ -13,7 +13,7 @@ import { runWithHooks, type DiskHooks, type DiskOperation, failOperation } from 
 import type { DiskImage } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
 import * as SimHandle from "./simHandle.ts"
-import { parentOf } from "./SimNames.ts"
+import { parentOf } from "./DirectoryEntries.ts"
 
 /**
  * Creates the `Disk` service of one process; `image` holds the disk's contents. After `image.endProcesses()`,

@@ -12,13 +12,13 @@ export class SimFile {
   /** The path after the latest rename. */
   path: string
   /** The cached contents, which programs see. */
-  private cached = new Uint8Array(0)
+  private cachedBytes = new Uint8Array(0)
   private cachedSize = 0
   /** The synced contents, which survive a crash. */
-  private durable = new Uint8Array(0)
+  private durableBytes = new Uint8Array(0)
   private durableSize = 0
   /** For each sector written since the last sync: its unsynced versions before the latest write. */
-  private unsynced = new Map<number, Array<Uint8Array>>()
+  private dirtySectors = new Map<number, Array<Uint8Array>>()
   /** Each size that the file has grown to since the last sync. */
   private unsyncedSizes: Array<number> = []
 
@@ -31,19 +31,20 @@ export class SimFile {
   }
 
   read(offset: number, length: number): Uint8Array {
-    return this.cached.slice(offset, Math.min(offset + length, this.cachedSize))
+    return this.cachedBytes.slice(offset, Math.min(offset + length, this.cachedSize))
   }
 
   write(offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return
     const end = offset + bytes.length
     for (const sector of sectorsOf(offset, bytes.length)) {
-      const before = this.unsynced.get(sector)
-      if (before === undefined) this.unsynced.set(sector, [])
-      else before.push(this.cached.slice(sector * sectorBytes, (sector + 1) * sectorBytes))
+      const olderVersions = this.dirtySectors.get(sector)
+      if (olderVersions === undefined) this.dirtySectors.set(sector, [])
+      else
+        olderVersions.push(this.cachedBytes.slice(sector * sectorBytes, (sector + 1) * sectorBytes))
     }
-    this.cached = ensureCapacity(this.cached, end)
-    this.cached.set(bytes, offset)
+    this.cachedBytes = ensureCapacity(this.cachedBytes, end)
+    this.cachedBytes.set(bytes, offset)
     if (end <= this.cachedSize) return
     this.cachedSize = end
     this.unsyncedSizes.push(end)
@@ -51,7 +52,7 @@ export class SimFile {
 
   sync(): void {
     this.resizeDurable(this.cachedSize)
-    for (const sector of this.unsynced.keys()) this.persist(sector, this.cachedSector(sector))
+    for (const sector of this.dirtySectors.keys()) this.persist(sector, this.cachedSector(sector))
     this.loseWaiting()
   }
 
@@ -64,63 +65,63 @@ export class SimFile {
 
   /** Like `loseWaiting`, but only for the sectors of one write. */
   loseWrite(offset: number, length: number): void {
-    for (const sector of sectorsOf(offset, length)) this.unsynced.delete(sector)
+    for (const sector of sectorsOf(offset, length)) this.dirtySectors.delete(sector)
   }
 
   /** Simulates a failed sync: programs still see the unsynced bytes, but no later sync persists them. */
   loseWaiting(): void {
-    this.unsynced = new Map()
+    this.dirtySectors = new Map()
     this.unsyncedSizes = []
   }
 
   /** Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
-    const isLonger = random.chance(keepRatio) && this.unsyncedSizes.length > 0
-    if (isLonger) this.resizeDurable(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
-    for (const [sector, before] of this.unsynced) {
+    const keepsGrowth = random.chance(keepRatio) && this.unsyncedSizes.length > 0
+    if (keepsGrowth) this.resizeDurable(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
+    for (const [sector, olderVersions] of this.dirtySectors) {
       if (!random.chance(keepRatio)) continue
-      this.persist(sector, random.pick([...before, this.cachedSector(sector)]))
+      this.persist(sector, random.pick([...olderVersions, this.cachedSector(sector)]))
     }
-    this.cached = this.durable.slice(0, this.durableSize)
+    this.cachedBytes = this.durableBytes.slice(0, this.durableSize)
     this.cachedSize = this.durableSize
     this.loseWaiting()
   }
 
   /** Simulates bit rot in old data: flips one bit in both the cached and the durable contents. */
   flipBit(bit: number): void {
-    const at = bit >>> 3
-    if (at < this.cachedSize) this.cached[at]! ^= 1 << (bit & 7)
-    if (at < this.durableSize) this.durable[at]! ^= 1 << (bit & 7)
+    const position = bit >>> 3
+    if (position < this.cachedSize) this.cachedBytes[position]! ^= 1 << (bit & 7)
+    if (position < this.durableSize) this.durableBytes[position]! ^= 1 << (bit & 7)
   }
 
   /** Returns a new file with the durable contents. */
   copy(): SimFile {
     const copy = new SimFile(this.path)
-    copy.write(0, this.durable.subarray(0, this.durableSize))
+    copy.write(0, this.durableBytes.subarray(0, this.durableSize))
     copy.sync()
     return copy
   }
 
   private cachedSector(sector: number): Uint8Array {
-    return this.cached.subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
+    return this.cachedBytes.subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
   }
 
   private resizeDurable(size: number): void {
-    this.durable = ensureCapacity(this.durable, size)
+    this.durableBytes = ensureCapacity(this.durableBytes, size)
     this.durableSize = size
   }
 
   private persist(sector: number, bytes: Uint8Array): void {
-    const at = sector * sectorBytes
-    const room = this.durableSize - at
-    if (room > 0) this.durable.set(bytes.subarray(0, room), at)
+    const position = sector * sectorBytes
+    const availableBytes = this.durableSize - position
+    if (availableBytes > 0) this.durableBytes.set(bytes.subarray(0, availableBytes), position)
   }
 }
 
 const sectorsOf = (offset: number, length: number): ReadonlyArray<number> => {
   const first = Math.floor(offset / sectorBytes)
   const last = Math.floor((offset + length - 1) / sectorBytes)
-  return Array.from({ length: last - first + 1 }, (_, at) => first + at)
+  return Array.from({ length: last - first + 1 }, (_, position) => first + position)
 }
 
 /** Returns a buffer of at least `size` bytes that starts with `bytes` and is padded with zeros. */

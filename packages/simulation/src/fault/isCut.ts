@@ -10,13 +10,13 @@ export type PartitionShape =
   /** Each of `nodes` talks only to the one before and the one after it in that list. */
   | "ring"
 
-export interface Cut {
+export interface Partition {
   readonly shape: PartitionShape
   readonly nodes: ReadonlyArray<string>
 }
 
 /** Whether a partition cuts the link from one machine to another. */
-export const isCut = ({ nodes, shape }: Cut, from: string, to: string): boolean => {
+export const isCut = ({ nodes, shape }: Partition, from: string, to: string): boolean => {
   const fromIndex = nodes.indexOf(from)
   const toIndex = nodes.indexOf(to)
   switch (shape) {

@@ -19,15 +19,20 @@ export class EventHash {
   mixBytes(bytes: Uint8Array): void {
     this.mix(bytes.length)
     const alignedLength = bytes.length & ~3
-    for (let at = 0; at < alignedLength; at += 4) {
-      this.mix(bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24))
+    for (let offset = 0; offset < alignedLength; offset += 4) {
+      this.mix(
+        bytes[offset]! |
+          (bytes[offset + 1]! << 8) |
+          (bytes[offset + 2]! << 16) |
+          (bytes[offset + 3]! << 24)
+      )
     }
-    for (let at = alignedLength; at < bytes.length; at++) this.mix(bytes[at]!)
+    for (let offset = alignedLength; offset < bytes.length; offset++) this.mix(bytes[offset]!)
   }
 
   mixText(text: string): void {
     this.mix(text.length)
-    for (let at = 0; at < text.length; at++) this.mix(text.charCodeAt(at))
+    for (let offset = 0; offset < text.length; offset++) this.mix(text.charCodeAt(offset))
   }
 }
 

@@ -28,7 +28,7 @@ interface Task {
 }
 
 /** Why a run stopped early. */
-export interface Stop {
+export interface StopReason {
   readonly rule: "BudgetExceeded" | "Livelock" | "Thrown"
   readonly detail: string
 }
@@ -42,24 +42,23 @@ interface Options {
 }
 
 /** The number of events between checks of the real-time budget. Reading the clock costs more than an event. */
-const realTimeCheckEvery = 4_096
+const realTimeCheckInterval = 4_096
 
-/** The most names that `SimKernel.strays` lists. */
-const keptStrays = 20
+const externalWakeupsMax = 20
 
 export class SimKernel {
   nowMs = 0
   /** The number of tasks dispatched so far. */
-  events = 0
-  stopped: Stop | undefined = undefined
+  eventCount = 0
+  stopReason: StopReason | undefined = undefined
   readonly hash = new EventHash()
   private readonly options: Options
   private readonly startedMs: number
   private readonly timers = new TimerHeap()
-  private readonly strayNames = new Set<string>()
-  private ready: Array<Task> = []
+  private readonly externalWakeupNames = new Set<string>()
+  private readyQueue: Array<Task> = []
   private head = 0
-  private eventsBeforeInstant = 0
+  private eventCountAtLastAdvance = 0
   private isInsideSimulation = false
   private lastFiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
 
@@ -68,38 +67,42 @@ export class SimKernel {
     this.startedMs = options.realNowMs()
   }
 
-  /** Names of "strays": fibers and tasks woken from outside, by a promise, a real timer or real I/O (SIM2). */
-  get strays(): ReadonlyArray<string> {
-    return [...this.strayNames]
+  /**
+   * The names of fibers and tasks woken from outside the simulation, by a promise, a real timer or real I/O
+   * (SIM2).
+   */
+  get externalWakeups(): ReadonlyArray<string> {
+    return [...this.externalWakeupNames]
   }
 
-  /** Runs `body` as part of the simulation. A fiber that runs outside `enter` is reported as a stray. */
+  /** Runs `body` as part of the simulation. A fiber that runs outside `enter` is reported in `externalWakeups`. */
   enter<A>(body: () => A): A {
-    const outer = this.isInsideSimulation
+    const wasInside = this.isInsideSimulation
     this.isInsideSimulation = true
     try {
       return body()
     } finally {
-      this.isInsideSimulation = outer
+      this.isInsideSimulation = wasInside
     }
   }
 
-  /** Effect calls this before every operation of every fiber, so it also detects stray fibers. */
+  /** Effect calls this before every operation of every fiber, so it also detects external wakeups. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>, process: SimProcess): boolean {
-    if (!this.isInsideSimulation) this.addStray(`${fiberName(fiber)} of ${process.name}`)
+    if (!this.isInsideSimulation)
+      this.recordExternalWakeup(`${fiberName(fiber)} of ${process.name}`)
     this.lastFiber = fiber
     return fiber.currentOpCount >= fiber.cache.maxOpsBeforeYield
   }
 
   schedule(owner: SimProcess, run: () => void): void {
-    if (!this.isInsideSimulation) this.addStray(`a task of ${owner.name}`)
-    this.ready.push({ owner, run })
+    if (!this.isInsideSimulation) this.recordExternalWakeup(`a task of ${owner.name}`)
+    this.readyQueue.push({ owner, run })
   }
 
   setTimer(owner: SimProcess, delayMs: number, fire: () => void): Timer {
     // Round to microseconds, so that floating-point error does not separate equal times.
     const atMs = Math.round((this.nowMs + delayMs) * 1_000) / 1_000
-    return this.timers.set(Math.max(this.nowMs, atMs), owner, fire)
+    return this.timers.add(Math.max(this.nowMs, atMs), owner, fire)
   }
 
   cancel(timer: Timer): void {
@@ -115,9 +118,9 @@ export class SimKernel {
   /** Runs until nothing is ready. */
   drain(): void {
     this.enter(() => {
-      while (this.head < this.ready.length && this.stopped === undefined) this.runNext()
-      if (this.head < this.ready.length) return
-      this.ready.length = 0
+      while (this.head < this.readyQueue.length && this.stopReason === undefined) this.runNext()
+      if (this.head < this.readyQueue.length) return
+      this.readyQueue.length = 0
       this.head = 0
     })
   }
@@ -125,41 +128,41 @@ export class SimKernel {
   /** Advances to `timeMs`. Returns early if the run is stopped or `isDone` returns true. */
   runUntil(timeMs: number, isDone: () => boolean = () => false): void {
     this.drain()
-    while (this.timers.nextMs <= timeMs && this.stopped === undefined && !isDone()) {
-      if (this.timers.nextMs > this.nowMs) this.eventsBeforeInstant = this.events
+    while (this.timers.nextMs <= timeMs && this.stopReason === undefined && !isDone()) {
+      if (this.timers.nextMs > this.nowMs) this.eventCountAtLastAdvance = this.eventCount
       this.nowMs = this.timers.nextMs
       this.hash.mix(Math.round(this.nowMs * 1_000))
       this.queueDueTimers()
       this.drain()
     }
-    if (this.stopped === undefined && !isDone()) this.nowMs = Math.max(this.nowMs, timeMs)
+    if (this.stopReason === undefined && !isDone()) this.nowMs = Math.max(this.nowMs, timeMs)
   }
 
   /** Stops the run. Only the first reason is kept. */
-  stop(rule: Stop["rule"], detail: string): void {
-    this.stopped ??= { rule, detail }
+  stop(rule: StopReason["rule"], detail: string): void {
+    this.stopReason ??= { rule, detail }
   }
 
   /** Queues all due timers together, so that their order is randomized too. */
   private queueDueTimers(): void {
     while (this.timers.nextMs <= this.nowMs) {
-      const timer = this.timers.take()
-      this.ready.push({ owner: timer.owner, run: timer.fire, timer })
+      const timer = this.timers.pop()
+      this.readyQueue.push({ owner: timer.owner, run: timer.fire, timer })
     }
   }
 
   private runNext(): void {
     const { interleaving } = this.options
-    const waiting = this.ready.length - this.head
-    if (interleaving !== undefined && waiting > 1) {
-      const chosen = this.head + interleaving.below(waiting)
-      const other = this.ready[this.head]!
-      this.ready[this.head] = this.ready[chosen]!
-      this.ready[chosen] = other
+    const readyCount = this.readyQueue.length - this.head
+    if (interleaving !== undefined && readyCount > 1) {
+      const chosenIndex = this.head + interleaving.below(readyCount)
+      const other = this.readyQueue[this.head]!
+      this.readyQueue[this.head] = this.readyQueue[chosenIndex]!
+      this.readyQueue[chosenIndex] = other
     }
-    const { owner, run, timer } = this.ready[this.head++]!
+    const { owner, run, timer } = this.readyQueue[this.head++]!
     if (this.head >= 1_024) {
-      this.ready = this.ready.slice(this.head)
+      this.readyQueue = this.readyQueue.slice(this.head)
       this.head = 0
     }
     if (timer?.isCancelled === true) return
@@ -178,18 +181,18 @@ export class SimKernel {
   }
 
   private countEvent(owner: SimProcess): void {
-    this.events++
-    this.hash.mix(owner.number)
+    this.eventCount++
+    this.hash.mix(owner.id)
     const { budget } = this.options
-    if (this.events - this.eventsBeforeInstant > budget.instantMax) {
+    if (this.eventCount - this.eventCountAtLastAdvance > budget.instantMax) {
       const name = this.lastFiber === undefined ? "an unknown fiber" : fiberName(this.lastFiber)
       this.stop(
         "Livelock",
         `${budget.instantMax} tasks at ${this.nowMs} ms; the last task ran ${name} of ${owner.name}`
       )
     }
-    if (this.events > budget.eventsMax) this.stopOverBudget(`${budget.eventsMax} events`)
-    const isCheckDue = this.events % realTimeCheckEvery === 0
+    if (this.eventCount > budget.eventsMax) this.stopOverBudget(`${budget.eventsMax} events`)
+    const isCheckDue = this.eventCount % realTimeCheckInterval === 0
     if (isCheckDue && this.options.realNowMs() - this.startedMs > budget.realMs)
       this.stopOverBudget(`${budget.realMs} ms of real time`)
   }
@@ -197,11 +200,11 @@ export class SimKernel {
   private stopOverBudget(limit: string): void {
     this.stop(
       "BudgetExceeded",
-      `the run takes more than ${limit}; it reached ${Math.round(this.nowMs)} simulated ms in ${this.events} events`
+      `the run takes more than ${limit}; it reached ${Math.round(this.nowMs)} simulated ms in ${this.eventCount} events`
     )
   }
 
-  private addStray(name: string): void {
-    if (this.strayNames.size < keptStrays) this.strayNames.add(name)
+  private recordExternalWakeup(name: string): void {
+    if (this.externalWakeupNames.size < externalWakeupsMax) this.externalWakeupNames.add(name)
   }
 }

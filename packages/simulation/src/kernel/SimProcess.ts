@@ -25,20 +25,20 @@ export class SimProcess {
   readonly kernel: SimKernel
   readonly name: string
   /** Identifies the process in the hash of a run. */
-  readonly number: number
+  readonly id: number
   /** How far the wall clock of the machine is ahead of the simulation's time. */
   wallOffsetMs = 0
   readonly clock: Clock.Clock
   private readonly scheduler: Scheduler.Scheduler
   private state: "running" | "paused" | "ended" = "running"
-  private buffered: Array<() => void> = []
+  private bufferedTasks: Array<() => void> = []
   private tasksUntilCallback = Infinity
   private callback: () => void = () => {}
 
-  constructor(kernel: SimKernel, name: string, number: number) {
+  constructor(kernel: SimKernel, name: string, id: number) {
     this.kernel = kernel
     this.name = name
-    this.number = number
+    this.id = id
     this.clock = simClock(this)
     const dispatcher: Scheduler.SchedulerDispatcher = {
       // The priority is ignored, because programs must not rely on task order.
@@ -72,21 +72,21 @@ export class SimProcess {
     if (this.state === "running") {
       run()
       if (--this.tasksUntilCallback <= 0) this.fireCallback()
-    } else if (this.state === "paused") this.buffered.push(run)
+    } else if (this.state === "paused") this.bufferedTasks.push(run)
   }
 
   /** Ends the process without running any further task or finalizer. */
   end(): void {
     if (this.state === "ended") return
     this.state = "ended"
-    this.buffered = []
+    this.bufferedTasks = []
     this.tasksUntilCallback = Infinity
   }
 
-  /** Calls `then` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
-  after(tasks: number, then: () => void): void {
+  /** Calls `callback` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
+  afterTasks(tasks: number, callback: () => void): void {
     this.tasksUntilCallback = tasks
-    this.callback = then
+    this.callback = callback
   }
 
   /** Suspends this process while simulated time continues. */
@@ -97,10 +97,10 @@ export class SimProcess {
   resume(): void {
     if (this.state !== "paused") return
     this.state = "running"
-    const buffered = this.buffered
-    this.buffered = []
+    const tasks = this.bufferedTasks
+    this.bufferedTasks = []
     this.kernel.enter(() => {
-      for (const run of buffered) this.kernel.schedule(this, run)
+      for (const run of tasks) this.kernel.schedule(this, run)
     })
   }
 

@@ -9,7 +9,7 @@ import type { SimProcess } from "./SimProcess.ts"
 
 export interface Timer {
   readonly atMs: number
-  readonly order: number
+  readonly sequence: number
   readonly owner: SimProcess
   readonly fire: () => void
   isCancelled: boolean
@@ -19,17 +19,17 @@ export interface Timer {
 
 export class TimerHeap {
   private readonly items: Array<Timer> = []
-  private nextOrder = 0
+  private nextSequence = 0
 
   /** When the next timer is due; Infinity without one. */
   get nextMs(): number {
     return this.items[0]?.atMs ?? Infinity
   }
 
-  set(atMs: number, owner: SimProcess, fire: () => void): Timer {
+  add(atMs: number, owner: SimProcess, fire: () => void): Timer {
     const timer: Timer = {
       atMs,
-      order: this.nextOrder++,
+      sequence: this.nextSequence++,
       owner,
       fire,
       isCancelled: false,
@@ -40,7 +40,7 @@ export class TimerHeap {
   }
 
   /** Removes and returns the earliest timer. The heap must not be empty. */
-  take(): Timer {
+  pop(): Timer {
     const first = this.items[0]!
     this.remove(first)
     return first
@@ -84,10 +84,10 @@ export class TimerHeap {
     for (let child = 2 * position + 1; child < size; child = 2 * position + 1) {
       const right = child + 1
       if (right < size && isBefore(items[right]!, items[child]!)) child = right
-      const below = items[child]!
-      if (isBefore(timer, below)) break
-      items[position] = below
-      below.position = position
+      const childTimer = items[child]!
+      if (isBefore(timer, childTimer)) break
+      items[position] = childTimer
+      childTimer.position = position
       position = child
     }
     items[position] = timer
@@ -96,4 +96,4 @@ export class TimerHeap {
 }
 
 const isBefore = (left: Timer, right: Timer): boolean =>
-  left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order)
+  left.atMs < right.atMs || (left.atMs === right.atMs && left.sequence < right.sequence)

@@ -15,12 +15,12 @@ export const epochMs = 1_767_225_600_000
  */
 const makeNanosConverter = () => {
   let lastMs = 0
-  let last = 0n
+  let lastNanos = 0n
   return (ms: number): bigint => {
-    if (ms === lastMs) return last
+    if (ms === lastMs) return lastNanos
     lastMs = ms
-    last = BigInt(Math.round(ms * 1_000)) * 1_000n
-    return last
+    lastNanos = BigInt(Math.round(ms * 1_000)) * 1_000n
+    return lastNanos
   }
 }
 

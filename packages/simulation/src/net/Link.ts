@@ -11,69 +11,69 @@ export interface Retransmitter {
 }
 
 /** The maximum retransmission backoff: a sender may take this long to notice that a link is restored. */
-const backOffMaxMs = 3_000
+const backoffMaxMs = 3_000
 
 export class Link {
   readonly name: string
   /** Identifies the link in the hash of a run. */
-  readonly number: number
+  readonly id: number
   /** The maximum extra delay per packet, which faults add. */
   extraMs = 0
   readonly random: Random
   readonly profile: NetProfile
-  private readonly waiting = new Set<Retransmitter>()
+  private readonly blockedSenders = new Set<Retransmitter>()
   private bytesPerMs = Infinity
   /** When the link will have transmitted all earlier packets, given its bandwidth. */
-  private freeAtMs = 0
+  private busyUntilMs = 0
   /** The number of active partitions that cut this link. */
-  private cuts = 0
+  private partitionCount = 0
   private cutSinceMs = 0
 
-  constructor(seed: number, name: string, number: number, profile: NetProfile) {
+  constructor(seed: number, name: string, id: number, profile: NetProfile) {
     this.name = name
-    this.number = number
+    this.id = id
     this.profile = profile
     this.random = new Random(seed, `network/${name}`)
   }
 
   get isCut(): boolean {
-    return this.cuts > 0
+    return this.partitionCount > 0
   }
 
   cut(nowMs: number): void {
-    if (this.cuts++ === 0) this.cutSinceMs = nowMs
+    if (this.partitionCount++ === 0) this.cutSinceMs = nowMs
   }
 
   /** Ends one cut. If no other cut remains, waiting senders retransmit after a backoff. */
   restore(nowMs: number): void {
-    if (--this.cuts > 0) return
-    const waiting = [...this.waiting]
-    this.waiting.clear()
-    const backOffMs = Math.min(nowMs - this.cutSinceMs, backOffMaxMs)
-    this.extraMs += backOffMs
-    for (const { resend } of waiting) resend()
-    this.extraMs -= backOffMs
+    if (--this.partitionCount > 0) return
+    const senders = [...this.blockedSenders]
+    this.blockedSenders.clear()
+    const backoffMs = Math.min(nowMs - this.cutSinceMs, backoffMaxMs)
+    this.extraMs += backoffMs
+    for (const { resend } of senders) resend()
+    this.extraMs -= backoffMs
   }
 
   resendWhenRestored(sender: Retransmitter): void {
-    this.waiting.add(sender)
+    this.blockedSenders.add(sender)
   }
 
   limitBandwidth(bytesPerMs: number, nowMs: number): void {
     this.bytesPerMs = bytesPerMs
-    this.freeAtMs = nowMs
+    this.busyUntilMs = nowMs
   }
 
   /**
    * The delay of a packet sent now. Always draws two random numbers, so a lost packet does not shift later
    * draws.
    */
-  delayMs(nowMs: number, bytes: number): number {
+  drawDelayMs(nowMs: number, bytes: number): number {
     const { delayMinMs, delayMaxMs, lossRatio, resendMs } = this.profile
     const isLost = this.random.chance(lossRatio)
     const fraction = this.random.next()
     const maxMs = delayMaxMs - delayMinMs + this.extraMs + (isLost ? resendMs : 0)
-    this.freeAtMs = Math.max(this.freeAtMs, nowMs) + bytes / this.bytesPerMs
-    return this.freeAtMs - nowMs + delayMinMs + fraction * maxMs
+    this.busyUntilMs = Math.max(this.busyUntilMs, nowMs) + bytes / this.bytesPerMs
+    return this.busyUntilMs - nowMs + delayMinMs + fraction * maxMs
   }
 }

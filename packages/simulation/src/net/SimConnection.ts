@@ -30,44 +30,52 @@ export interface Side extends Endpoint {
 }
 
 export class SimConnection {
-  /** `left` dialed, and `right` accepted. */
-  readonly left: Side
-  readonly right: Side
+  /** `client` dialed, and `server` accepted. */
+  readonly client: Side
+  readonly server: Side
   /** The pseudo-process that owns the network's timers. */
-  private readonly net: SimProcess
+  private readonly networkProcess: SimProcess
   private readonly links: readonly [forward: Link, reverse: Link]
   /** How long a sender waits for an acknowledgement before it drops the connection. */
-  private readonly giveUpMs: number
+  private readonly ackTimeoutMs: number
 
   constructor(
-    net: SimProcess,
+    networkProcess: SimProcess,
     from: Endpoint,
     to: Endpoint,
     links: readonly [forward: Link, reverse: Link]
   ) {
-    this.net = net
+    this.networkProcess = networkProcess
     this.links = links
     const [forward, reverse] = links
     const { giveUpMinMs, giveUpMaxMs } = forward.profile
-    this.giveUpMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
-    const outbound = this.makeStream({ net, forward, reverse }, from, to, () => [
-      this.left,
-      this.right
+    this.ackTimeoutMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
+    const outbound = this.makeStream({ networkProcess, forward, reverse }, from, to, () => [
+      this.client,
+      this.server
     ])
-    const inbound = this.makeStream({ net, forward: reverse, reverse: forward }, to, from, () => [
-      this.right,
-      this.left
-    ])
-    this.left = { ...from, incoming: inbound, outgoing: outbound, isClosed: false, sentFin: false }
-    this.right = { ...to, incoming: outbound, outgoing: inbound, isClosed: false, sentFin: false }
+    const inbound = this.makeStream(
+      { networkProcess, forward: reverse, reverse: forward },
+      to,
+      from,
+      () => [this.server, this.client]
+    )
+    this.client = {
+      ...from,
+      incoming: inbound,
+      outgoing: outbound,
+      isClosed: false,
+      sentFin: false
+    }
+    this.server = { ...to, incoming: outbound, outgoing: inbound, isClosed: false, sentFin: false }
   }
 
   get isFullyClosed(): boolean {
-    return this.left.isClosed && this.right.isClosed
+    return this.client.isClosed && this.server.isClosed
   }
 
   sideOf(process: SimProcess): Side | undefined {
-    return [this.left, this.right].find((side) => side.process === process && !side.isClosed)
+    return [this.client, this.server].find((side) => side.process === process && !side.isClosed)
   }
 
   /** Closes a side gracefully: written data arrives, then the end of the stream. With unread data, aborts. */
@@ -83,12 +91,12 @@ export class SimConnection {
   /** Drops this side and sends a reset to the other side. */
   abort(side: Side): void {
     if (side.isClosed) return
-    this.lose(side)
+    this.dropSilently(side)
     this.sendReset(side)
   }
 
   /** Drops this side without notifying the other side. */
-  lose(side: Side): void {
+  dropSilently(side: Side): void {
     if (side.isClosed) return
     side.isClosed = true
     // Stop sending first. Otherwise the program could react to the read error by sending more data.
@@ -102,11 +110,11 @@ export class SimConnection {
     side.outgoing.dropUnsent()
   }
 
-  /** Breaks both sides. A random prefix of the data in flight is delivered before the error. */
+  /** InjectedBugs both sides. A random prefix of the data in flight is delivered before the error. */
   reset(): void {
-    for (const side of [this.left, this.right]) {
+    for (const side of [this.client, this.server]) {
       side.incoming.truncateInFlight()
-      this.lose(side)
+      this.dropSilently(side)
     }
   }
 
@@ -120,17 +128,17 @@ export class SimConnection {
     return new SimStream(route, {
       sender: from.process,
       receiver: to.process,
-      onPacket: (isEnd) => {
+      onPacket: (isFin) => {
         const [, receiver] = sides()
-        if (receiver.isClosed && !(isEnd && receiver.sentFin)) this.sendReset(receiver)
+        if (receiver.isClosed && !(isFin && receiver.sentFin)) this.sendReset(receiver)
         return !receiver.isClosed
       },
       onUnacknowledged: () => {
         if (isTimeoutSet) return
         isTimeoutSet = true
-        this.net.kernel.setTimer(this.net, this.giveUpMs, () => {
+        this.networkProcess.kernel.setTimer(this.networkProcess, this.ackTimeoutMs, () => {
           isTimeoutSet = false
-          if (route.forward.isCut || route.reverse.isCut) this.lose(sides()[0])
+          if (route.forward.isCut || route.reverse.isCut) this.dropSilently(sides()[0])
         })
       }
     })
@@ -138,10 +146,12 @@ export class SimConnection {
 
   /** Sends a TCP reset to the other side. */
   private sendReset(from: Side): void {
-    const other = from === this.left ? this.right : this.left
-    const link = from === this.left ? this.links[0] : this.links[1]
+    const other = from === this.client ? this.server : this.client
+    const link = from === this.client ? this.links[0] : this.links[1]
     if (from.host.isPoweredOff || link.isCut) return
-    const { kernel } = this.net
-    kernel.setTimer(this.net, link.delayMs(kernel.nowMs, 1), () => this.lose(other))
+    const { kernel } = this.networkProcess
+    kernel.setTimer(this.networkProcess, link.drawDelayMs(kernel.nowMs, 1), () =>
+      this.dropSilently(other)
+    )
   }
 }

@@ -18,7 +18,7 @@ export interface Listener extends Endpoint {
 export class SimNet {
   /** A pseudo-process that owns the timers of packets in flight. */
   readonly process: SimProcess
-  readonly listening = new Map<Address.Address, Listener>()
+  readonly listeners = new Map<Address.Address, Listener>()
   private readonly seed: number
   private readonly profile: NetProfile
   /** Keyed by IP address. */
@@ -54,7 +54,7 @@ export class SimNet {
     return this.hosts.get(ip)
   }
 
-  freePort(): number {
+  allocatePort(): number {
     return this.nextPort++
   }
 
@@ -74,25 +74,26 @@ export class SimNet {
       this.link(to.host.name, from.host.name)
     ] as const
     const connection = new SimConnection(this.process, from, to, links)
-    for (const known of this.connections) if (known.isFullyClosed) this.connections.delete(known)
+    for (const existing of this.connections)
+      if (existing.isFullyClosed) this.connections.delete(existing)
     this.connections.add(connection)
     return connection
   }
 
   /** The connections between two hosts that are open on at least one side. */
-  between(one: string, other: string): ReadonlyArray<SimConnection> {
-    return [...this.connections].filter(({ isFullyClosed, left, right }) => {
-      const names = [left.host.name, right.host.name]
-      return !isFullyClosed && names.includes(one) && names.includes(other)
+  connectionsBetween(hostA: string, hostB: string): ReadonlyArray<SimConnection> {
+    return [...this.connections].filter(({ isFullyClosed, client, server }) => {
+      const names = [client.host.name, server.host.name]
+      return !isFullyClosed && names.includes(hostA) && names.includes(hostB)
     })
   }
 
   /**
    * Removes the listeners of an ended process and closes its connections, silently if its host lost power.
    */
-  end({ host, process }: Endpoint): void {
-    for (const [address, { process: owner }] of this.listening) {
-      if (owner === process) this.listening.delete(address)
+  onProcessEnd({ host, process }: Endpoint): void {
+    for (const [address, { process: owner }] of this.listeners) {
+      if (owner === process) this.listeners.delete(address)
     }
     for (const connection of this.connections) {
       const side = connection.sideOf(process)

@@ -3,7 +3,7 @@
  * blocks the writer while the receive window is full.
  *
  * ```
- *   write --> in flight (timers) --> arrived --> read
+ *   write --> in flight (timers) --> buffer  --> read
  *     ^                                           |
  *     +------ window update, on reverse link -----+
  * ```
@@ -19,17 +19,17 @@ import { resetError, endOfStream, closedError } from "./socketErrors.ts"
 /** The links between a sender and a receiver. */
 export interface Route {
   /** The network's pseudo-process. It never crashes, so packets in flight outlive their sender. */
-  readonly net: SimProcess
+  readonly networkProcess: SimProcess
   readonly forward: Link
   readonly reverse: Link
 }
 
 /** The processes at both ends of the stream, and callbacks to its connection. */
-export interface Ends {
+export interface Endpoints {
   readonly sender: SimProcess
   readonly receiver: SimProcess
   /** Called when a packet arrives. Returns whether the receiving side is still open. */
-  readonly onPacket: (isEnd: boolean) => boolean
+  readonly onPacket: (isFin: boolean) => boolean
   /** Called when a packet is sent that cannot be acknowledged, because a partition cuts one of the links. */
   readonly onUnacknowledged: () => void
 }
@@ -37,7 +37,7 @@ export interface Ends {
 interface Packet {
   /** Undefined: the end of the stream. */
   readonly bytes: Uint8Array | undefined
-  /** The timer of the arrival. Undefined while the packet waits at the sender for a cut link. */
+  /** The timer of the arrival. Undefined while a partition holds the packet at the sender. */
   timer: Timer | undefined
 }
 
@@ -49,23 +49,23 @@ const packetMaxBytes = 16 * 1024
 
 export class SimStream {
   private readonly route: Route
-  private readonly ends: Ends
+  private readonly endpoints: Endpoints
   private readonly inFlight: Array<Packet> = []
   private lastArrivalMs = 0
   private unreadBytes = 0
-  private arrived: Array<Uint8Array> = []
+  private receiveBuffer: Array<Uint8Array> = []
   private writeError: Socket.SocketError | undefined = undefined
   private readError: Socket.SocketError | undefined = undefined
   private resumeWriter: ((result: WriteResult) => void) | undefined = undefined
   private resumeReader: ((read: ReadResult) => void) | undefined = undefined
 
-  constructor(route: Route, ends: Ends) {
+  constructor(route: Route, endpoints: Endpoints) {
     this.route = route
-    this.ends = ends
+    this.endpoints = endpoints
   }
 
   get hasUnread(): boolean {
-    return this.arrived.length > 0
+    return this.receiveBuffer.length > 0
   }
 
   readonly read: ReadResult = Effect.callback((resume) => {
@@ -78,10 +78,10 @@ export class SimStream {
 
   write(bytes: Uint8Array): WriteResult {
     return Effect.callback((resume) => {
-      if (!this.ends.sender.isAlive) return
+      if (!this.endpoints.sender.isAlive) return
       if (this.writeError !== undefined) return resume(Effect.fail(closedError))
       this.unreadBytes += bytes.length
-      for (const piece of this.splitIntoPackets(bytes)) this.send(piece)
+      for (const payload of this.splitIntoPackets(bytes)) this.send(payload)
       if (this.unreadBytes <= windowBytes) return resume(Effect.void)
       this.resumeWriter = resume
       return Effect.sync(() => {
@@ -106,9 +106,9 @@ export class SimStream {
   /** Discards unread data and fails the reader with `error`. */
   stopReading(error: Socket.SocketError): void {
     if (this.readError !== undefined && this.readError !== endOfStream) return
-    this.arrived = []
+    this.receiveBuffer = []
     this.readError = error
-    this.ends.receiver.deliver(() => this.wakeReader())
+    this.endpoints.receiver.deliver(() => this.wakeReader())
   }
 
   /** Delivers a random prefix of the bytes in flight now, and drops the rest. */
@@ -117,7 +117,7 @@ export class SimStream {
       1 + this.inFlight.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
     )
     for (const { bytes: sent, timer } of this.inFlight.splice(0)) {
-      if (timer !== undefined) this.route.net.kernel.cancel(timer)
+      if (timer !== undefined) this.route.networkProcess.kernel.cancel(timer)
       if (sent === undefined || bytes === 0) continue
       this.bufferForReader(sent.subarray(0, bytes))
       bytes -= Math.min(bytes, sent.length)
@@ -138,10 +138,12 @@ export class SimStream {
   private *splitIntoPackets(bytes: Uint8Array): Iterable<Uint8Array> {
     const { random } = this.route.forward
     const isSplit = random.chance(this.route.forward.profile.splitRatio)
-    const first = random.below(bytes.length)
-    let at = 0
-    if (isSplit && first > 0 && first < packetMaxBytes) yield bytes.subarray(0, (at = first))
-    for (; at < bytes.length; at += packetMaxBytes) yield bytes.subarray(at, at + packetMaxBytes)
+    const splitOffset = random.below(bytes.length)
+    let offset = 0
+    if (isSplit && splitOffset > 0 && splitOffset < packetMaxBytes)
+      yield bytes.subarray(0, (offset = splitOffset))
+    for (; offset < bytes.length; offset += packetMaxBytes)
+      yield bytes.subarray(offset, offset + packetMaxBytes)
   }
 
   private send(bytes: Uint8Array | undefined): void {
@@ -150,40 +152,42 @@ export class SimStream {
     this.inFlight.push(packet)
     if (forward.isCut) forward.resendWhenRestored(this)
     else this.transmit(packet)
-    if (forward.isCut || reverse.isCut) this.ends.onUnacknowledged()
+    if (forward.isCut || reverse.isCut) this.endpoints.onUnacknowledged()
   }
 
   private transmit(packet: Packet): void {
-    const { forward, net } = this.route
-    const { kernel } = net
-    const atMs = kernel.nowMs + forward.delayMs(kernel.nowMs, packet.bytes?.length ?? 1)
+    const { forward, networkProcess } = this.route
+    const { kernel } = networkProcess
+    const atMs = kernel.nowMs + forward.drawDelayMs(kernel.nowMs, packet.bytes?.length ?? 1)
     this.lastArrivalMs = Math.max(this.lastArrivalMs, atMs)
-    packet.timer = kernel.setTimer(net, this.lastArrivalMs - kernel.nowMs, () => this.arrive())
+    packet.timer = kernel.setTimer(networkProcess, this.lastArrivalMs - kernel.nowMs, () =>
+      this.onArrival()
+    )
   }
 
-  private arrive(): void {
+  private onArrival(): void {
     const { bytes } = this.inFlight.shift()!
-    const { hash } = this.route.net.kernel
-    hash.mix(this.route.forward.number)
+    const { hash } = this.route.networkProcess.kernel
+    hash.mix(this.route.forward.id)
     if (bytes !== undefined) hash.mixBytes(bytes)
-    if (!this.ends.onPacket(bytes === undefined)) return
+    if (!this.endpoints.onPacket(bytes === undefined)) return
     if (bytes !== undefined) return this.bufferForReader(bytes)
     this.readError ??= endOfStream
-    this.ends.receiver.deliver(() => this.wakeReader())
+    this.endpoints.receiver.deliver(() => this.wakeReader())
   }
 
   private bufferForReader(bytes: Uint8Array): void {
     if (this.readError !== undefined) return
-    this.arrived.push(bytes)
-    this.ends.receiver.deliver(() => this.wakeReader())
+    this.receiveBuffer.push(bytes)
+    this.endpoints.receiver.deliver(() => this.wakeReader())
   }
 
   private wakeReader(): void {
     const resume = this.resumeReader
     if (resume === undefined) return
-    if (Arr.isArrayNonEmpty(this.arrived)) {
-      const chunks = this.arrived
-      this.arrived = []
+    if (Arr.isArrayNonEmpty(this.receiveBuffer)) {
+      const chunks = this.receiveBuffer
+      this.receiveBuffer = []
       this.resumeReader = undefined
       this.freeWindow(chunks)
       resume(Effect.succeed(chunks))
@@ -207,9 +211,9 @@ export class SimStream {
   }
 
   private sendWindowUpdate(): void {
-    const { reverse, net } = this.route
-    const { kernel } = net
-    kernel.setTimer(net, reverse.delayMs(kernel.nowMs, 1), () => {
+    const { reverse, networkProcess } = this.route
+    const { kernel } = networkProcess
+    kernel.setTimer(networkProcess, reverse.drawDelayMs(kernel.nowMs, 1), () => {
       if (this.unreadBytes <= windowBytes) this.wakeWriter(Effect.void)
     })
   }
@@ -218,6 +222,6 @@ export class SimStream {
     const resume = this.resumeWriter
     if (resume === undefined) return
     this.resumeWriter = undefined
-    this.ends.sender.deliver(() => resume(result))
+    this.endpoints.sender.deliver(() => resume(result))
   }
 }

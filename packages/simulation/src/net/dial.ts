@@ -26,13 +26,12 @@ export const dial = (
     const { kernel } = net
     const forward = net.link(from.host.name, to.name)
     const reverse = net.link(to.name, from.host.name)
-    // Its `left` side belongs to the dialer, and its `right` side to the listener.
     let connection: SimConnection | undefined
     let isFinished = false
 
     const sendReply = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
       if (reverse.isCut) return
-      kernel.setTimer(net.process, reverse.delayMs(kernel.nowMs, 1), () =>
+      kernel.setTimer(net.process, reverse.drawDelayMs(kernel.nowMs, 1), () =>
         from.process.deliver(() => {
           if (isFinished) return
           finish()
@@ -40,23 +39,23 @@ export const dial = (
         })
       )
     }
-    const onRequestArrived = () => {
+    const onSyn = () => {
       if (to.isPoweredOff) return
       if (connection === undefined) {
-        const listening = net.listening.get(address)
-        if (listening === undefined) return sendReply(() => failAsRefused(address))
-        connection = net.connect(from, listening)
-        const { right } = connection
-        if (isFinished) connection.lose(connection.left)
-        listening.process.deliver(() => listening.onConnection(connection!, right))
+        const listener = net.listeners.get(address)
+        if (listener === undefined) return sendReply(() => failAsRefused(address))
+        connection = net.connect(from, listener)
+        const { server } = connection
+        if (isFinished) connection.dropSilently(connection.client)
+        listener.process.deliver(() => listener.onConnection(connection!, server))
       }
-      const { left } = connection
-      sendReply(() => Effect.succeed(simSocket(connection!, left)))
+      const { client } = connection
+      sendReply(() => Effect.succeed(simSocket(connection!, client)))
     }
     const attemptTimers = attemptsAtMs.map((afterMs) =>
       kernel.setTimer(net.process, afterMs, () => {
         if (!forward.isCut)
-          kernel.setTimer(net.process, forward.delayMs(kernel.nowMs, 1), onRequestArrived)
+          kernel.setTimer(net.process, forward.drawDelayMs(kernel.nowMs, 1), onSyn)
       })
     )
     const finish = () => {
@@ -65,7 +64,7 @@ export const dial = (
     }
     return Effect.sync(() => {
       finish()
-      if (connection !== undefined) connection.lose(connection.left)
+      if (connection !== undefined) connection.dropSilently(connection.client)
     })
   })
 

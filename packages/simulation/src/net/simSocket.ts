@@ -30,11 +30,11 @@ const concatChunks = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array =>
   const parts = chunks.map((chunk) =>
     typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk
   )
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
+  const buffer = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let offset = 0
   for (const part of parts) {
-    all.set(part, at)
-    at += part.length
+    buffer.set(part, offset)
+    offset += part.length
   }
-  return all
+  return buffer
 }

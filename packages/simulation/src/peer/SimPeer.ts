@@ -59,7 +59,7 @@ export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport |
   Layer.mergeAll(
     Layer.effect(
       Transport,
-      Effect.map(Transport, (plain) => withProof(plain, { _tag: "Node" }))
+      Effect.map(Transport, (unauthenticated) => withProof(unauthenticated, { _tag: "Node" }))
     ),
     Layer.succeed(CloudKeys, {
       sealing: [secretOf("cloud")],
@@ -128,17 +128,19 @@ const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   Transport.of({
     isProven: true,
     dial: (address) =>
-      Effect.flatMap(dial(address), (plain) =>
+      Effect.flatMap(dial(address), (unauthenticated) =>
         Effect.mapError(
-          exchangeProofs(plain, proof, "caller"),
+          exchangeProofs(unauthenticated, proof, "caller"),
           ({ detail }) => new DialFailed({ address, reason: detail })
         )
       ),
-    listen: (wanted) =>
-      Effect.map(listen(wanted), ({ address, run }) => ({
+    listen: (listenAddress) =>
+      Effect.map(listen(listenAddress), ({ address, run }) => ({
         address,
         run: (handler) =>
-          run((plain) => Effect.flatMap(exchangeProofs(plain, proof, "callee"), handler))
+          run((unauthenticated) =>
+            Effect.flatMap(exchangeProofs(unauthenticated, proof, "callee"), handler)
+          )
       }))
   })
 
@@ -146,11 +148,11 @@ const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
  * Exchanges proofs. The caller sends first, as in the protocol that follows, so `receive` never returns a
  * later frame together with the proof.
  */
-const exchangeProofs = (connection: Connection, ours: Proof, side: "caller" | "callee") => {
-  const send = connection.send(new TextEncoder().encode(JSON.stringify(ours)))
-  const receive = Effect.map(connection.receive, ([theirs]): Connection => ({
+const exchangeProofs = (connection: Connection, localProof: Proof, side: "caller" | "callee") => {
+  const send = connection.send(new TextEncoder().encode(JSON.stringify(localProof)))
+  const receive = Effect.map(connection.receive, ([frame]): Connection => ({
     ...connection,
-    proof: JSON.parse(new TextDecoder().decode(theirs))
+    proof: JSON.parse(new TextDecoder().decode(frame))
   }))
   return (side === "caller" ? Effect.andThen(send, receive) : Effect.tap(receive, send)).pipe(
     Effect.timeout("5 seconds"),

@@ -31,8 +31,8 @@ export const layer: Layer.Layer<
   )
 )
 
-const dieUnsupported = (what: string) =>
-  Effect.die(new Error(`the simulator does not support ${what}`))
+const dieUnsupported = (feature: string) =>
+  Effect.die(new Error(`the simulator does not support ${feature}`))
 
 const tryCrypto = (
   module: CryptoError["module"],
@@ -68,14 +68,14 @@ const aead = (random: SecureRandom["Service"]) =>
           return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()])
         })
       ),
-    decrypt: (key, sealed, { aad = noBytes, nonce }) =>
+    decrypt: (key, ciphertext, { aad = noBytes, nonce }) =>
       Effect.flatMap(aesKey(key), (bytes) =>
         tryCrypto("Aead", "decrypt", () => {
           const cipher = crypto.createDecipheriv("aes-256-gcm", bytes, nonce, {
             authTagLength: tagBytes
           })
-          cipher.setAAD(aad).setAuthTag(sealed.subarray(-tagBytes))
-          return Buffer.concat([cipher.update(sealed.subarray(0, -tagBytes)), cipher.final()])
+          cipher.setAAD(aad).setAuthTag(ciphertext.subarray(-tagBytes))
+          return Buffer.concat([cipher.update(ciphertext.subarray(0, -tagBytes)), cipher.final()])
         })
       )
   })
@@ -112,7 +112,9 @@ const importKey = Effect.fnUntraced(function* (key: Key) {
 })
 
 const publicBytes = (key: Key) =>
-  Effect.map(importKey(key), (own) => Buffer.from(own.export({ format: "jwk" }).x!, "base64url"))
+  Effect.map(importKey(key), (keyObject) =>
+    Buffer.from(keyObject.export({ format: "jwk" }).x!, "base64url")
+  )
 
 const generateKeyPair = () =>
   dieUnsupported("generateKeyPair; make a key of 32 bytes of SecureRandom")
@@ -120,18 +122,18 @@ const generateKeyPair = () =>
 const signature = Signature.Signature.of({
   generateKeyPair,
   sign: (key, data) =>
-    Effect.map(importKey(key), (own) => new Uint8Array(crypto.sign(null, data, own))),
+    Effect.map(importKey(key), (keyObject) => new Uint8Array(crypto.sign(null, data, keyObject))),
   verify: (key, signatureBytes, data) =>
-    Effect.map(importKey(key), (theirs) => crypto.verify(null, data, theirs, signatureBytes)),
+    Effect.map(importKey(key), (publicKey) => crypto.verify(null, data, publicKey, signatureBytes)),
   publicKeyOf: (key) =>
     Effect.flatMap(publicBytes(key), (bytes) => Signature.publicKey(key.algorithm as never, bytes))
 })
 
 const keyAgreement = KeyAgreement.KeyAgreement.of({
   generateKeyPair,
-  deriveSharedSecret: (ours, theirs) =>
+  deriveSharedSecret: (privateKey, publicKey) =>
     Effect.flatMap(
-      Effect.all({ privateKey: importKey(ours), publicKey: importKey(theirs) }),
+      Effect.all({ privateKey: importKey(privateKey), publicKey: importKey(publicKey) }),
       (keys) => tryCrypto("KeyAgreement", "deriveSharedSecret", () => crypto.diffieHellman(keys))
     ),
   publicKeyOf: (key) =>

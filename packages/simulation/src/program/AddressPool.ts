@@ -21,41 +21,44 @@ export class AddressPool {
 
   constructor(net: SimNet, nodes: ReadonlyArray<string>) {
     this.net = net
-    this.indexByNode = new Map(nodes.map((name, number) => [name, number]))
+    this.indexByNode = new Map(nodes.map((name, index) => [name, index]))
   }
 
   /** All addresses of the pool. */
-  get all(): ReadonlyArray<string> {
-    return Array.from({ length: 2 * this.indexByNode.size }, (_, number) => addressAt(number))
+  get addresses(): ReadonlyArray<string> {
+    return Array.from({ length: 2 * this.indexByNode.size }, (_, index) => addressAt(index))
   }
 
-  of(node: string): string {
+  addressOf(node: string): string {
     return addressAt(this.indexByNode.get(node)!)
   }
 
   /** The addresses assigned to all nodes except `node`. */
-  others(node: string): ReadonlyArray<string> {
-    return [...this.indexByNode.keys()].filter((name) => name !== node).map((name) => this.of(name))
+  otherAddresses(node: string): ReadonlyArray<string> {
+    return [...this.indexByNode.keys()]
+      .filter((name) => name !== node)
+      .map((name) => this.addressOf(name))
   }
 
   /**
-   * Advances each node `by` positions in the pool. Returns false, and moves none, if a target address is in
-   * use. With `isKilled`, the nodes lose power, so packets to the vacated addresses are dropped.
+   * Moves each node `offset` positions forward in the pool. Returns false, and moves none, if a target
+   * address is in use. With `isKilled`, the nodes lose power, so packets to the vacated addresses are
+   * dropped.
    */
-  move(nodes: ReadonlyMap<string, Host>, by: number, isKilled: boolean): boolean {
+  move(nodes: ReadonlyMap<string, Host>, offset: number, isKilled: boolean): boolean {
     const { net, indexByNode } = this
-    const staying = [...indexByNode.keys()].filter((name) => !nodes.has(name))
-    const taken = new Set(staying.map((name) => indexByNode.get(name)))
-    const moved = Array.from(nodes, ([name, host]) => {
+    const otherNodes = [...indexByNode.keys()].filter((name) => !nodes.has(name))
+    const usedIndexes = new Set(otherNodes.map((name) => indexByNode.get(name)))
+    const moves = Array.from(nodes, ([name, host]) => {
       const from = indexByNode.get(name)!
-      return { name, host, from, to: (from + by) % (2 * indexByNode.size) }
+      return { name, host, from, to: (from + offset) % (2 * indexByNode.size) }
     })
-    const vacated = new Set(isKilled ? moved.map(({ from }) => from) : [])
-    const isFree = (number: number) =>
-      !taken.has(number) && (vacated.has(number) || !net.listening.has(addressAt(number)))
-    if (!moved.every(({ to }) => isFree(to))) return false
-    for (const number of vacated) net.assignIp(ipAt(number))
-    for (const { host, name, to } of moved) {
+    const vacatedIndexes = new Set(isKilled ? moves.map(({ from }) => from) : [])
+    const isFree = (index: number) =>
+      !usedIndexes.has(index) && (vacatedIndexes.has(index) || !net.listeners.has(addressAt(index)))
+    if (!moves.every(({ to }) => isFree(to))) return false
+    for (const index of vacatedIndexes) net.assignIp(ipAt(index))
+    for (const { host, name, to } of moves) {
       indexByNode.set(name, to)
       net.assignIp(ipAt(to), host)
     }
@@ -63,6 +66,6 @@ export class AddressPool {
   }
 }
 
-const ipAt = (number: number): string => `127.0.0.${number + 1}`
+const ipAt = (index: number): string => `127.0.0.${index + 1}`
 
-const addressAt = (number: number): Address => Result.getOrThrow(parse(`${ipAt(number)}:${port}`))
+const addressAt = (index: number): Address => Result.getOrThrow(parse(`${ipAt(index)}:${port}`))

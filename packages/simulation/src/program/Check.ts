@@ -103,7 +103,7 @@ export const stateMachinesAgree: Check<unknown, unknown> = {
     const descriptions = Array.from(digests, ([name, digest]) =>
       Result.match(digest, {
         onSuccess: (state) => `${name} has ${state}`,
-        onFailure: (why) => `${name} has no digest, because ${why}`
+        onFailure: (reason) => `${name} has no digest, because ${reason}`
       })
     )
     const states = new Set([...digests.values()].map(Result.getOrUndefined))

@@ -5,12 +5,12 @@
  */
 import * as Schema from "effect/Schema"
 
-const ms = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
-const name = Schema.String
+const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
+const MachineName = Schema.String
 
 /** Simulated milliseconds since the start. */
-const at = { at: ms }
-const lasting = { ...at, forMs: ms }
+const startField = { at: Milliseconds }
+const periodFields = { ...startField, forMs: Milliseconds }
 
 /**
  * Cuts links between machines, both nodes and clients. A connection over a cut link stays open until one side
@@ -25,9 +25,9 @@ const lasting = { ...at, forMs: ms }
  */
 export const Partition = Schema.Struct({
   kind: Schema.Literal("partition"),
-  ...lasting,
+  ...periodFields,
   shape: Schema.Literals(["split", "oneWay", "ring"]),
-  nodes: Schema.NonEmptyArray(name)
+  nodes: Schema.NonEmptyArray(MachineName)
 })
 /** @category models */
 export type Partition = typeof Partition.Type
@@ -41,10 +41,10 @@ export type Partition = typeof Partition.Type
  */
 export const SlowLink = Schema.Struct({
   kind: Schema.Literal("slowLink"),
-  ...lasting,
-  from: name,
-  to: name,
-  extraMs: ms,
+  ...periodFields,
+  from: MachineName,
+  to: MachineName,
+  extraMs: Milliseconds,
   bytesPerSecond: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThan(0)))
 })
 /** @category models */
@@ -56,7 +56,11 @@ export type SlowLink = typeof SlowLink.Type
  * @category schemas
  * @since 0.1.0
  */
-export const Storm = Schema.Struct({ kind: Schema.Literal("storm"), ...lasting, extraMs: ms })
+export const Storm = Schema.Struct({
+  kind: Schema.Literal("storm"),
+  ...periodFields,
+  extraMs: Milliseconds
+})
 /** @category models */
 export type Storm = typeof Storm.Type
 
@@ -69,9 +73,9 @@ export type Storm = typeof Storm.Type
  */
 export const Reset = Schema.Struct({
   kind: Schema.Literal("reset"),
-  ...at,
-  from: name,
-  to: name,
+  ...startField,
+  from: MachineName,
+  to: MachineName,
   isHalf: Schema.Boolean
 })
 /** @category models */
@@ -89,9 +93,9 @@ export type Reset = typeof Reset.Type
  */
 export const Crash = Schema.Struct({
   kind: Schema.Literal("crash"),
-  ...at,
-  node: name,
-  downMs: ms,
+  ...startField,
+  node: MachineName,
+  downMs: Milliseconds,
   afterTasks: Schema.Natural,
   isSilent: Schema.Boolean,
   losesDisk: Schema.Boolean
@@ -107,9 +111,9 @@ export type Crash = typeof Crash.Type
  */
 export const Restart = Schema.Struct({
   kind: Schema.Literal("restart"),
-  ...at,
-  node: name,
-  downMs: ms
+  ...startField,
+  node: MachineName,
+  downMs: Milliseconds
 })
 /** @category models */
 export type Restart = typeof Restart.Type
@@ -126,10 +130,10 @@ export type Restart = typeof Restart.Type
  */
 export const Move = Schema.Struct({
   kind: Schema.Literal("move"),
-  ...at,
-  nodes: Schema.NonEmptyArray(name),
+  ...startField,
+  nodes: Schema.NonEmptyArray(MachineName),
   by: Schema.Natural,
-  downMs: ms,
+  downMs: Milliseconds,
   isKilled: Schema.Boolean
 })
 /** @category models */
@@ -141,7 +145,11 @@ export type Move = typeof Move.Type
  * @category schemas
  * @since 0.1.0
  */
-export const Pause = Schema.Struct({ kind: Schema.Literal("pause"), ...lasting, node: name })
+export const Pause = Schema.Struct({
+  kind: Schema.Literal("pause"),
+  ...periodFields,
+  node: MachineName
+})
 /** @category models */
 export type Pause = typeof Pause.Type
 
@@ -153,8 +161,8 @@ export type Pause = typeof Pause.Type
  */
 export const ClockJump = Schema.Struct({
   kind: Schema.Literal("clockJump"),
-  ...at,
-  node: name,
+  ...startField,
+  node: MachineName,
   byMs: Schema.Finite
 })
 /** @category models */

@@ -49,59 +49,59 @@ interface Names {
   readonly all: ReadonlyArray<string>
 }
 
-type DrawFault = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
+type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
-const split: DrawFault = (random, at, { all, nodes }) => {
-  const chosen = random.some(random.chance(0.7) ? nodes : all, 1 + random.below(nodes.length))
+const split: FaultGenerator = (random, at, { all, nodes }) => {
+  const side = random.sample(random.chance(0.7) ? nodes : all, 1 + random.below(nodes.length))
   return {
     kind: "partition",
     at,
-    forMs: random.whole(300, 12_000),
+    forMs: random.integer(300, 12_000),
     shape: random.pick(["split", "split", "oneWay"] as const),
-    nodes: [chosen[0]!, ...chosen.slice(1)]
+    nodes: [side[0]!, ...side.slice(1)]
   }
 }
 
-const isolation: DrawFault = (random, at, { nodes }) => ({
+const isolation: FaultGenerator = (random, at, { nodes }) => ({
   kind: "partition",
   at,
-  forMs: random.whole(300, 12_000),
+  forMs: random.integer(300, 12_000),
   shape: random.pick(["split", "oneWay"] as const),
   nodes: [random.pick(nodes)]
 })
 
-const ring: DrawFault = (random, at, { nodes }) => {
-  const [first, ...rest] = random.some(nodes, nodes.length)
+const ring: FaultGenerator = (random, at, { nodes }) => {
+  const [first, ...rest] = random.sample(nodes, nodes.length)
   return {
     kind: "partition",
     at,
-    forMs: random.whole(300, 8_000),
+    forMs: random.integer(300, 8_000),
     shape: "ring",
     nodes: [first!, ...rest]
   }
 }
 
-const slowLink: DrawFault = (random, at, { all }) => {
-  const [from, to] = random.some(all, 2)
+const slowLink: FaultGenerator = (random, at, { all }) => {
+  const [from, to] = random.sample(all, 2)
   return {
     kind: "slowLink",
     at,
-    forMs: random.whole(1_000, 15_000),
+    forMs: random.integer(1_000, 15_000),
     from: from!,
     to: to!,
-    extraMs: random.whole(50, 3_000),
-    ...(random.chance(0.4) ? { bytesPerSecond: random.whole(1_000, 50_000) } : {})
+    extraMs: random.integer(50, 3_000),
+    ...(random.chance(0.4) ? { bytesPerSecond: random.integer(1_000, 50_000) } : {})
   }
 }
 
-const storm: DrawFault = (random, at) => ({
+const storm: FaultGenerator = (random, at) => ({
   kind: "storm",
   at,
-  forMs: random.whole(200, 8_000),
+  forMs: random.integer(200, 8_000),
   extraMs: random.pick([50, 300, 2_000])
 })
 
-const reset: DrawFault = (random, at, { all, nodes }) => {
+const reset: FaultGenerator = (random, at, { all, nodes }) => {
   const from = random.pick(nodes)
   const others = all.filter((other) => other !== from)
   const to = random.pick(others)
@@ -116,87 +116,87 @@ const reset: DrawFault = (random, at, { all, nodes }) => {
 }
 
 const crash =
-  (losesDisk: boolean): DrawFault =>
+  (losesDisk: boolean): FaultGenerator =>
   (random, at, { nodes }) => ({
     kind: "crash",
     at,
     node: random.pick(nodes),
-    downMs: random.whole(10, random.pick([200, 2_000, 8_000])),
+    downMs: random.integer(10, random.pick([200, 2_000, 8_000])),
     afterTasks: random.pick([0, 1, 5, 30, 200]),
     isSilent: random.chance(0.3),
     losesDisk
   })
 
 /** A power loss on all nodes or on a majority. */
-const blackout: DrawFault = (random, at, { nodes }) => {
+const blackout: FaultGenerator = (random, at, { nodes }) => {
   const count = random.chance(0.5) ? nodes.length : 1 + (nodes.length >> 1)
-  const downMs = random.whole(10, random.pick([200, 3_000]))
-  return random.some(nodes, count).map((node) => ({
+  const downMs = random.integer(10, random.pick([200, 3_000]))
+  return random.sample(nodes, count).map((node) => ({
     kind: "crash",
     at,
     node,
-    downMs: downMs + random.whole(0, 500),
+    downMs: downMs + random.integer(0, 500),
     afterTasks: random.pick([0, 3, 20]),
     isSilent: true,
     losesDisk: false
   }))
 }
 
-const restart: DrawFault = (random, at, { nodes }) => ({
+const restart: FaultGenerator = (random, at, { nodes }) => ({
   kind: "restart",
   at,
   node: random.pick(nodes),
-  downMs: random.whole(0, random.pick([100, 4_000]))
+  downMs: random.integer(0, random.pick([100, 4_000]))
 })
 
-const rollingRestart: DrawFault = (random, at, { nodes }) => {
-  const intervalMs = random.whole(1_000, 5_000)
+const rollingRestart: FaultGenerator = (random, at, { nodes }) => {
+  const intervalMs = random.integer(1_000, 5_000)
   return nodes.map((node, index) => ({
     kind: "restart",
     at: at + index * intervalMs,
     node,
-    downMs: random.whole(0, 1_000)
+    downMs: random.integer(0, 1_000)
   }))
 }
 
-const move: DrawFault = (random, at, { nodes }) => ({
+const move: FaultGenerator = (random, at, { nodes }) => ({
   kind: "move",
   at,
   nodes: [random.pick(nodes)],
-  by: random.whole(1, 2 * nodes.length - 1),
-  downMs: random.whole(0, random.pick([100, 4_000])),
+  by: random.integer(1, 2 * nodes.length - 1),
+  downMs: random.integer(0, random.pick([100, 4_000])),
   isKilled: random.chance(0.3)
 })
 
 /** Moves all nodes at once, to unused addresses or to each other's former addresses. */
-const moveAll: DrawFault = (random, at, { nodes }) => {
+const moveAll: FaultGenerator = (random, at, { nodes }) => {
   const [first, ...rest] = nodes
   return {
     kind: "move",
     at,
     nodes: [first!, ...rest],
-    by: random.whole(1, 2 * nodes.length - 1),
-    downMs: random.whole(10, random.pick([200, 3_000])),
+    by: random.integer(1, 2 * nodes.length - 1),
+    downMs: random.integer(10, random.pick([200, 3_000])),
     isKilled: true
   }
 }
 
-const pause: DrawFault = (random, at, { all, nodes }) => ({
+const pause: FaultGenerator = (random, at, { all, nodes }) => ({
   kind: "pause",
   at,
-  forMs: random.whole(50, random.pick([500, 4_000, 15_000])),
+  forMs: random.integer(50, random.pick([500, 4_000, 15_000])),
   node: random.pick(random.chance(0.8) ? nodes : all)
 })
 
-const clockJump: DrawFault = (random, at, { all }) => ({
+const clockJump: FaultGenerator = (random, at, { all }) => ({
   kind: "clockJump",
   at,
   node: random.pick(all),
-  byMs: (random.chance(0.5) ? 1 : -1) * random.whole(1, random.pick([100, 10_000, 4_000_000]))
+  byMs: (random.chance(0.5) ? 1 : -1) * random.integer(1, random.pick([100, 10_000, 4_000_000]))
 })
 
 /** An entry that is listed several times is drawn more often. */
-const listAllowedDraws = (plan: FaultPlan, nodes: number): ReadonlyArray<DrawFault> => [
+const allowedGenerators = (plan: FaultPlan, nodes: number): ReadonlyArray<FaultGenerator> => [
   ...(plan.partitions === true ? [split, isolation, ...(nodes > 3 ? [ring] : [])] : []),
   ...(plan.slowness === true ? [slowLink, storm] : []),
   ...(plan.resets === true ? [reset, reset] : []),
@@ -217,17 +217,17 @@ export const drawFaults = (
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")
-  const draws = listAllowedDraws(plan, names.nodes.length)
-  if (draws.length === 0) return []
+  const generators = allowedGenerators(plan, names.nodes.length)
+  if (generators.length === 0) return []
   let weights: ReadonlyArray<number>
   let total: number
   do {
-    weights = draws.map(() => (random.chance(0.6) ? random.next() : 0))
+    weights = generators.map(() => (random.chance(0.6) ? random.next() : 0))
     total = weights.reduce((sum, weight) => sum + weight, 0)
   } while (total === 0)
   const intervalMs = random.pick([500, 1_500, 4_000])
   const faults: Array<Fault> = []
-  let drawn = 0
+  let faultCount = 0
   const { fromMs = 0 } = plan
   for (
     let at = fromMs + random.next() * 1_000;
@@ -237,8 +237,8 @@ export const drawFaults = (
     let roll = random.next() * total
     const kind = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const faultRandom = new Random(seed, `faults/${drawn++}`)
-    faults.push(...[draws[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
+    const faultRandom = new Random(seed, `faults/${faultCount++}`)
+    faults.push(...[generators[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -6,23 +6,23 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { History } from "../checker/History.ts"
 import type { SimKernel } from "../kernel/SimKernel.ts"
-import { type Journal, textOf } from "./Journal.ts"
+import { type Journal, formatValue } from "./Journal.ts"
 import type { SimClient } from "./Program.ts"
 
 /** A client's call, or round (one repetition of `SimClient.untilEnd`), that is in progress. */
 export interface PendingCall {
   readonly client: string
-  readonly what: string
-  readonly sinceMs: number
+  readonly description: string
+  readonly startedAtMs: number
 }
 
 export class HistoryRecorder<Input, Output> {
   readonly history = new History<Input, Output>()
-  readonly pending = new Set<PendingCall>()
+  readonly pendingCalls = new Set<PendingCall>()
   /** When true, `untilEnd` starts no further round. */
-  isEnding = false
+  isStopping = false
   /** The highest number of rounds that any client has begun. */
-  roundsBegun = 0
+  roundsStarted = 0
   private readonly kernel: SimKernel
   private readonly journal: Journal
   /** The maximum number of `untilEnd` rounds per client. */
@@ -43,15 +43,15 @@ export class HistoryRecorder<Input, Output> {
       call: (input, operation, isRefused = isNeverRefused) =>
         Effect.suspend(() => {
           const call = this.history.call(name, input)
-          const what = textOf(input)
-          this.journal.add(name, `calls ${what}`)
-          return this.trackPending(name, what, operation).pipe(
+          const description = formatValue(input)
+          this.journal.add(name, `calls ${description}`)
+          return this.trackPending(name, description, operation).pipe(
             Effect.onExit((exit) =>
               Effect.sync(() => {
                 if (Exit.isSuccess(exit)) call.returned(exit.value)
                 else if (failedWith(exit, isRefused)) call.refused()
                 else call.lost()
-                this.journal.add(name, `${what} -> ${describeExit(exit)}`)
+                this.journal.add(name, `${description} -> ${describeExit(exit)}`)
               })
             )
           )
@@ -60,23 +60,27 @@ export class HistoryRecorder<Input, Output> {
         let rounds = 0
         return Effect.suspend(() => {
           rounds++
-          this.roundsBegun = Math.max(this.roundsBegun, rounds)
+          this.roundsStarted = Math.max(this.roundsStarted, rounds)
           return this.trackPending(name, "a round", round)
         }).pipe(
-          Effect.repeat({ while: () => !this.isEnding && rounds < this.roundsMax }),
-          Effect.when(Effect.sync(() => !this.isEnding && this.roundsMax > 0)),
+          Effect.repeat({ while: () => !this.isStopping && rounds < this.roundsMax }),
+          Effect.when(Effect.sync(() => !this.isStopping && this.roundsMax > 0)),
           Effect.asVoid
         )
       }
     }
   }
 
-  private trackPending<A, E, R>(client: string, what: string, effect: Effect.Effect<A, E, R>) {
-    const pending: PendingCall = { client, what, sinceMs: this.kernel.nowMs }
-    this.pending.add(pending)
+  private trackPending<A, E, R>(
+    client: string,
+    description: string,
+    effect: Effect.Effect<A, E, R>
+  ) {
+    const pending: PendingCall = { client, description, startedAtMs: this.kernel.nowMs }
+    this.pendingCalls.add(pending)
     return Effect.ensuring(
       effect,
-      Effect.sync(() => this.pending.delete(pending))
+      Effect.sync(() => this.pendingCalls.delete(pending))
     )
   }
 }
@@ -93,13 +97,13 @@ const failedWith = <E>(
 
 const describeExit = (exit: Exit.Exit<unknown, unknown>): string =>
   Exit.isSuccess(exit)
-    ? textOf(exit.value)
+    ? formatValue(exit.value)
     : exit.cause.reasons
         .map((reason) =>
           reason._tag === "Fail"
-            ? textOf(reason.error)
+            ? formatValue(reason.error)
             : reason._tag === "Die"
-              ? textOf(reason.defect)
+              ? formatValue(reason.defect)
               : "interrupted"
         )
         .join(", ")

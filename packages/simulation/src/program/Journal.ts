@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Logger from "effect/Logger"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 
-const keptEvents = 50
+const recentEventsMax = 50
 
 export class Journal {
   /** Messages logged at level Error or Fatal. */
@@ -17,11 +17,11 @@ export class Journal {
   }
 
   /** Oldest first. */
-  get last(): ReadonlyArray<string> {
-    const first = Math.max(0, this.count - keptEvents)
+  get recentEvents(): ReadonlyArray<string> {
+    const first = Math.max(0, this.count - recentEventsMax)
     return Array.from(
       { length: this.count - first },
-      (_, at) => this.ring[(first + at) % keptEvents]!
+      (_, offset) => this.ring[(first + offset) % recentEventsMax]!
     )
   }
 
@@ -37,9 +37,9 @@ export class Journal {
   /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
   logger(machine: string): Logger.Logger<unknown, void> {
     return Logger.make(({ logLevel, message, cause }) => {
-      const words = Array.isArray(message) ? message : [message]
+      const parts = Array.isArray(message) ? message : [message]
       const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
-      const text = `${logLevel}: ${words.map(textOf).join(" ")}${trace}`
+      const text = `${logLevel}: ${parts.map(formatValue).join(" ")}${trace}`
       if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
       this.addLine(machine, `logs ${text}`)
     })
@@ -47,12 +47,12 @@ export class Journal {
 
   private addLine(machine: string, description: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.ring[this.count++ % keptEvents] = `${time}  ${machine.padEnd(5)} ${description}`
+    this.ring[this.count++ % recentEventsMax] = `${time}  ${machine.padEnd(5)} ${description}`
   }
 }
 
 /** Formats any value for the journal, including values that JSON cannot represent. */
-export const textOf = (value: unknown): string => {
+export const formatValue = (value: unknown): string => {
   if (typeof value === "string") return value
   if (value instanceof Error && value.message !== "") return `${value.name}: ${value.message}`
   try {

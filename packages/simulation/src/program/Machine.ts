@@ -1,7 +1,4 @@
-/**
- * A simulated machine that starts, pauses, crashes and restarts the process of one node or client. Each start
- * begins a new "life", numbered from 1.
- */
+/** A simulated machine that starts, pauses, crashes and restarts the process of one node or client. */
 import { Load } from "@distri/core/rpc/Load"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -28,7 +25,7 @@ interface Options {
   readonly journal: Journal
   readonly host: Host
   /** Unique among the machines of a run. */
-  readonly number: number
+  readonly id: number
   readonly hardware: Hardware<never> | undefined
   /** The program to run at each start. */
   readonly program: (machine: Machine) => Effect.Effect<unknown, unknown, any>
@@ -40,10 +37,10 @@ interface Options {
 type CrashOptions = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
 
 /** An upper bound on the starts per machine, used to give each process a unique number. */
-const livesMax = 10_000
+const startsMax = 10_000
 
 export class Machine {
-  life = 0
+  startCount = 0
   process: SimProcess | undefined = undefined
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
   /** The services of the running node, once its layer is built. */
@@ -69,20 +66,20 @@ export class Machine {
 
   /** Whether the process has ended and no restart is scheduled. */
   get isDone(): boolean {
-    return this.life > 0 && this.process === undefined && this.restartAfterMs === undefined
+    return this.startCount > 0 && this.process === undefined && this.restartAfterMs === undefined
   }
 
   boot(): void {
     if (this.process !== undefined) return
-    const { net, host, journal, hardware, number, program, onExit } = this.options
+    const { net, host, journal, hardware, id, program, onExit } = this.options
     this.restartAfterMs = undefined
     this.isTerminating = false
-    this.life++
+    this.startCount++
     host.isPoweredOff = false
-    const process = new SimProcess(net.kernel, this.name, number * livesMax + this.life)
+    const process = new SimProcess(net.kernel, this.name, id * startsMax + this.startCount)
     process.wallOffsetMs = this.wallOffsetMs
     this.process = process
-    journal.add(this.name, `starts, life ${this.life}`)
+    journal.add(this.name, `starts, life ${this.startCount}`)
     const fiber = this.run(process, Effect.scoped(program(this)))
     this.fiber = fiber
     fiber.addObserver((exit) => {
@@ -103,7 +100,7 @@ export class Machine {
   crash(fault: CrashOptions): void {
     const { process } = this
     this.isTerminating = true
-    process?.after(fault.afterTasks, () => this.crashNow(process, fault))
+    process?.afterTasks(fault.afterTasks, () => this.crashNow(process, fault))
     if (fault.afterTasks === 0 && process !== undefined) this.crashNow(process, fault)
   }
 
@@ -134,7 +131,7 @@ export class Machine {
 
   /** Cancels a pending crash, ends all pauses, and starts the process if it is waiting to restart. */
   heal(): void {
-    this.process?.after(Infinity, () => {})
+    this.process?.afterTasks(Infinity, () => {})
     this.isTerminating = this.restartAfterMs !== undefined
     for (const cause of this.pauses) this.resume(cause)
     if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
@@ -142,7 +139,7 @@ export class Machine {
 
   private run<A, E>(process: SimProcess, effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> {
     const { seed, net, host, hardware, journal } = this.options
-    const randomName = `${this.name}#${this.life}`
+    const randomName = `${this.name}#${this.startCount}`
     const simulatedServices: Layer.Layer<Services> = Layer.mergeAll(
       SimTransport.layer(net, { host, process }),
       Load.layerNoop,
@@ -154,7 +151,7 @@ export class Machine {
     const services =
       hardware === undefined
         ? simulatedServices
-        : Layer.merge(simulatedServices, hardware.services(this.life) as never)
+        : Layer.merge(simulatedServices, hardware.services(this.startCount) as never)
     const references = Context.make(
       EffectRandom.Random,
       simRandom(new Random(seed, `${randomName}/random`))
@@ -175,18 +172,18 @@ export class Machine {
   }
 
   /** Ends the process, releases its sockets, and schedules the restart, if any. */
-  private endProcess(process: SimProcess, why: string): void {
+  private endProcess(process: SimProcess, description: string): void {
     const { net, host, journal } = this.options
     this.process = undefined
     this.fiber = undefined
     this.services = undefined
     process.end()
-    net.end({ host, process })
-    journal.add(this.name, why)
-    const { life, restartAfterMs } = this
+    net.onProcessEnd({ host, process })
+    journal.add(this.name, description)
+    const { startCount, restartAfterMs } = this
     if (restartAfterMs === undefined) return
     net.kernel.setTimer(net.process, restartAfterMs, () => {
-      if (this.life === life) this.boot()
+      if (this.startCount === startCount) this.boot()
     })
   }
 }

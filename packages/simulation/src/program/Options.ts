@@ -47,7 +47,7 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
 
 /** Options of any program. */
 export interface AnyOptions extends Omit<Options<any, any, any>, "hardware"> {
-  readonly hardware?: (name: string, random: Random, ofRun: Random) => Hardware<never>
+  readonly hardware?: (name: string, random: Random, sharedRandom: Random) => Hardware<never>
 }
 
 /**
@@ -64,11 +64,11 @@ export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
   }
 }
 
-export const makeNames = (letter: string, count: number): ReadonlyArray<string> =>
-  Array.from({ length: count }, (_, number) => `${letter}${number + 1}`)
+export const makeNames = (prefix: string, count: number): ReadonlyArray<string> =>
+  Array.from({ length: count }, (_, index) => `${prefix}${index + 1}`)
 
 /** The names of the nodes, and of all nodes and clients together. */
-export const namesOf = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients">) => ({
+export const machineNames = ({ nodes, clients }: Pick<AnyOptions, "nodes" | "clients">) => ({
   nodes: makeNames("n", nodes),
   all: [...makeNames("n", nodes), ...makeNames("c", clients)]
 })
@@ -88,14 +88,16 @@ const isList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
 /** Returns the explicit fault list, or draws one from the plan. */
 export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
   const { faults = [], seed } = options
-  return isList(faults) ? faults : drawFaults(seed, faults, namesOf(options), durationMs(options))
+  return isList(faults)
+    ? faults
+    : drawFaults(seed, faults, machineNames(options), durationMs(options))
 }
 
 /** Returns an error message if the options are invalid. */
-export const optionsProblem = (options: AnyOptions): string | undefined => {
+export const validateOptions = (options: AnyOptions): string | undefined => {
   const { seed, interleave = seed, nodes, clients, faults, rounds = Infinity } = options
-  const wholeNumbers = { seed, interleave, clients }
-  for (const [name, value] of Object.entries(wholeNumbers)) {
+  const integers = { seed, interleave, clients }
+  for (const [name, value] of Object.entries(integers)) {
     if (!Number.isSafeInteger(value) || value < 0) {
       return `${name} has to be a whole number of 0 or more, and is ${value}`
     }
@@ -111,7 +113,7 @@ export const optionsProblem = (options: AnyOptions): string | undefined => {
   })) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
-  return isList(faults) ? faultsProblem(faults, namesOf(options).all) : undefined
+  return isList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
 }
 
 const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
@@ -122,20 +124,20 @@ const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
 const decodeFault = Schema.decodeUnknownResult(Fault)
 
 /** Returns an error message for the first invalid fault in a user-supplied list. */
-export const faultsProblem = (
+export const validateFaults = (
   faults: ReadonlyArray<unknown>,
   names: ReadonlyArray<string>
 ): string | undefined => {
-  for (const [at, fault] of faults.entries()) {
-    const where = `fault ${at + 1} of ${faults.length}`
+  for (const [index, fault] of faults.entries()) {
+    const label = `fault ${index + 1} of ${faults.length}`
     const decoded = decodeFault(fault)
-    if (Result.isFailure(decoded)) return `${where}: ${decoded.failure.message}`
-    const unknown = machinesOf(decoded.success).find((name) => !names.includes(name))
-    if (unknown !== undefined) {
-      return `${where} names ${unknown}, but the machines are ${names.join(", ")}`
+    if (Result.isFailure(decoded)) return `${label}: ${decoded.failure.message}`
+    const unknownName = machinesOf(decoded.success).find((name) => !names.includes(name))
+    if (unknownName !== undefined) {
+      return `${label} names ${unknownName}, but the machines are ${names.join(", ")}`
     }
     const client = restartedMachines(decoded.success).find((name) => !name.startsWith("n"))
-    if (client !== undefined) return `${where}: ${client} is a client, and only nodes can restart`
+    if (client !== undefined) return `${label}: ${client} is a client, and only nodes can restart`
   }
   return undefined
 }

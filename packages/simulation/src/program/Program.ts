@@ -81,7 +81,7 @@ export interface Hardware<Extra> {
    * Called when the process ends: normally (`exit`), killed while the machine keeps running (`kill`), by a
    * power loss (`powerLoss`), or with the loss of the disk (`diskLost`).
    */
-  readonly onEnd?: (how: "exit" | "kill" | "powerLoss" | "diskLost") => void
+  readonly onEnd?: (reason: "exit" | "kill" | "powerLoss" | "diskLost") => void
 }
 
 /**
@@ -109,17 +109,17 @@ export interface Program<in out Input, in out Output, Extra = never> {
   readonly digest?: Effect.Effect<string, unknown, any>
   /**
    * Called before a crash, restart or move of `node`. Return false to skip a fault that the program is not
-   * designed to survive. `running`: the services of each running node, by name. `ended`: the number of
+   * designed to survive. `running`: the services of each running node, by name. `terminations`: the number of
    * earlier crashes, restarts and moves. Default: no fault is skipped.
    */
   readonly canLose?: (
     node: string,
     running: ReadonlyMap<string, Context.Context<any>>,
-    ended: number
+    terminations: number
   ) => boolean
   /**
-   * Called once per machine, for nodes and clients. `random` is specific to the machine. `ofRun` yields the
+   * Called once per machine, for nodes and clients. `random` is specific to the machine. `sharedRandom` yields the
    * same numbers on every machine, for properties that all machines share.
    */
-  readonly hardware?: (name: string, random: Random, ofRun: Random) => Hardware<Extra>
+  readonly hardware?: (name: string, random: Random, sharedRandom: Random) => Hardware<Extra>
 }

@@ -3,17 +3,20 @@ import type { Operation } from "../checker/Operation.ts"
 import type { Fault } from "./Fault.ts"
 
 /**
- * A violation. `rule` names the failed check, or a built-in failure such as "Livelock".
+ * `rule` names the failed check, or a built-in failure such as "Livelock".
  *
  * @category models
  * @since 0.1.0
  */
-export interface Broken {
+export interface Violation {
   readonly rule: string
   readonly detail: string
   /** Simulated milliseconds since the start. */
   readonly atMs: number
 }
+
+/** @deprecated Use `Violation`. */
+export type Broken = Violation
 
 /**
  * @category models
@@ -25,8 +28,10 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly interleave: number
   readonly nodes: number
   readonly clients: number
-  /** The violations. Empty if the run passed. */
-  readonly broken: ReadonlyArray<Broken>
+  /** Empty if the run passed. */
+  readonly violations: ReadonlyArray<Violation>
+  /** @deprecated Use `violations`. */
+  readonly broken: ReadonlyArray<Violation>
   /** The hash of what happened in the run, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
   /** The number of scheduler callbacks and timers that were dispatched. */

@@ -21,12 +21,12 @@ import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { describeFailure, describeSmallest, vitestCommand, type RepeatLine } from "./describe.ts"
+import { describeFailure, describeSmallest, type ReplayCommand } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
 import type { FaultPlan } from "./FaultPlan.ts"
-import { InvalidRun, type Options, optionsProblem } from "./Options.ts"
+import { InvalidRun, type Options, validateOptions } from "./Options.ts"
 import type { Report } from "./Report.ts"
-import { shrinkRun, type Smallest } from "./shrinkRun.ts"
+import { shrinkRun, type SmallestRun } from "./shrinkRun.ts"
 import { simulate } from "./Simulation.ts"
 
 export type { Check, World } from "./Check.ts"
@@ -34,7 +34,7 @@ export type { Fault } from "./Fault.ts"
 export type { FaultPlan } from "./FaultPlan.ts"
 export type { Options } from "./Options.ts"
 export type { Hardware, Services, SimClient as Client, SimNode as Node } from "./Program.ts"
-export type { Broken, Report } from "./Report.ts"
+export type { Broken, Report, Violation } from "./Report.ts"
 export { invariant, linearizable, noErrors, noStalls, stateMachinesAgree } from "./Check.ts"
 export { describeFailure as describe } from "./describe.ts"
 export { disks, disksThatSyncWithin } from "./disks.ts"
@@ -46,7 +46,9 @@ export { InvalidRun } from "./Options.ts"
  * @category constructors
  * @since 0.1.0
  */
-export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(of: Faults): Faults => of
+export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(
+  planOrList: Faults
+): Faults => planOrList
 
 /**
  * Lists the seeds to run: the `pinned` regression seeds, then `fresh` consecutive seeds starting at `from`
@@ -55,13 +57,13 @@ export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(of: Faul
  * @category constructors
  * @since 0.1.0
  */
-export const seeds = (of: {
+export const seeds = (options: {
   readonly pinned?: ReadonlyArray<number>
   readonly fresh: number
   readonly from?: number
 }): ReadonlyArray<number> => {
-  const { pinned = [], fresh, from = 1 } = of
-  return [...new Set([...pinned, ...Array.from({ length: fresh }, (_, at) => from + at)])]
+  const { pinned = [], fresh, from = 1 } = options
+  return [...new Set([...pinned, ...Array.from({ length: fresh }, (_, index) => from + index)])]
 }
 
 /**
@@ -76,20 +78,26 @@ export const run = <Input, Output, Extra = never>(
   options: Options<Input, Output, Extra>
 ): Effect.Effect<Report<Input, Output>, InvalidRun> =>
   Effect.gen(function* () {
-    const problem = optionsProblem(options)
+    const problem = validateOptions(options)
     if (problem !== undefined) return yield* new InvalidRun({ problem })
-    const { report, strays } = yield* Effect.sync(() => simulate(options))
-    // Let the real event loop tick, so that fibers waiting for a settled promise or finished I/O wake up and
-    // are detected as "strays": fibers woken from outside the simulation.
+    const { report, externalWakeups } = yield* Effect.sync(() => simulate(options))
+    // Let the real event loop tick, to detect fibers that wait for a real promise or real I/O.
     yield* Effect.repeat(Effect.yieldNow, { times: 3 })
-    return withStrays(report, strays())
+    return withExternalWakeups(report, externalWakeups())
   })
 
-const withStrays = (report: Report<any, any>, strays: ReadonlyArray<string>): Report<any, any> => {
-  if (strays.length === 0) return report
-  const detail = `something outside of the simulation woke ${strays.join(", ")}`
-  const stray = { rule: "Stray", detail, atMs: report.simulatedMs }
-  return { ...report, broken: [...report.broken, stray] }
+const withExternalWakeups = (
+  report: Report<any, any>,
+  externalWakeups: ReadonlyArray<string>
+): Report<any, any> => {
+  if (externalWakeups.length === 0) return report
+  const detail = `something outside of the simulation woke ${externalWakeups.join(", ")}`
+  return addViolation(report, "Stray", detail)
+}
+
+const addViolation = (report: Report<any, any>, rule: string, detail: string): Report<any, any> => {
+  const violations = [...report.violations, { rule, detail, atMs: report.simulatedMs }]
+  return { ...report, violations, broken: violations }
 }
 
 /**
@@ -101,7 +109,7 @@ const withStrays = (report: Report<any, any>, strays: ReadonlyArray<string>): Re
  */
 export interface Failure<Input, Output> {
   readonly report: Report<Input, Output>
-  readonly smallest: Smallest | undefined
+  readonly smallest: SmallestRun | undefined
   /** A readable description. Its first line is the command that reproduces the failure. */
   readonly text: string
 }
@@ -122,11 +130,13 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
   /** The maximum number of runs spent on shrinking a failure. Default 100. */
   readonly shrinkRunsMax?: number
   /** Formats the command that reproduces a failure. Default: `SEED=... INTERLEAVE=... npx vitest run`. */
-  readonly repeat?: RepeatLine
+  readonly replayCommand?: ReplayCommand
+  /** @deprecated Use `replayCommand`. */
+  readonly repeat?: ReplayCommand
 }
 
 /** One in this many seeds is run twice, and both runs must have the same `Report.hash` (SIM1). */
-const runTwiceEvery = 20
+const determinismCheckInterval = 20
 
 /**
  * Runs the seeds until a run reports a violation, then shrinks that run.
@@ -138,15 +148,21 @@ export const search = <Input, Output, Extra = never>(
   options: SearchOptions<Input, Output, Extra>
 ): Effect.Effect<Failure<Input, Output> | undefined, InvalidRun> =>
   Effect.gen(function* () {
-    const { seeds: all, shrinkRunsMax, repeat = vitestCommand, ...rest } = options
+    const { seeds, shrinkRunsMax, repeat, replayCommand = repeat, ...rest } = options
     const seed = yield* readEnvironmentInt("SEED")
     const interleave = yield* readEnvironmentInt("INTERLEAVE")
-    for (const [at, next] of (seed === undefined ? all : [seed]).entries()) {
-      const chosen = { ...rest, seed: next, ...(interleave === undefined ? {} : { interleave }) }
-      const report = yield* at % runTwiceEvery === 0 ? runTwice(chosen) : run(chosen)
-      if (report.broken.length === 0) continue
-      const text = describeFailure(report, repeat)
-      const smallest = shrinkRun(chosen, report, shrinkRunsMax)
+    for (const [index, runSeed] of (seed === undefined ? seeds : [seed]).entries()) {
+      const runOptions = {
+        ...rest,
+        seed: runSeed,
+        ...(interleave === undefined ? {} : { interleave })
+      }
+      const report = yield* index % determinismCheckInterval === 0
+        ? runTwice(runOptions)
+        : run(runOptions)
+      if (report.violations.length === 0) continue
+      const text = describeFailure(report, replayCommand)
+      const smallest = shrinkRun(runOptions, report, shrinkRunsMax)
       if (smallest === undefined) return { report, smallest, text }
       return { report, smallest, text: `${text}\n\n${describeSmallest(smallest)}` }
     }
@@ -164,10 +180,10 @@ export const runTwice = <Input, Output, Extra = never>(
 ): Effect.Effect<Report<Input, Output>, InvalidRun> =>
   Effect.gen(function* () {
     const report = yield* run(options)
-    const again = yield* run(options)
-    if (again.hash === report.hash || report.broken.length > 0) return report
-    const detail = `a second run has hash ${again.hash}, the first ${report.hash}`
-    return { ...report, broken: [{ rule: "SIM1", detail, atMs: report.simulatedMs }] }
+    const secondRun = yield* run(options)
+    if (secondRun.hash === report.hash || report.violations.length > 0) return report
+    const detail = `a second run has hash ${secondRun.hash}, the first ${report.hash}`
+    return addViolation(report, "SIM1", detail)
   })
 
 /**

@@ -12,25 +12,25 @@
  */
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
-import { digestsOf } from "./digests.ts"
-import { Faults } from "./Faults.ts"
+import { collectDigests } from "./digests.ts"
+import { FaultInjector } from "./FaultInjector.ts"
 import { type AnyOptions, durationMs, faultsOf, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { World } from "./World.ts"
 import { findStalls } from "./stalls.ts"
 
-const checkEveryMs = 100
+const checkIntervalMs = 100
 
 /** The report of a run, and the fibers and tasks that have been woken from outside the simulation so far. */
 export interface RunResult {
   readonly report: Report<any, any>
-  readonly strays: () => ReadonlyArray<string>
+  readonly externalWakeups: () => ReadonlyArray<string>
 }
 
 export const simulate = (options: AnyOptions): RunResult => {
-  const { check = [noStalls] } = options
+  const { check: checks = [noStalls] } = options
   const world = new World(options)
-  const { kernel, journal, recorder, nodes, clients, broken } = world
+  const { kernel, journal, recorder, nodes, clients, violations } = world
   const faultList = faultsOf(options)
   const view: WorldView<any, any> = {
     get nowMs() {
@@ -41,30 +41,31 @@ export const simulate = (options: AnyOptions): RunResult => {
     digests: new Map(),
     errors: journal.errors
   }
-  runPhases(world, options, faultList, check, view)
+  runPhases(world, options, faultList, checks, view)
   if (!world.hasFailed) {
     const { isVerified, ...finalState } = collectFinalState(world, options)
-    if (!world.hasFailed) runChecks(world, check, { ...view, ...finalState })
+    if (!world.hasFailed) runChecks(world, checks, { ...view, ...finalState })
     if (!world.hasFailed && !isVerified)
       world.recordViolation("Verify", "verify did not run, because a client has not ended")
   }
-  if (kernel.stopped !== undefined)
-    world.recordViolation(kernel.stopped.rule, kernel.stopped.detail)
+  if (kernel.stopReason !== undefined)
+    world.recordViolation(kernel.stopReason.rule, kernel.stopReason.detail)
   const report: Report<any, any> = {
     seed: options.seed,
     interleave: options.interleave ?? options.seed,
     nodes: nodes.length,
     clients: clients.length,
-    broken,
+    violations,
+    broken: violations,
     hash: kernel.hash.value,
-    events: kernel.events,
+    events: kernel.eventCount,
     simulatedMs: Math.round(kernel.nowMs),
-    rounds: recorder.roundsBegun,
-    lastEvents: journal.last,
+    rounds: recorder.roundsStarted,
+    lastEvents: journal.recentEvents,
     history: recorder.history.operations,
     faults: faultList
   }
-  return { report, strays: () => kernel.strays }
+  return { report, externalWakeups: () => kernel.externalWakeups }
 }
 
 /** Runs the fault phase and the liveness phase, then waits for the clients to stop. */
@@ -72,24 +73,24 @@ const runPhases = (
   world: World,
   options: AnyOptions,
   faultList: Report["faults"],
-  check: ReadonlyArray<Check<any, any>>,
+  checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
 ): void => {
   const { net, journal, recorder, nodes, clients, addressPool } = world
   // Without clients, the nodes run for the full duration.
   const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const faults = new Faults(net, journal, machines, addressPool, faultList, options.canLose)
+  const faults = new FaultInjector(net, journal, machines, addressPool, faultList, options.canLose)
   checkPeriodically(
     world,
-    check.filter(({ when }) => when === "always"),
+    checks.filter(({ when }) => when === "always"),
     view
   )
   scheduleBoots(world, options)
   world.advance(durationMs(options), areClientsDone)
   faults.heal()
   world.advance(livenessPhaseMs(options))
-  recorder.isEnding = true
+  recorder.isStopping = true
   // A node that crashed repeatedly may have to wait before the cloud admits it again.
   world.advance(
     2 * livenessPhaseMs(options),
@@ -107,16 +108,16 @@ const scheduleBoots = ({ net, kernel, nodes, clients }: World, { seed }: AnyOpti
 
 const checkPeriodically = (
   world: World,
-  check: ReadonlyArray<Check<any, any>>,
+  checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
 ): void => {
-  if (check.length === 0) return
+  if (checks.length === 0) return
   const { kernel, net } = world
   const poll = () => {
-    runChecks(world, check, view)
-    if (!world.hasFailed) kernel.setTimer(net.process, checkEveryMs, poll)
+    runChecks(world, checks, view)
+    if (!world.hasFailed) kernel.setTimer(net.process, checkIntervalMs, poll)
   }
-  kernel.setTimer(net.process, checkEveryMs, poll)
+  kernel.setTimer(net.process, checkIntervalMs, poll)
 }
 
 /** Finds stalled nodes and clients, runs `verify` and collects the digests, for the final checks. */
@@ -127,7 +128,8 @@ const collectFinalState = (
   const stalls = findStalls(world)
   const isVerified = verify(world, options)
   const { digest } = options
-  const digests = digest === undefined || world.hasFailed ? new Map() : digestsOf(world, digest)
+  const digests =
+    digest === undefined || world.hasFailed ? new Map() : collectDigests(world, digest)
   return { stalled: stalls, digests, isVerified }
 }
 
@@ -140,7 +142,7 @@ const verify = (world: World, options: AnyOptions): boolean => {
   if (clients.some(({ isDone }) => !isDone)) return false
   const { length } = clients
   const verifier = world.makeClient(`c${length + 1}`, length, options.verify, "Verify")
-  recorder.isEnding = false
+  recorder.isStopping = false
   verifier.boot()
   world.advance(livenessPhaseMs(options), () => verifier.isDone)
   if (!world.hasFailed && !verifier.isDone) {
@@ -151,10 +153,10 @@ const verify = (world: World, options: AnyOptions): boolean => {
 
 const runChecks = (
   world: World,
-  check: ReadonlyArray<Check<any, any>>,
+  checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
 ): void => {
-  for (const { rule, problem } of check) {
+  for (const { rule, problem } of checks) {
     const detail = problem(view)
     if (detail !== undefined) world.recordViolation(rule, detail)
   }

@@ -17,7 +17,7 @@ import { Machine } from "./Machine.ts"
 import { type AnyOptions, faultsOf, makeNames } from "./Options.ts"
 import { ipOf, AddressPool } from "./AddressPool.ts"
 import { HistoryRecorder } from "./HistoryRecorder.ts"
-import type { Broken } from "./Report.ts"
+import type { Violation } from "./Report.ts"
 
 /** The real clock, even if the calling test uses a `TestClock`. */
 const realClock = Clock.Clock.defaultValue()
@@ -29,8 +29,7 @@ export class World {
   readonly recorder: HistoryRecorder<any, any>
   readonly nodes: ReadonlyArray<Machine>
   readonly clients: ReadonlyArray<Machine>
-  /** The violations so far. */
-  readonly broken: Array<Broken> = []
+  readonly violations: Array<Violation> = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
   /** The node addresses that clients are given: the whole pool, if a fault moves nodes to other addresses. */
@@ -52,20 +51,20 @@ export class World {
     this.addressPool = new AddressPool(this.net, names)
     const hasMoveFault = faultsOf(options).some(({ kind }) => kind === "move")
     this.addresses = hasMoveFault
-      ? this.addressPool.all
-      : names.map((name) => this.addressPool.of(name))
-    this.nodes = names.map((name, number) => this.makeNode(name, number))
-    this.clients = makeNames("c", options.clients).map((name, number) =>
-      this.makeClient(name, number, options.client)
+      ? this.addressPool.addresses
+      : names.map((name) => this.addressPool.addressOf(name))
+    this.nodes = names.map((name, index) => this.makeNode(name, index))
+    this.clients = makeNames("c", options.clients).map((name, index) =>
+      this.makeClient(name, index, options.client)
     )
   }
 
   get hasFailed(): boolean {
-    return this.broken.length > 0 || this.kernel.stopped !== undefined
+    return this.violations.length > 0 || this.kernel.stopReason !== undefined
   }
 
   recordViolation(rule: string, detail: string): void {
-    this.broken.push({ rule, detail, atMs: Math.round(this.kernel.nowMs) })
+    this.violations.push({ rule, detail, atMs: Math.round(this.kernel.nowMs) })
   }
 
   /** Advances simulated time by `ms`. Returns early if `isDone` returns true or the run has failed. */
@@ -77,13 +76,13 @@ export class World {
   /** `rule`: the name under which a failure of this client is reported. */
   makeClient(
     name: string,
-    number: number,
+    index: number,
     program: AnyOptions["client"],
     rule = "ClientFailed"
   ): Machine {
-    return this.makeMachine(name, this.options.nodes + number, {
+    return this.makeMachine(name, this.options.nodes + index, {
       program: () =>
-        Effect.suspend(() => program(this.recorder.client(name, number, this.addresses))),
+        Effect.suspend(() => program(this.recorder.client(name, index, this.addresses))),
       onExit: (_, exit) => {
         if (Exit.isFailure(exit))
           this.recordViolation(rule, `${name} failed: ${describeExit(exit)}`)
@@ -91,15 +90,17 @@ export class World {
     })
   }
 
-  private makeNode(name: string, number: number): Machine {
+  private makeNode(name: string, index: number): Machine {
     const { node } = this.options
-    return this.makeMachine(name, number, {
+    return this.makeMachine(name, index, {
       program: (machine) =>
         Effect.suspend(() => {
-          const address = this.addressPool.of(name)
-          const others = this.addressPool.others(name)
-          const { life } = machine
-          return Layer.build(node({ name, address, others, life }) as Layer.Layer<unknown, unknown>)
+          const address = this.addressPool.addressOf(name)
+          const others = this.addressPool.otherAddresses(name)
+          const { startCount } = machine
+          return Layer.build(
+            node({ name, address, others, life: startCount }) as Layer.Layer<unknown, unknown>
+          )
         }).pipe(
           Effect.tap((services) =>
             Effect.sync(() => {
@@ -115,7 +116,7 @@ export class World {
 
   private makeMachine(
     name: string,
-    number: number,
+    index: number,
     parts: Pick<ConstructorParameters<typeof Machine>[0], "program" | "onExit">
   ): Machine {
     const { net, journal } = this
@@ -125,7 +126,7 @@ export class World {
       net,
       journal,
       host: net.addHost(name, ipOf(name)),
-      number: number + 1,
+      id: index + 1,
       hardware: hardware?.(
         name,
         new Random(seed, `${name}/hardware`),

@@ -14,7 +14,7 @@ import type { World } from "./World.ts"
 /** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
 const attemptsMax = 10
 
-export const digestsOf = (
+export const collectDigests = (
   world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
@@ -27,8 +27,8 @@ export const digestsOf = (
 }
 
 const allEqual = (digests: ReadonlyMap<string, Digest>): boolean => {
-  const all = [...digests.values()]
-  return all.every(Result.isSuccess) && new Set(all.map(Result.getOrThrow)).size === 1
+  const results = [...digests.values()]
+  return results.every(Result.isSuccess) && new Set(results.map(Result.getOrThrow)).size === 1
 }
 
 const collectOnce = (

@@ -12,14 +12,14 @@ const syncMaxMsChoices = [0, 5, 40, 300, 300]
 /**
  * The `hardware` option of `Sim.run` for programs that use `Disk`. The seed determines the sync latency. In
  * most runs all disks are equally fast, because one fast disk would preserve acknowledged writes and hide a
- * missing wait for the slower disks. `random` is specific to the machine; `ofRun` yields the same numbers on
+ * missing wait for the slower disks. `random` is specific to the machine; `sharedRandom` yields the same numbers on
  * every machine.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const disks = (_name: string, random: Random, ofRun: Random): Hardware<Disk> =>
-  makeDisk(random, (ofRun.chance(0.7) ? ofRun : random).pick(syncMaxMsChoices))
+export const disks = (_name: string, random: Random, sharedRandom: Random): Hardware<Disk> =>
+  makeDisk(random, (sharedRandom.chance(0.7) ? sharedRandom : random).pick(syncMaxMsChoices))
 
 /**
  * Like `disks`, but each sync takes up to `syncMaxMs`.
@@ -42,9 +42,9 @@ const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
   }
   return {
     services: () => Layer.sync(Disk, () => SimDisk.make(image, { delay })),
-    onEnd: (how) => {
-      if (how === "powerLoss") image.crash(random)
-      else if (how === "diskLost") image.lose()
+    onEnd: (reason) => {
+      if (reason === "powerLoss") image.crash(random)
+      else if (reason === "diskLost") image.lose()
       else image.endProcesses()
     }
   }

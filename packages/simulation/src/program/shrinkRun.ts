@@ -2,9 +2,9 @@
  * Shrinks a failing run to fewer faults, clients, nodes and rounds (repetitions of `SimClient.untilEnd`) that
  * still violate the same rule. The seed is kept, so the remaining parts draw the same random numbers (SIM6).
  */
-import { type Axis, count, items, shrink } from "../fault/shrink.ts"
+import { type Shrinker, numberShrinker, listShrinker, shrink } from "../fault/shrink.ts"
 import { type Fault, machinesOf } from "./Fault.ts"
-import { type AnyOptions, faultsOf, namesOf } from "./Options.ts"
+import { type AnyOptions, faultsOf, machineNames } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { simulate } from "./Simulation.ts"
 
@@ -14,7 +14,7 @@ type FailingRun = AnyOptions & {
 }
 
 /** The smallest failing run found, and the number of runs needed to find it. */
-export interface Smallest {
+export interface SmallestRun {
   readonly options: AnyOptions & { readonly rounds: number }
   readonly report: Report<any, any>
   readonly runs: number
@@ -23,14 +23,14 @@ export interface Smallest {
 /** Lowers the number of nodes or clients, and drops the faults that name a removed machine. */
 const withFewerMachines = (failing: FailingRun, machines: Partial<FailingRun>): FailingRun => {
   const smaller = { ...failing, ...machines }
-  const { all } = namesOf(smaller)
+  const { all } = machineNames(smaller)
   const faults = smaller.faults.filter((fault) =>
     machinesOf(fault).every((name) => all.includes(name))
   )
   return { ...smaller, faults }
 }
 
-const shrinkNodeCount: Axis<FailingRun> = (failing, stillFails) => {
+const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
   for (const size of [1, 3, 5]) {
     const smaller = withFewerMachines(failing, { nodes: size })
     if (size < failing.nodes && stillFails(smaller)) return smaller
@@ -47,7 +47,7 @@ const unshrinkableRules = ["Stray", "SIM1"]
 /**
  * Searches upwards from 1: short runs are fast, and the result of a long run does not predict shorter ones.
  */
-const shrinkRounds: Axis<FailingRun> = (failing, stillFails) => {
+const shrinkRounds: Shrinker<FailingRun> = (failing, stillFails) => {
   for (let roundCount = 1; roundCount < failing.rounds; roundCount = Math.ceil(roundCount * 1.5)) {
     const smaller = { ...failing, rounds: roundCount }
     if (stillFails(smaller)) return smaller
@@ -55,14 +55,14 @@ const shrinkRounds: Axis<FailingRun> = (failing, stillFails) => {
   return failing
 }
 
-const axes: ReadonlyArray<Axis<FailingRun>> = [
-  items<FailingRun, Fault>(
+const shrinkers: ReadonlyArray<Shrinker<FailingRun>> = [
+  listShrinker<FailingRun, Fault>(
     ({ faults }) => faults,
-    (from, faults) => ({ ...from, faults })
+    (run, faults) => ({ ...run, faults })
   ),
-  count<FailingRun>(
+  numberShrinker<FailingRun>(
     ({ clients }) => clients,
-    (from, clients) => withFewerMachines(from, { clients }),
+    (run, clients) => withFewerMachines(run, { clients }),
     1
   ),
   shrinkNodeCount,
@@ -77,8 +77,8 @@ export const shrinkRun = (
   options: AnyOptions,
   report: Report<any, any>,
   runsMax = 100
-): Smallest | undefined => {
-  const rule = report.broken[0]?.rule
+): SmallestRun | undefined => {
+  const rule = report.violations[0]?.rule
   if (rule === undefined || unshrinkableRules.includes(rule)) return undefined
   const failing: FailingRun = {
     ...options,
@@ -86,14 +86,14 @@ export const shrinkRun = (
     // Replace "unlimited" with the actual count, which can be lowered.
     rounds: options.rounds ?? Math.max(1, report.rounds)
   }
-  let last = report
+  let lastFailure = report
   const stillFails = (candidate: FailingRun): boolean => {
-    const found = simulate(candidate).report
-    const isSame = found.broken.some((broken) => broken.rule === rule)
-    if (isSame) last = found
-    return isSame
+    const candidateReport = simulate(candidate).report
+    const violatesSameRule = candidateReport.violations.some((violation) => violation.rule === rule)
+    if (violatesSameRule) lastFailure = candidateReport
+    return violatesSameRule
   }
   if (!stillFails(failing)) return undefined
-  const { smallest, runs } = shrink(failing, axes, stillFails, runsMax - 1)
-  return { options: smallest, report: last, runs: runs + 1 }
+  const { smallest, runs } = shrink(failing, shrinkers, stillFails, runsMax - 1)
+  return { options: smallest, report: lastFailure, runs: runs + 1 }
 }

@@ -3,7 +3,7 @@
  * wakes, because the real event loop does not tick during a run.
  */
 import type * as Fiber from "effect/Fiber"
-import { fiberName, unnamed } from "../kernel/fiberName.ts"
+import { fiberName, unnamedFiber } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"
 import type { World } from "./World.ts"
 
@@ -24,15 +24,15 @@ const describeNodeStall = ({ fiber, name, services }: Machine): string | undefin
 const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
   if (fiber === undefined || process === undefined) return undefined
-  const where = `in ${innermostName(fiber)}`
-  const pending = [...recorder.pending].findLast((one) => one.client === name)
+  const location = `in ${innermostName(fiber)}`
+  const pending = [...recorder.pendingCalls].findLast((call) => call.client === name)
   if (pending !== undefined) {
-    const sinceMs = Math.round(pending.sinceMs)
-    return `${name} has been waiting since ${sinceMs} ms for the end of ${pending.what}, ${where}`
+    const sinceMs = Math.round(pending.startedAtMs)
+    return `${name} has been waiting since ${sinceMs} ms for the end of ${pending.description}, ${location}`
   }
   // A client may be designed to run forever. It is stalled only if it has no pending timer.
   if (kernel.hasTimer(process)) return undefined
-  return `${name} waits for something outside of the simulation, ${where}`
+  return `${name} waits for something outside of the simulation, ${location}`
 }
 
 interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
@@ -42,8 +42,8 @@ interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
 /** The name of the innermost named fiber, following the first running child at each level. */
 const innermostName = (fiber: Fiber.Fiber<unknown, unknown>): string => {
   const [child] = [...(fiber as ParentFiber).children()].filter(
-    (one) => one.pollUnsafe() === undefined
+    (candidate) => candidate.pollUnsafe() === undefined
   )
-  const inner = child === undefined ? unnamed : innermostName(child)
-  return inner === unnamed ? fiberName(fiber) : inner
+  const inner = child === undefined ? unnamedFiber : innermostName(child)
+  return inner === unnamedFiber ? fiberName(fiber) : inner
 }

@@ -16,8 +16,8 @@ export class Random {
   constructor(seed: number, name: string) {
     const text = `${seed}/${name}`
     let hash = 0x811c9dc5
-    for (let at = 0; at < text.length; at++)
-      hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+    for (let index = 0; index < text.length; index++)
+      hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193)
     this.a = murmurFinalize(hash)
     this.b = murmurFinalize(hash + 0x9e3779b9)
     this.c = murmurFinalize(hash ^ seed)
@@ -39,7 +39,7 @@ export class Random {
     return this.uint32() / 0x1_0000_0000
   }
 
-  /** A whole number in [0, limit). */
+  /** An integer in [0, limit). */
   below(limit: number): number {
     return Math.floor(this.next() * limit)
   }
@@ -49,14 +49,17 @@ export class Random {
     return low + this.next() * (high - low)
   }
 
-  /** A whole number in [low, high). */
-  whole(low: number, high: number): number {
+  /** An integer in [low, high). */
+  integer(low: number, high: number): number {
     return low + this.below(high - low)
   }
 
-  /** True with probability `ratio`. Always consumes one number, so a ratio of 0 does not shift later draws. */
-  chance(ratio: number): boolean {
-    return this.next() < ratio
+  /**
+   * True with the given probability. Always consumes one number, so a probability of 0 does not shift later
+   * draws.
+   */
+  chance(probability: number): boolean {
+    return this.next() < probability
   }
 
   /** A random element of a non-empty list. */
@@ -65,13 +68,23 @@ export class Random {
   }
 
   /** Samples up to `count` elements without replacement, in random order. */
-  some<A>(list: ReadonlyArray<A>, count: number): Array<A> {
+  sample<A>(list: ReadonlyArray<A>, count: number): Array<A> {
     const rest = [...list]
     const picked: Array<A> = []
     while (picked.length < count && rest.length > 0) {
       picked.push(...rest.splice(this.below(rest.length), 1))
     }
     return picked
+  }
+
+  /** @deprecated Use `integer`. */
+  whole(low: number, high: number): number {
+    return this.integer(low, high)
+  }
+
+  /** @deprecated Use `sample`. */
+  some<A>(list: ReadonlyArray<A>, count: number): Array<A> {
+    return this.sample(list, count)
   }
 }
 

@@ -6,7 +6,7 @@ import { runs, small } from "./histories.ts"
 
 const listed = (timeline: Timeline): ReadonlyArray<number> => {
   const events: Array<number> = []
-  for (let event = timeline.first; event !== timeline.head; event = timeline.after(event)) {
+  for (let event = timeline.first; event !== timeline.sentinel; event = timeline.after(event)) {
     events.push(event)
   }
   return events
@@ -38,7 +38,7 @@ describe("calls and returns", () => {
           left = left.filter((other) => other !== event)
           assert.deepStrictEqual(listed(timeline), left)
           const next = before.slice(before.indexOf(event)).find((other) => left.includes(other))
-          assert.strictEqual(timeline.afterUnlinked(event), next ?? timeline.head)
+          assert.strictEqual(timeline.afterUnlinked(event), next ?? timeline.sentinel)
         }
         for (const event of lifted.toReversed()) timeline.relink(event)
         assert.deepStrictEqual(listed(timeline), before)

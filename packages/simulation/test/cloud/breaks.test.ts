@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
 import type { Fault } from "../../src/program/Fault.ts"
-import { type CloudBreaks, cloudOptions } from "./cloud.ts"
+import { type CloudBugs, cloudOptions } from "./cloud.ts"
 import { makeCrowd } from "./crowd.ts"
 
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
@@ -46,7 +46,7 @@ const firstBroken = Effect.fnUntraced(function* <A, B, E>(
 ) {
   for (let seed = 1; seed <= seedsMax; seed++) {
     const report = yield* run(seed)
-    if (report.broken.length > 0) return report
+    if (report.violations.length > 0) return report
   }
   return assert.fail(`${seedsMax} seeds show nothing`)
 })
@@ -61,12 +61,12 @@ describe("the simulated cloud finds", () => {
     "[SIM8] a build that breaks a rule of the log: %s",
     ([name, rules, world]) =>
       Effect.gen(function* () {
-        const run = { ...world, breaks: { [name]: true } }
+        const run = { ...world, injectedBugs: { [name]: true } }
         const search = firstBroken((seed) => Sim.run(cloudOptions({ ...run, seed })), 40)
-        const { broken, seed } = yield* search
-        assert.include(rules, broken[0]!.rule)
+        const { violations, seed } = yield* search
+        assert.include(rules, violations[0]!.rule)
         const whole = yield* Sim.run(cloudOptions({ ...world, seed }))
-        assert.deepStrictEqual(whole.broken, [])
+        assert.deepStrictEqual(whole.violations, [])
       }),
     300_000
   )
@@ -76,22 +76,30 @@ describe("the simulated cloud finds", () => {
     () =>
       Effect.gen(function* () {
         const run = blackedOut({ acknowledgeBeforeSync: true })
-        const { broken, seed } = yield* firstBroken(run, 10)
+        const { violations, seed } = yield* firstBroken(run, 10)
         // Either a writer reads a count that differs from the acknowledged one, or a node stops because
         // committed entries are missing.
-        const { detail, rule } = broken[0]!
+        const { detail, rule } = violations[0]!
         if (rule === "NodeEnded") assert.include(detail, "RA4")
         else assert.include(["Verify", "ClientFailed"], rule)
-        assert.deepStrictEqual((yield* blackedOut({})(seed)).broken, [])
+        assert.deepStrictEqual((yield* blackedOut({})(seed)).violations, [])
       }),
     300_000
   )
 })
 
 /** Crashes all nodes while many writes are in flight. */
-const blackedOut = (breaks: CloudBreaks) => (seed: number) => {
+const blackedOut = (injectedBugs: CloudBugs) => (seed: number) => {
   const crowd = makeCrowd(6)
-  const cloud = { seed, nodes: 3, seconds: 32, healing: 8_000, clients: 1, hasDisk: true, breaks }
+  const cloud = {
+    seed,
+    nodes: 3,
+    seconds: 32,
+    healing: 8_000,
+    clients: 1,
+    hasDisk: true,
+    injectedBugs
+  }
   const options = cloudOptions({ ...cloud, faults: blackouts })
   return Sim.run({
     ...options,

@@ -34,7 +34,7 @@ export interface CloudRun {
   /** The clients are peers, and the nodes have disks: see `peerOptions`. */
   readonly hasPeers?: boolean
   /** Bugs to inject into the nodes, to test that the checks detect them. */
-  readonly breaks?: CloudBreaks
+  readonly injectedBugs?: CloudBugs
   readonly faults: FaultPlan | ReadonlyArray<Fault>
 }
 
@@ -57,12 +57,12 @@ export const faultKinds = {
 export const isFaultKind = (name: string): name is keyof typeof faultKinds =>
   Object.hasOwn(faultKinds, name)
 
-type RaftBreaks = NonNullable<RaftConfig["breaks"]>
+type RaftBugs = NonNullable<RaftConfig["injectedBugs"]>
 
 /** The bugs that can be injected, in the Raft core and in the code around it. */
-export type CloudBreaks = InjectedBugs & RaftBreaks
+export type CloudBugs = InjectedBugs & RaftBugs
 
-const raftBreaks: Record<keyof RaftBreaks, true> = {
+const raftBugs: Record<keyof RaftBugs, true> = {
   commitEarlierTerms: true,
   voteTwice: true,
   answerAppendEarly: true,
@@ -80,17 +80,14 @@ const raftBreaks: Record<keyof RaftBreaks, true> = {
   truncateOnEveryAppend: true
 }
 
-const logBreaks: Record<keyof InjectedBugs, true> = {
+const logBugs: Record<keyof InjectedBugs, true> = {
   acknowledgeBeforeSync: true,
   skipSessions: true,
   readLocally: true,
   joinRunningRound: true
 }
 
-export const breakNames: ReadonlyArray<string> = [
-  ...Object.keys(logBreaks),
-  ...Object.keys(raftBreaks)
-]
+export const breakNames: ReadonlyArray<string> = [...Object.keys(logBugs), ...Object.keys(raftBugs)]
 
 const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks"
 
@@ -107,15 +104,15 @@ class Services extends RpcGroup.make() {}
 const segmentBytes = 256 * 1024
 
 const node =
-  (hasDisk: boolean, breaks: CloudBreaks) =>
+  (hasDisk: boolean, injectedBugs: CloudBugs) =>
   ({ address, name, others }: Sim.Node) =>
     CloudNode.layer(Services, {
       name,
       listen: address,
       seeds: others,
-      log: { raft: { breaks }, ...(hasDisk && { segmentBytes }) },
+      log: { raft: { injectedBugs }, ...(hasDisk && { segmentBytes }) },
       ...(hasDisk && { data: "cloud" })
-    }).pipe(Layer.provide(Layer.succeed(CurrentInjectedBugs, breaks)))
+    }).pipe(Layer.provide(Layer.succeed(CurrentInjectedBugs, injectedBugs)))
 
 const program = (profile: Profile) => (client: CloudClient) =>
   Effect.gen(function* () {
@@ -171,12 +168,12 @@ const losesDisks = (faults: CloudRun["faults"]): boolean =>
 
 export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> => {
   const profile = drawProfile(run.seed)
-  const { seconds, hasDisk = false, breaks = {}, clients = profile.clients, ...rest } = run
+  const { seconds, hasDisk = false, injectedBugs = {}, clients = profile.clients, ...rest } = run
   return {
     ...rest,
     clients,
     duration: seconds * 1_000,
-    node: node(hasDisk, breaks),
+    node: node(hasDisk, injectedBugs),
     ...(hasDisk ? { hardware: Sim.disks } : { canLose: canLoseInMemory }),
     ...(hasDisk && losesDisks(run.faults) && { canLose }),
     client: program(profile),

@@ -11,8 +11,8 @@ const run = Effect.fnUntraced(function* (seed: number, plan: FaultPlan) {
   const crowd = makeCrowd(6)
   const cloud = { seed, nodes: 3, seconds: 6, healing: 8_000, clients: 1, faults: plan }
   const options = cloudOptions(cloud)
-  const { broken } = yield* Sim.run({ ...options, client: crowd.program, verify: crowd.verify })
-  return { broken, done: crowd.counts.reduce((sum, { done }) => sum + done, 0) }
+  const { violations } = yield* Sim.run({ ...options, client: crowd.program, verify: crowd.verify })
+  return { broken: violations, done: crowd.counts.reduce((sum, { done }) => sum + done, 0) }
 })
 
 describe("many writers in one client", () => {

@@ -22,7 +22,7 @@ it.effect.each([2, 5, 6, 12, 16])(
       const at = killedMs + seed * 37
       const faults = ["n1", "n2", "n3"].map((node) => ({ ...killed, at, node }))
       const options = cloudOptions({ seed, nodes: 3, seconds: 12, clients: 1, faults })
-      const { broken } = yield* Sim.run({
+      const { violations } = yield* Sim.run({
         ...options,
         network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
         healing: "3 seconds",
@@ -33,7 +33,7 @@ it.effect.each([2, 5, 6, 12, 16])(
           return services !== undefined && roleOf(services) === "leader"
         }
       })
-      assert.deepStrictEqual(broken, [])
+      assert.deepStrictEqual(violations, [])
       const pauses = answeredMs.map((ms, index) => ms - (answeredMs[index - 1] ?? ms))
       assert.isAbove(Math.max(...pauses), 100)
       assert.isBelow(Math.max(...pauses), 400)

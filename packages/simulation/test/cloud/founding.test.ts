@@ -18,10 +18,10 @@ describe("when the founder of an in-memory cloud crashes", () => {
         const events: Array<string> = []
         for (const at of times) {
           const run = { seed, nodes: 3, seconds: 14, clients: 1, rounds: 3 }
-          const { broken, lastEvents } = yield* Sim.run(
+          const { violations, lastEvents } = yield* Sim.run(
             cloudOptions({ ...run, faults: [dies(at)] })
           )
-          assert.deepStrictEqual(broken, [], `at ${at} ms`)
+          assert.deepStrictEqual(violations, [], `at ${at} ms`)
           events.push(...lastEvents)
         }
         assert.isTrue(events.some((event) => event.includes("founded anew")))
@@ -38,8 +38,8 @@ describe("when the founder of an in-memory cloud crashes", () => {
           const run = { seed, nodes: 3, seconds: 20, clients: 1, rounds: 3, faults }
           // The other nodes keep their state, so every acknowledged write survives.
           const { canLose: _, ...options } = cloudOptions(run)
-          const { broken } = yield* Sim.run(options)
-          assert.deepStrictEqual(broken, [], `seed ${seed}`)
+          const { violations } = yield* Sim.run(options)
+          assert.deepStrictEqual(violations, [], `seed ${seed}`)
         }
       }),
     120_000

@@ -24,12 +24,12 @@ it.effect.each([1, 2, 3])(
         hasDisk: true,
         faults: []
       })
-      const { broken } = yield* Sim.run({
+      const { violations } = yield* Sim.run({
         ...options,
         hardware: (name) => diskOf(() => hung.has(name)),
         client: writes(hung)
       })
-      assert.deepStrictEqual(broken, [])
+      assert.deepStrictEqual(violations, [])
     }),
   60_000
 )

@@ -20,7 +20,7 @@ it.effect(
         const open = ["n6", "n7", "n8"].map((name) => dialled.get(name)!)
         seen.push({ ...(yield* seenFrom(replica)), onlyToMembers: Math.max(...open) <= 5 })
       })
-      const { broken } = yield* Sim.run({
+      const { violations } = yield* Sim.run({
         seed: 1,
         nodes: 9,
         clients: 1,
@@ -38,7 +38,7 @@ it.effect(
           Effect.repeat(Effect.delay(look(nodes[7]!), "11 seconds"), { times: 1 }),
         check: [Sim.noErrors]
       })
-      assert.deepStrictEqual(broken, [])
+      assert.deepStrictEqual(violations, [])
       assert.deepStrictEqual(seen, [
         { up: "n1 n2 n3 n4 n5 n6 n7 n8 n9", voters: "n1 n2 n3 n4 n5", onlyToMembers: true },
         { up: "n2 n3 n4 n5 n6 n7 n8", voters: "n1 n2 n3 n4 n5", onlyToMembers: true }

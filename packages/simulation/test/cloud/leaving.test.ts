@@ -20,7 +20,7 @@ const run = Effect.fnUntraced(function* (
   const cloud = { seed: extraMs + 1, nodes, seconds: 40, clients: 1, rounds: 40, faults }
   // A graceful shutdown must not lose data.
   const { canLose: _, ...options } = cloudOptions(cloud)
-  return (yield* Sim.run(options)).broken
+  return (yield* Sim.run(options)).violations
 })
 
 describe("an in-memory node that shuts down on a slow network", { timeout: 60_000 }, () => {

@@ -18,7 +18,7 @@ export const drawProfile = (seed: number): Profile => {
   return {
     clients,
     documents: 1 + random.below(5),
-    kinds: random.some(["register", "counter", "tokens", "versions"], 1 + random.below(4)),
+    kinds: random.sample(["register", "counter", "tokens", "versions"], 1 + random.below(4)),
     thinkMs: random.pick([100, 300, 1_000]),
     timeoutMs: random.pick([2_000, 5_000, 10_000]),
     watchers: random.pick([0, 1, clients])

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Sim from "../../src/program/Sim.ts"
-import { type CloudBreaks, cloudOptions } from "./cloud.ts"
+import { type CloudBugs, cloudOptions } from "./cloud.ts"
 import { create } from "./collections.ts"
 import { isExpected } from "./outcomes.ts"
 import type { CloudClient } from "./workload.ts"
@@ -69,11 +69,11 @@ const again = <E extends { readonly _tag: string }, R>(
     )
   )
 
-const run = Effect.fnUntraced(function* (seed: number, breaks: CloudBreaks = {}) {
+const run = Effect.fnUntraced(function* (seed: number, injectedBugs: CloudBugs = {}) {
   const { program, seen } = makeReaders()
-  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults, breaks }
-  const { broken } = yield* Sim.run({ ...cloudOptions(cloud), client: program })
-  return { broken, reads: seen.reads }
+  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults, injectedBugs }
+  const { violations } = yield* Sim.run({ ...cloudOptions(cloud), client: program })
+  return { broken: violations, reads: seen.reads }
 })
 
 describe("many reads in one client", () => {

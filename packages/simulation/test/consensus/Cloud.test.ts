@@ -21,11 +21,11 @@ const cut: Partition = { kind: "partition", at: 0, forMs: 1, shape: "split", nod
 const transfers = (messages: number, isCut: boolean): ReadonlyArray<number> => {
   const cloud = new Cloud({
     seed: 1,
-    founders: 3,
-    spares: 0,
+    voterCount: 3,
+    spareCount: 0,
     profile: { ...drawProfile(1), transferMinMs: 1_000_000, transferMaxMs: 9_000_000 },
     config: defaults,
-    breaks: {},
+    injectedBugs: {},
     journal: new Journal([], 10_000)
   })
   const [from] = cloud.nodes
@@ -34,13 +34,13 @@ const transfers = (messages: number, isCut: boolean): ReadonlyArray<number> => {
   for (let sent = 0; sent < messages; sent++) cloud.send(from!, heartbeat)
   if (isCut) cloud.network.end(cut)
   const times: Array<number> = []
-  const { heap } = cloud
-  const set = heap.set.bind(heap)
-  heap.set = (atMs, task) => {
+  const { timers } = cloud
+  const set = timers.schedule.bind(timers)
+  timers.schedule = (atMs, task) => {
     times.push(atMs)
     set(atMs, task)
   }
-  const { snapshot } = cloud.founding
+  const { snapshot } = cloud.bootstrapState
   const snap: Snap = { _tag: "Snap", from: "n1/1", to: "n3/1", term: 1, snapshot }
   for (let sent = 0; sent < 3; sent++) cloud.send(from!, snap)
   return times

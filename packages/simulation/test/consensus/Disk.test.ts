@@ -4,10 +4,10 @@ import type { Batch } from "@distri/raft/Output"
 import { joining } from "@distri/raft/Restored"
 import * as fc from "fast-check"
 import { Disk } from "../../src/consensus/Disk.ts"
-import { emptyImage } from "../../src/consensus/StateMachine.ts"
+import { emptySnapshotData } from "../../src/consensus/StateMachine.ts"
 
 const empty = joining
-const disk = () => new Disk(empty, emptyImage(0), {})
+const disk = () => new Disk(empty, emptySnapshotData(0), {})
 
 const entry = (index: number, term: number): Entry => ({
   index,
@@ -28,7 +28,7 @@ const batch = (fields: Partial<Batch>): Batch => ({
   ...fields
 })
 
-const imageOf = (on: Disk) => ({ hardState: on.hardState, entries: on.restored().entries })
+const imageOf = (on: Disk) => ({ hardState: on.hardState, entries: on.restore().entries })
 
 describe("Disk", () => {
   it("[SIM4] a crash keeps all synced batches and a prefix of the unsynced ones", () => {
@@ -91,7 +91,10 @@ describe("Disk", () => {
 
   it("drops a torn batch, unless acceptTornBatch is set", () => {
     const torn = batch({ entries: [entry(1, 1), entry(2, 1)] })
-    const [sound, broken] = [disk(), new Disk(empty, emptyImage(0), { acceptTornBatch: true })]
+    const [sound, broken] = [
+      disk(),
+      new Disk(empty, emptySnapshotData(0), { acceptTornBatch: true })
+    ]
     for (const on of [sound, broken]) {
       on.write(torn)
       on.crash({ keepRatio: 0, isTorn: true })
@@ -105,18 +108,18 @@ describe("Disk", () => {
     const snapshot = { ...empty.snapshot, index: 2, term: 1, reference: "own" }
     on.write(batch({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] }))
     on.syncOne()
-    on.store(snapshot, emptyImage(2))
+    on.storeSnapshot(snapshot, emptySnapshotData(2))
     on.compact(snapshot, 2)
     assert.strictEqual(on.firstIndex, 2)
     assert.strictEqual(on.lastIndex, 3)
     const received = { ...snapshot, index: 9, term: 4, reference: "received" }
-    on.store(received, emptyImage(9))
+    on.storeSnapshot(received, emptySnapshotData(9))
     on.write(batch({ snapshot: received }))
     assert.strictEqual(on.lastIndex, 3)
     on.syncOne()
     assert.strictEqual(on.lastIndex, 9)
     assert.strictEqual(on.entry(3), undefined)
     assert.strictEqual(on.term(9), 4)
-    assert.isDefined(on.image("received"))
+    assert.isDefined(on.readSnapshot("received"))
   })
 })

@@ -8,8 +8,8 @@ describe("EventHeap", () => {
       fc.property(fc.array(fc.nat(9)), (times) => {
         const heap = new EventHeap()
         const ran: Array<number> = []
-        times.forEach((time, order) => heap.set(time, () => ran.push(order)))
-        while (heap.size > 0) heap.take()()
+        times.forEach((time, order) => heap.schedule(time, () => ran.push(order)))
+        while (heap.size > 0) heap.pop()()
         const expected = times
           .map((time, order) => ({ time, order }))
           .toSorted((left, right) => left.time - right.time || left.order - right.order)
@@ -24,16 +24,16 @@ describe("EventHeap", () => {
   it("accepts tasks that running tasks schedule", () => {
     const heap = new EventHeap()
     const ran: Array<string> = []
-    heap.set(1, () => {
+    heap.schedule(1, () => {
       ran.push("first")
-      heap.set(1, () => ran.push("same time"))
-      heap.set(0.5, () => ran.push("earlier"))
+      heap.schedule(1, () => ran.push("same time"))
+      heap.schedule(0.5, () => ran.push("earlier"))
     })
-    heap.set(2, () => ran.push("last"))
+    heap.schedule(2, () => ran.push("last"))
     const seen: Array<number> = []
     while (heap.size > 0) {
       seen.push(heap.nextMs)
-      heap.take()()
+      heap.pop()()
     }
     assert.deepStrictEqual(ran, ["first", "earlier", "same time", "last"])
     assert.deepStrictEqual(seen, [1, 0.5, 1, 2])

@@ -45,7 +45,7 @@ export const operation = (fields: Partial<Operation>): Operation => ({
   value: 7,
   expected: 0,
   calledAt: 1,
-  answeredAt: undefined,
+  returnedAt: undefined,
   result: undefined,
   index: undefined,
   ...fields
@@ -123,12 +123,12 @@ class HandDisk extends List implements DiskView {
 }
 
 class HandMachine implements StateMachineView {
-  applied = 0
+  appliedIndex = 0
   digest = 0
-  readonly sessions = new Map<number, { seq: number; effects: number }>()
+  readonly sessions = new Map<number, { seq: number; executedCount: number }>()
 
   digestAt(index: number): number | undefined {
-    return index === this.applied ? this.digest : undefined
+    return index === this.appliedIndex ? this.digest : undefined
   }
   session(id: number) {
     return this.sessions.get(id)
@@ -137,22 +137,22 @@ class HandMachine implements StateMachineView {
 
 export class HandNode implements SimNode {
   readonly name: string
-  readonly number: number
+  readonly nodeIndex: number
   id: IncarnationId
   raft: HandRaft
   readonly disk = new HandDisk()
-  readonly machine = new HandMachine()
-  readonly limits
+  readonly stateMachine = new HandMachine()
+  readonly config
 
   constructor(name: string, number: number, configuration: Configuration) {
     this.name = name
-    this.number = number
+    this.nodeIndex = number
     this.id = name
     this.raft = new HandRaft(name, configuration)
-    this.limits = { ...defaults, id: name }
+    this.config = { ...defaults, id: name }
   }
 
-  encoded(): undefined {
+  encodeState(): undefined {
     return undefined
   }
 }
@@ -182,11 +182,11 @@ export const batch = (fields: Partial<Batch>): Batch => ({
 export class HandMade implements World {
   nowMs = 0
   readonly nodes: ReadonlyArray<HandNode>
-  readonly history: { operations: Array<Operation>; acknowledged: number } = {
+  readonly history: { operations: Array<Operation>; acknowledgedIndex: number } = {
     operations: [],
-    acknowledged: 0
+    acknowledgedIndex: 0
   }
-  isFaulty = true
+  isFaultPhase = true
   private readonly check: Check
   private readonly on: Invariant["on"]
 
@@ -224,7 +224,7 @@ export class HandMade implements World {
     return this.tell({ _tag: "Sent", node, message })
   }
   took(node: HandNode, persist: Batch): string | undefined {
-    return this.tell({ _tag: "Took", node, output: { ...quiet, persist } })
+    return this.tell({ _tag: "OutputTaken", node, output: { ...quiet, persist } })
   }
   synced(node: HandNode, of: Batch = batch({})): string | undefined {
     return this.tell({ _tag: "Synced", node, batch: of })
@@ -233,8 +233,8 @@ export class HandMade implements World {
     return this.tell({ _tag: "DiskLost", node, id, disk })
   }
   applied(node: HandNode, entry: Entry, digest: number, tookEffect = true): string | undefined {
-    node.machine.applied = entry.index
-    node.machine.digest = digest
+    node.stateMachine.appliedIndex = entry.index
+    node.stateMachine.digest = digest
     return this.tell({ _tag: "Applied", node, entry, tookEffect })
   }
   installed(node: HandNode): string | undefined {

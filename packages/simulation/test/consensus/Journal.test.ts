@@ -26,7 +26,7 @@ const hashOf = (message: Message): string =>
 
 const ending = (state: ReadonlyArray<number>): string =>
   hash((journal, cloud) => {
-    Object.assign(cloud.b, { encoded: () => Uint8Array.from(state) })
+    Object.assign(cloud.b, { encodeState: () => Uint8Array.from(state) })
     journal.add(cloud, { _tag: "Ended" })
   })
 

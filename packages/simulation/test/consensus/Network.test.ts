@@ -28,7 +28,7 @@ const cloud = (profile: Profile) => {
   const run = (): ReadonlyArray<Arrival> => {
     while (heap.size > 0) {
       nowMs = heap.nextMs
-      heap.take()()
+      heap.pop()()
     }
     return arrivals.splice(0)
   }
@@ -64,7 +64,7 @@ describe("Network", () => {
     assert.strictEqual(new Set(arrived.map(({ message }) => message)).size, 1_000)
     assert.strictEqual(arrived.length, 1_000)
     assert.isTrue(arrived.every(({ to }) => to === 3))
-    assert.strictEqual(network.dropped, 0)
+    assert.strictEqual(network.droppedCount, 0)
   })
 
   it("[SIM5] loses no message after heal", () => {
@@ -126,10 +126,10 @@ describe("Network", () => {
     network.begin(first)
     network.begin(second)
     network.end(first)
-    assert.isFalse(network.isOpen(0, 1))
+    assert.isFalse(network.isConnected(0, 1))
     network.send(0, 0, 1, "lost")
     network.end(second)
-    assert.isTrue(network.isOpen(0, 1))
+    assert.isTrue(network.isConnected(0, 1))
     network.send(0, 0, 1, "carried")
     assert.deepStrictEqual(
       run().map(({ message }) => message),

@@ -22,7 +22,7 @@ const observer = (on: ReadonlyArray<Tag>, see: (event: WorldEvent, nowMs: number
 
 const ofNode: ReadonlyArray<Tag> = [
   "Stepped",
-  "Took",
+  "OutputTaken",
   "Sent",
   "Synced",
   "Applied",
@@ -57,7 +57,7 @@ const lastBefore = (point: CrashPoint): Tag | undefined => {
     { kind: "transfer", at: 4_000, node: "n3", peer: "n1" },
     crash(point)
   ]
-  assert.isUndefined(run({ ...short, faults, clients: 5, invariants: [see] }).broken)
+  assert.isUndefined(run({ ...short, faults, clients: 5, invariants: [see] }).violation)
   return atCrash
 }
 
@@ -77,13 +77,13 @@ describe("Process", () => {
         } else if (event._tag === "Started") down.delete(name)
         else assert.isFalse(down.has(name), `${name} ${event._tag} after its crash`)
       })
-      assert.isUndefined(run({ ...short, seed, invariants: [never] }).broken)
+      assert.isUndefined(run({ ...short, seed, invariants: [never] }).violation)
     }
     assert.isAbove(crashes, 20)
   })
 
   it("crashes at the point that the fault names", () => {
-    assert.strictEqual(lastBefore("beforeWrite"), "Took")
+    assert.strictEqual(lastBefore("beforeWrite"), "OutputTaken")
     assert.strictEqual(lastBefore("afterSync"), "Synced")
     assert.strictEqual(lastBefore("betweenSends"), "Sent")
     assert.strictEqual(lastBefore("beforeAnswer"), "Applied")
@@ -186,7 +186,7 @@ describe("Process", () => {
       faults: [lost(5_000, "n1")],
       invariants: [see, end]
     })
-    assert.isUndefined(report.broken)
+    assert.isUndefined(report.violation)
     assert.strictEqual(report.stats.disksLost, 1)
     assert.strictEqual(id, "n1/1")
     assert.deepStrictEqual(voters, ["n1/2", "n2/1", "n3/1"])
@@ -195,7 +195,7 @@ describe("Process", () => {
   it("skips a disk loss that would destroy the quorum", () => {
     const faults = [lost(5_000, "n1"), lost(5_001, "n2"), lost(5_002, "n3")]
     const report = run({ ...short, faults })
-    assert.isUndefined(report.broken)
+    assert.isUndefined(report.violation)
     assert.strictEqual(report.stats.crashes, 3)
     assert.strictEqual(report.stats.disksLost, 1)
   })

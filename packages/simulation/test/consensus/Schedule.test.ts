@@ -25,7 +25,7 @@ const elections = (schedule: Schedule): number => {
   for (let seed = 1; seed <= runs; seed++) {
     const options = schedule(seed)
     const report = run(options)
-    if (report.broken !== undefined) assert.fail(describeFailure(options, report))
+    if (report.violation !== undefined) assert.fail(describeFailure(options, report))
     count += report.stats.elections
   }
   return count

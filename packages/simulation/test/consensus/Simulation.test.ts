@@ -4,12 +4,12 @@
  */
 import { execFileSync } from "node:child_process"
 import { assert, describe, it } from "@effect/vitest"
-import { describeFailure, replayLine } from "../../src/consensus/describe.ts"
+import { describeFailure, replayCommand } from "../../src/consensus/describe.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
 import type { Invariant } from "../../src/consensus/Invariant.ts"
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { swarm } from "../../src/consensus/Schedule.ts"
-import { faultsOf, run, runTwice } from "../../src/consensus/Simulation.ts"
+import { faultsOf, run, runAndCheckDeterminism } from "../../src/consensus/Simulation.ts"
 import { shrinkRun } from "../../src/consensus/shrinkRun.ts"
 import { addStats, describeStats, noStats, type Totals } from "../simulate/stats.ts"
 
@@ -28,14 +28,14 @@ const pinned: ReadonlyArray<Pin> = [
 /** The minimum average activity per run, about half of the usual. An idle run would prove nothing. */
 const floors: Partial<Totals> = {
   elections: 1,
-  commits: 350,
-  acknowledged: 60,
+  appliedEntries: 350,
+  acknowledgedWrites: 60,
   reads: 18,
-  installs: 0.35,
+  snapshotInstalls: 0.35,
   crashes: 5,
   disksLost: 0.25,
   confChanges: 10,
-  healed: 0.9
+  livenessChecks: 0.9
 }
 
 const given = process.env["SEED"]
@@ -44,8 +44,8 @@ const part = Math.ceil(runs / 3)
 
 const expectSound = (options: RunOptions): Report => {
   // As in `Sim.passes`, every twentieth seed also shows that a run repeats itself.
-  const report = options.seed % 20 === 0 ? runTwice(options) : run(options)
-  if (report.broken !== undefined) assert.fail(describeFailure(options, report))
+  const report = options.seed % 20 === 0 ? runAndCheckDeterminism(options) : run(options)
+  if (report.violation !== undefined) assert.fail(describeFailure(options, report))
   return report
 }
 
@@ -61,7 +61,7 @@ const runsWith = (seed: number): ReadonlyArray<RunOptions> => [
 describe("Simulation", () => {
   if (given !== undefined) {
     const seed = Number(given)
-    it.each(runsWith(seed).map((options) => [replayLine(options), options] as const))(
+    it.each(runsWith(seed).map((options) => [replayCommand(options), options] as const))(
       "keeps all rules: %s",
       (_line, options) => void expectSound(options),
       600_000
@@ -140,30 +140,38 @@ describe("Simulation", () => {
   })
 
   it("[SIM5] loses no message and needs no recovery without faults", () => {
-    const { broken, stats } = run({ seed: 2, nodes: 3, durationMs: 1, faults: [] })
-    assert.isUndefined(broken)
-    assert.strictEqual(stats.dropped, 0)
-    assert.isAbove(stats.acknowledged, 0)
+    const { violation, stats } = run({ seed: 2, nodes: 3, durationMs: 1, faults: [] })
+    assert.isUndefined(violation)
+    assert.strictEqual(stats.droppedMessages, 0)
+    assert.isAbove(stats.acknowledgedWrites, 0)
   })
 
   it("[SIM9] reproduces a failure from its options, and prints the replay command", () => {
-    const options: RunOptions = { seed: 1, nodes: 3, breaks: { acknowledgeBeforeCommit: true } }
+    const options: RunOptions = {
+      seed: 1,
+      nodes: 3,
+      injectedBugs: { acknowledgeBeforeCommit: true }
+    }
     const report = run(options)
     const text = describeFailure(options, report)
     assert.deepStrictEqual(run(options), report)
     assert.strictEqual(
-      replayLine(options),
+      replayCommand(options),
       "npx -y pnpm@12 simulate raft --seed 1 --nodes 3 --break acknowledgeBeforeCommit"
     )
-    assert.isTrue(text.startsWith(`${replayLine(options)}\nRA12 after `))
+    assert.isTrue(text.startsWith(`${replayCommand(options)}\nRA12 after `))
     assert.strictEqual(report.lastEvents.length, 50)
   })
 
   it("shrinks a failure to the parts that it needs", () => {
-    const options: RunOptions = { seed: 1, nodes: 7, breaks: { acknowledgeBeforeCommit: true } }
+    const options: RunOptions = {
+      seed: 1,
+      nodes: 7,
+      injectedBugs: { acknowledgeBeforeCommit: true }
+    }
     const found = run(options)
     const small = shrinkRun(options, found.clients, 60)
-    assert.strictEqual(small.report.broken?.rule, "RA12")
+    assert.strictEqual(small.report.violation?.rule, "RA12")
     assert.strictEqual(small.options.clients, 1)
     assert.isEmpty(small.options.faults)
     assert.isBelow(small.options.nodes, 7)
@@ -171,7 +179,7 @@ describe("Simulation", () => {
 
   it("stops and reports a run that exceeds its event budget", () => {
     const report = run({ seed: 1, nodes: 3, eventsMax: 1_000 })
-    assert.strictEqual(report.broken?.rule, "BudgetExceeded")
+    assert.strictEqual(report.violation?.rule, "BudgetExceeded")
   })
 })
 

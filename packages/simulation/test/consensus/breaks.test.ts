@@ -9,9 +9,9 @@ describe("builds with one rule broken", () => {
       const { rules, budget, schedule } = builds[name]
       const found = find(name, 1, budget)
       assert.isDefined(found, `${budget} seeds did not find it`)
-      const { rule, detail } = found.report.broken!
+      const { rule, detail } = found.report.violation!
       assert.include(rules, rule, detail)
-      const healthy = run(schedule(found.report.seed)).broken
+      const healthy = run(schedule(found.report.seed)).violation
       assert.isUndefined(healthy, `without the break seed ${found.report.seed} is found broken too`)
     },
     600_000

@@ -2,12 +2,12 @@
  * Lists the injected bugs and how each must be detected (SIM8): one of the listed rules must fail within the
  * seed budget. The first rule is the one that the bug targets; the others may detect the bug earlier.
  */
-import { type Breaks, brokenRules } from "../../src/consensus/Breaks.ts"
+import { type InjectedBugs, ruleByBug } from "../../src/consensus/InjectedBugs.ts"
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { duels, isolations, type Schedule, swarm } from "../../src/consensus/Schedule.ts"
 import { allInvariants, run } from "../../src/consensus/Simulation.ts"
 
-export type Switch = keyof Breaks
+export type Switch = keyof InjectedBugs
 
 export interface Build {
   readonly rules: ReadonlyArray<string>
@@ -51,7 +51,7 @@ export const builds: Readonly<Record<Switch, Build>> = {
   readBeforeApplied: build(["RA12", "RA13"], 500)
 }
 
-export const switches: ReadonlyArray<Switch> = Object.keys(brokenRules) as ReadonlyArray<Switch>
+export const switches: ReadonlyArray<Switch> = Object.keys(ruleByBug) as ReadonlyArray<Switch>
 
 export interface Found {
   readonly options: RunOptions
@@ -74,12 +74,12 @@ export const find = (
   for (let seed = from; seed < from + seeds; seed++) {
     const options: RunOptions = {
       ...builds[name].schedule(seed),
-      breaks: { [name]: true },
+      injectedBugs: { [name]: true },
       ...(only === undefined ? {} : { invariants })
     }
     const report = run(options)
-    if (report.broken === undefined) continue
-    if (only?.includes(report.broken.rule) ?? true) {
+    if (report.violation === undefined) continue
+    if (only?.includes(report.violation.rule) ?? true) {
       return { options, report, seeds: seed - from + 1 }
     }
   }

@@ -81,7 +81,7 @@ export const difference = (expected: Expected, found: Restored): string | undefi
 export const someBatches = (random: Random, before: Expected): ReadonlyArray<Batch> => {
   const batches: Array<Batch> = []
   let state = before
-  for (let left = random.whole(1, 4); left > 0; left--) {
+  for (let left = random.integer(1, 4); left > 0; left--) {
     const next = someBatch(random, state)
     batches.push(next)
     state = written(state, next)
@@ -92,12 +92,12 @@ export const someBatches = (random: Random, before: Expected): ReadonlyArray<Bat
 const someBatch = (random: Random, before: Expected): Batch => {
   const last = lastOf(before)
   const isTruncating = last > before.commit && random.chance(0.3)
-  const truncateFrom = isTruncating ? random.whole(before.commit + 1, last + 1) : undefined
+  const truncateFrom = isTruncating ? random.integer(before.commit + 1, last + 1) : undefined
   const term = before.term + (isTruncating || random.chance(0.1) ? 1 : 0)
   const first = truncateFrom ?? last + 1
-  const count = isTruncating ? random.whole(1, 4) : random.pick([0, 1, 1, 2, 5])
+  const count = isTruncating ? random.integer(1, 4) : random.pick([0, 1, 1, 2, 5])
   const entries = Array.from({ length: count }, (_, at) => someEntry(random, first + at, term))
-  const commit = random.whole(before.commit, first + count)
+  const commit = random.integer(before.commit, first + count)
   const vote = term === before.term ? before.vote : random.pick([undefined, "n1/x", "n2/y"])
   const mustSync = count > 0 || term !== before.term
   return batch({ hardState: { term, vote, commit }, truncateFrom, entries, mustSync })
@@ -109,7 +109,7 @@ const someEntry = (random: Random, index: number, term: number): Entry => ({
   kind: "command",
   time: index,
   // No zeros: a sector of them would look like one that was never written.
-  data: Uint8Array.from({ length: random.pick([3, 40, 700, 2000]) }, () => random.whole(1, 256))
+  data: Uint8Array.from({ length: random.pick([3, 40, 700, 2000]) }, () => random.integer(1, 256))
 })
 
 const textOf = (entries: ReadonlyArray<Entry>): string =>

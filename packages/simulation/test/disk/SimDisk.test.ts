@@ -50,8 +50,8 @@ it("[SIM4] a crash keeps synced data, and keeps or drops each unsynced sector", 
     const file = new SimFile("/a")
     const contents = new Contents()
     for (let crash = 0; crash < 4; crash++) {
-      for (let left = random.whole(1, 12); left > 0; left--) {
-        const bytes = Uint8Array.from({ length: random.whole(1, 2500) }, () => random.below(256))
+      for (let left = random.integer(1, 12); left > 0; left--) {
+        const bytes = Uint8Array.from({ length: random.integer(1, 2500) }, () => random.below(256))
         const offset = random.below(3000)
         file.write(offset, bytes)
         contents.write(offset, bytes)

@@ -72,10 +72,10 @@ class Machine {
   readonly live = Effect.suspend(() => {
     const { faults } = this.random
     const ended = Deferred.makeUnsafe<Exit.Exit<void, unknown>>()
-    let untilCrash = faults.whole(1, faults.pick([5, 20, 60, 400]))
+    let untilCrash = faults.integer(1, faults.pick([5, 20, 60, 400]))
     // The most data is at risk just before a sync.
     const crashesAt = faults.pick(["sync", "anything"])
-    const syncFails = faults.chance(0.3) ? faults.whole(1, 20) : 0
+    const syncFails = faults.chance(0.3) ? faults.integer(1, 20) : 0
     let syncs = 0
     const disk = SimDisk.make(this.image, {
       delay: (operation) =>
@@ -113,7 +113,7 @@ class Machine {
         injectedBugs: this.injectedBugs
       })
       yield* this.check(storage)
-      for (let left = this.random.work.whole(1, 12); left > 0; left--) yield* this.work(storage)
+      for (let left = this.random.work.integer(1, 12); left > 0; left--) yield* this.work(storage)
     })
   ).pipe(
     // A disk error is expected to end the process. The next process continues.
@@ -166,12 +166,12 @@ class Machine {
       const batches = Expected.someBatches(work, now)
       return yield* this.attempt(batches.reduce(Expected.written, now), storage.write(batches))
     }
-    const index = kind === "take" ? work.whole(now.snapshot.index, now.commit + 1) : last + 7
+    const index = kind === "take" ? work.integer(now.snapshot.index, now.commit + 1) : last + 7
     const reference = `s${index}-${++this.snapshots}`
     const stored = yield* storage.snapshots.write(reference, content(1000, index))
     const snapshot = metaOf(stored, index, voters, now.term)
     if (kind === "take") {
-      const keepFrom = work.whole(1, index + 2)
+      const keepFrom = work.integer(1, index + 2)
       return yield* this.attempt(
         Expected.compacted(now, snapshot),
         storage.compact(snapshot, keepFrom)

@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
-import { isCut, type Cut } from "../../src/fault/isCut.ts"
+import { isCut, type Partition } from "../../src/fault/isCut.ts"
 
 const all = ["a", "b", "c", "d", "e"]
 
 /** The cut links, where `ab` is the link from a to b. */
-const ways = (partition: Cut): ReadonlyArray<string> =>
+const ways = (partition: Partition): ReadonlyArray<string> =>
   all.flatMap((from) => all.filter((to) => isCut(partition, from, to)).map((to) => from + to))
 
 describe("isCut", () => {

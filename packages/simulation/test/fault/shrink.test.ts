@@ -1,17 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { count, items, shrink } from "../../src/fault/shrink.ts"
+import { numberShrinker, listShrinker, shrink } from "../../src/fault/shrink.ts"
 
 interface Case {
   readonly faults: ReadonlyArray<number>
   readonly nodes: number
 }
 
-const faults = items<Case, number>(
+const faults = listShrinker<Case, number>(
   (from) => from.faults,
   (from, faults) => ({ ...from, faults })
 )
-const nodes = count<Case>(
+const nodes = numberShrinker<Case>(
   (from) => from.nodes,
   (from, nodes) => ({ ...from, nodes }),
   1
@@ -55,26 +55,31 @@ describe("shrink", () => {
 
   it("returns a failing case when it reaches the run limit", () => {
     let runs = 0
-    const breaks = (candidate: Case) => {
+    const injectedBugs = (candidate: Case) => {
       runs++
       return candidate.faults.filter((fault) => fault % 3 === 0).length >= 20
     }
-    const { smallest } = shrink({ faults: upTo(100), nodes: 1 }, [faults, nodes], breaks, 10)
+    const { smallest } = shrink({ faults: upTo(100), nodes: 1 }, [faults, nodes], injectedBugs, 10)
     assert.strictEqual(runs, 10)
-    assert.isTrue(breaks(smallest))
+    assert.isTrue(injectedBugs(smallest))
   })
 
   it("leaves no removable item", () => {
     const subset = fc.uniqueArray(fc.nat(39), { maxLength: 8 })
     fc.assert(
       fc.property(subset, subset, (all, any) => {
-        const breaks = ({ faults }: Case) =>
+        const injectedBugs = ({ faults }: Case) =>
           all.every((fault) => faults.includes(fault)) &&
           (any.length === 0 || any.some((fault) => faults.includes(fault)))
-        const { smallest } = shrink({ faults: upTo(40), nodes: 3 }, [faults, nodes], breaks, 5000)
-        assert.isTrue(breaks(smallest))
+        const { smallest } = shrink(
+          { faults: upTo(40), nodes: 3 },
+          [faults, nodes],
+          injectedBugs,
+          5000
+        )
+        assert.isTrue(injectedBugs(smallest))
         smallest.faults.forEach((_, i) =>
-          assert.isFalse(breaks({ nodes: 1, faults: smallest.faults.toSpliced(i, 1) }))
+          assert.isFalse(injectedBugs({ nodes: 1, faults: smallest.faults.toSpliced(i, 1) }))
         )
         assert.strictEqual(smallest.nodes, 1)
       })

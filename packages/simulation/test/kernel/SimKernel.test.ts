@@ -27,7 +27,7 @@ const run = (interleave?: number) => {
   const log: Array<string> = []
   const kernel = makeKernel(interleave === undefined ? {} : { interleave })
   valueOf(kernel, busy(log))
-  return { log: log.join(" "), hash: kernel.hash.value, events: kernel.events }
+  return { log: log.join(" "), hash: kernel.hash.value, events: kernel.eventCount }
 }
 
 describe("SimKernel", () => {
@@ -54,16 +54,16 @@ describe("SimKernel", () => {
     const { fiber } = start(kernel, Effect.repeat(Effect.sleep(0), { times: 5_000 }))
     kernel.runUntil(1_000)
     assert.isDefined(fiber.pollUnsafe())
-    assert.isUndefined(kernel.stopped)
+    assert.isUndefined(kernel.stopReason)
   })
 
   it("names the fiber that loops without end at one instant", () => {
     const kernel = makeKernel({ budget: { instantMax: 1_000 } })
     start(kernel, Effect.forever(Effect.yieldNow).pipe(Effect.withSpan("Spinning.top")))
     kernel.runUntil(1_000)
-    assert.strictEqual(kernel.stopped?.rule, "Livelock")
+    assert.strictEqual(kernel.stopReason?.rule, "Livelock")
     assert.match(
-      kernel.stopped!.detail,
+      kernel.stopReason!.detail,
       /1000 tasks at 0 ms; the last task ran "Spinning.top" of p/
     )
   })
@@ -85,8 +85,8 @@ describe("SimKernel", () => {
     const kernel = makeKernel(options)
     start(kernel, endless)
     kernel.runUntil(Number.MAX_SAFE_INTEGER)
-    assert.strictEqual(kernel.stopped?.rule, "BudgetExceeded")
-    assert.match(kernel.stopped!.detail, detail)
+    assert.strictEqual(kernel.stopReason?.rule, "BudgetExceeded")
+    assert.match(kernel.stopReason!.detail, detail)
   })
 
   it.effect("[SIM2] names a fiber that is resumed from outside the simulation", () =>
@@ -96,9 +96,9 @@ describe("SimKernel", () => {
       const { fiber } = start(kernel, outside, "n1")
       kernel.runUntil(1_000)
       assert.isUndefined(fiber.pollUnsafe())
-      assert.deepStrictEqual(kernel.strays, [])
+      assert.deepStrictEqual(kernel.externalWakeups, [])
       yield* Effect.yieldNow
-      assert.strictEqual(kernel.strays[0], '"Driver.query" of n1')
+      assert.strictEqual(kernel.externalWakeups[0], '"Driver.query" of n1')
     })
   )
 })

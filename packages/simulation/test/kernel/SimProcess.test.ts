@@ -43,7 +43,7 @@ describe("SimProcess", () => {
     const { process } = start(kernel, steps)
     const other = start(kernel, Effect.sleep(10), "q", 2)
     kernel.runUntil(5)
-    process.after(4, () => process.end())
+    process.afterTasks(4, () => process.end())
     kernel.runUntil(1_000)
     assert.deepStrictEqual(done, [0, 1, 2, 3])
     assert.isDefined(other.fiber.pollUnsafe())

@@ -8,7 +8,7 @@ const nothing = () => {}
 
 const drain = (heap: TimerHeap): ReadonlyArray<Timer> => {
   const taken: Array<Timer> = []
-  while (heap.nextMs < Infinity) taken.push(heap.take())
+  while (heap.nextMs < Infinity) taken.push(heap.pop())
   return taken
 }
 
@@ -16,9 +16,9 @@ describe("TimerHeap", () => {
   it("orders timers by time, then by creation", () => {
     const random = new Random(1, "timers")
     const heap = new TimerHeap()
-    const set = Array.from({ length: 500 }, () => heap.set(random.below(50), owner, nothing))
+    const set = Array.from({ length: 500 }, () => heap.add(random.below(50), owner, nothing))
     const expected = set.toSorted(
-      (left, right) => left.atMs - right.atMs || left.order - right.order
+      (left, right) => left.atMs - right.atMs || left.sequence - right.sequence
     )
     assert.deepStrictEqual(drain(heap), expected)
   })
@@ -28,7 +28,7 @@ describe("TimerHeap", () => {
     const heap = new TimerHeap()
     const kept = new Set<Timer>()
     for (let round = 0; round < 2_000; round++) {
-      const timer = heap.set(random.below(1_000), owner, nothing)
+      const timer = heap.add(random.below(1_000), owner, nothing)
       if (random.chance(0.3)) kept.add(timer)
       else heap.remove(timer)
       const [some] = kept
@@ -42,14 +42,14 @@ describe("TimerHeap", () => {
     assert.strictEqual(taken.length, kept.size)
     assert.deepStrictEqual(
       taken,
-      [...kept].toSorted((left, right) => left.atMs - right.atMs || left.order - right.order)
+      [...kept].toSorted((left, right) => left.atMs - right.atMs || left.sequence - right.sequence)
     )
     for (const timer of taken) heap.remove(timer)
   })
 
   it("reports whether a process has a pending timer", () => {
     const heap = new TimerHeap()
-    const timer = heap.set(5, owner, nothing)
+    const timer = heap.add(5, owner, nothing)
     assert.isTrue(heap.has(owner))
     heap.remove(timer)
     assert.isFalse(heap.has(owner))

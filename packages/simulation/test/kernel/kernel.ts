@@ -44,6 +44,6 @@ export const valueOf = <A, E>(
   const fiber = process.start(program, Context.empty())
   kernel.runUntil(kernel.nowMs + 3_600_000, () => fiber.pollUnsafe() !== undefined)
   const exit = fiber.pollUnsafe()
-  if (exit === undefined) return assert.fail(`it did not end: ${kernel.stopped?.detail}`)
+  if (exit === undefined) return assert.fail(`it did not end: ${kernel.stopReason?.detail}`)
   return Exit.isSuccess(exit) ? exit.value : assert.fail(String(exit.cause))
 }

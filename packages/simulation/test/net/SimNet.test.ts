@@ -7,8 +7,8 @@ const delays = (others: number) => {
   const { kernel, net } = makeTwo(3, { delayMaxMs: 100 })
   const way = net.link("a", "b")
   return Array.from({ length: 20 }, () => {
-    for (let other = 0; other < others; other++) net.link("b", "c").delayMs(kernel.nowMs, 1)
-    return way.delayMs(kernel.nowMs, 1)
+    for (let other = 0; other < others; other++) net.link("b", "c").drawDelayMs(kernel.nowMs, 1)
+    return way.drawDelayMs(kernel.nowMs, 1)
   })
 }
 
@@ -124,7 +124,8 @@ describe("SimNet", () => {
       )
     )
     kernel.runUntil(100)
-    for (const connection of net.between("left", "right")) connection.lose(connection.right)
+    for (const connection of net.connectionsBetween("left", "right"))
+      connection.dropSilently(connection.server)
     kernel.runUntil(1_035)
     assert.strictEqual(outcome(fiber), "waits")
     kernel.runUntil(1_045)
@@ -149,7 +150,7 @@ describe("SimNet", () => {
         )
       )
       kernel.runUntil(25)
-      for (const connection of net.between("left", "right")) connection.reset()
+      for (const connection of net.connectionsBetween("left", "right")) connection.reset()
       kernel.runUntil(1_000)
       assert.deepStrictEqual(arrived, words.slice(0, arrived.length))
       assert.match(outcome(fiber), /has ended/)
@@ -169,7 +170,7 @@ describe("SimNet", () => {
     )
     kernel.runUntil(20)
     process.end()
-    net.end({ host: hosts.right, process })
+    net.onProcessEnd({ host: hosts.right, process })
     kernel.runUntil(100)
     assert.deepStrictEqual(words, ["last"])
     assert.match(outcome(fiber), /has ended: the other side ended it/)
@@ -184,7 +185,7 @@ describe("SimNet", () => {
     kernel.runUntil(100)
     hosts.right.isPoweredOff = true
     process.end()
-    net.end({ host: hosts.right, process })
+    net.onProcessEnd({ host: hosts.right, process })
     kernel.runUntil(59_000)
     assert.strictEqual(outcome(fiber), "waits")
     hosts.right.isPoweredOff = false

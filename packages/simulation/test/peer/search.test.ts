@@ -9,10 +9,10 @@ it.effect(
   () =>
     Effect.gen(function* () {
       const faults = { partitions: true, crashes: true, resets: true, fromMs: foundedMs }
-      const { broken, history } = yield* Sim.runTwice(
+      const { violations, history } = yield* Sim.runTwice(
         peerOptions({ seed: 1, nodes: 3, clients: 3, seconds: 30, healing: 12_000, faults })
       )
-      assert.deepStrictEqual(broken, [])
+      assert.deepStrictEqual(violations, [])
       const answered = history.filter(({ outcome }) => outcome !== undefined)
       assert.includeMembers(
         answered.map(({ input }) => input.call),

@@ -53,8 +53,8 @@ export const story = (
     check: [Sim.noStalls, Sim.noErrors],
     ...options
   }).pipe(
-    Effect.map(({ broken }) => {
-      assert.strictEqual(broken.map(({ detail }) => detail).join("\n"), "")
+    Effect.map(({ violations }) => {
+      assert.strictEqual(violations.map(({ detail }) => detail).join("\n"), "")
       assert.isTrue(hasEnded)
     })
   )

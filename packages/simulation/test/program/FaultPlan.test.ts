@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { drawFaults, type FaultPlan } from "../../src/program/FaultPlan.ts"
-import { faultsProblem } from "../../src/program/Options.ts"
+import { validateFaults } from "../../src/program/Options.ts"
 
 const names = { nodes: ["n1", "n2", "n3"], all: ["n1", "n2", "n3", "c1", "c2"] }
 const all: FaultPlan = {
@@ -26,7 +26,7 @@ describe("drawFaults", () => {
 
   it("draws valid faults of every kind", () => {
     const faults = seeds.flatMap((seed) => draw(seed))
-    assert.isUndefined(faultsProblem(faults, names.all))
+    assert.isUndefined(validateFaults(faults, names.all))
     assert.deepStrictEqual([...new Set(faults.map(({ kind }) => kind))].toSorted(), [
       "clockJump",
       "crash",

@@ -17,7 +17,7 @@ const faults: Sim.FaultPlan = {
   clocks: true
 }
 
-const rules = ({ broken }: Sim.Report) => broken.map(({ rule }) => rule)
+const rules = ({ violations }: Sim.Report) => violations.map(({ rule }) => rule)
 
 const digests = (digest: Sim.Options<unknown, unknown>["digest"] & {}) =>
   Sim.run({ ...options(), nodes: 3, clients: 0, check: [Sim.stateMachinesAgree], digest })
@@ -74,7 +74,7 @@ describe("Sim.run", () => {
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ node: node(true) }))
       assert.deepStrictEqual(rules(report), ["Linearizable"])
-      assert.match(report.broken[0]!.detail, /^not linearizable/)
+      assert.match(report.violations[0]!.detail, /^not linearizable/)
     })
   )
 
@@ -94,13 +94,13 @@ describe("Sim.run", () => {
       const ended = yield* Sim.run(
         options({ node: () => Layer.effectDiscard(Effect.fail(new Error("no port"))) })
       )
-      assert.match(ended.broken[0]!.detail, /^n1 ended: Error: no port/)
+      assert.match(ended.violations[0]!.detail, /^n1 ended: Error: no port/)
       const failed = yield* Sim.run(options({ client: () => Effect.die(new Error("lost count")) }))
-      assert.match(failed.broken[0]!.detail, /^c[123] failed: Error: lost count/)
+      assert.match(failed.violations[0]!.detail, /^c[123] failed: Error: lost count/)
       const logged = yield* Sim.run(
         options({ client: () => Effect.logError("it is", "broken"), check: [Sim.noErrors] })
       )
-      assert.match(logged.broken[0]!.detail, /^c[123] logs Error: it is broken/)
+      assert.match(logged.violations[0]!.detail, /^c[123] logs Error: it is broken/)
     })
   )
 
@@ -110,7 +110,10 @@ describe("Sim.run", () => {
       assert.deepStrictEqual(rules(yield* digests(hour)), [])
       let asked = 0
       const differing = yield* digests(Effect.sync(() => `${asked++}`))
-      assert.match(differing.broken[0]!.detail, /^the states differ: n1 has \d+, n2 has \d+, n3/)
+      assert.match(
+        differing.violations[0]!.detail,
+        /^the states differ: n1 has \d+, n2 has \d+, n3/
+      )
     })
   )
 
@@ -118,38 +121,38 @@ describe("Sim.run", () => {
     Effect.gen(function* () {
       const failing = yield* digests(Effect.fail("no database"))
       assert.match(
-        failing.broken[0]!.detail,
+        failing.violations[0]!.detail,
         /n1 has no digest, because .*no database.*, n2 has no digest/
       )
       const silent = yield* digests(Effect.never)
-      assert.match(silent.broken[0]!.detail, /n1 has no digest, because it does not answer/)
-      const { broken } = yield* Sim.run({
+      assert.match(silent.violations[0]!.detail, /n1 has no digest, because it does not answer/)
+      const { violations } = yield* Sim.run({
         ...options({ nodes: 3, check: [Sim.stateMachinesAgree] }),
         node: ({ name }) => (name === "n2" ? Layer.effectDiscard(Effect.never) : Layer.empty),
         client: () => Effect.void,
         digest: Effect.succeed("the same")
       })
-      assert.match(broken[0]!.detail, /n2 has no digest, because it is not built/)
+      assert.match(violations[0]!.detail, /n2 has no digest, because it is not built/)
     })
   )
 
   it.effect("checks invariants during the run", () =>
     Effect.gen(function* () {
       const early = Sim.invariant("Early", ({ nowMs }) => (nowMs > 500 ? "too late" : undefined))
-      const { broken } = yield* Sim.run(options({ check: [early] }))
-      assert.deepStrictEqual(broken, [{ rule: "Early", detail: "too late", atMs: 600 }])
+      const { violations } = yield* Sim.run(options({ check: [early] }))
+      assert.deepStrictEqual(violations, [{ rule: "Early", detail: "too late", atMs: 600 }])
     })
   )
 
   it.effect("runs the verify client last", () =>
     Effect.gen(function* () {
-      const { broken } = yield* Sim.run(
+      const { violations } = yield* Sim.run(
         options({
           verify: ({ history, name }) => Effect.die(`${name} finds ${history().length > 50}`)
         })
       )
-      assert.strictEqual(broken[0]?.rule, "Verify")
-      assert.match(broken[0]!.detail, /c4 finds true/)
+      assert.strictEqual(violations[0]?.rule, "Verify")
+      assert.match(violations[0]!.detail, /c4 finds true/)
     })
   )
 })
@@ -179,11 +182,11 @@ describe("stalls and outside influences", () => {
       )
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
       assert.match(
-        report.broken[0]!.detail,
+        report.violations[0]!.detail,
         /^c1 has been waiting since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
       )
       assert.match(
-        report.broken[1]!.detail,
+        report.violations[1]!.detail,
         /something outside of the simulation woke "Driver.query"/
       )
     })
@@ -193,7 +196,10 @@ describe("stalls and outside influences", () => {
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: () => waiting, clients: 1 }))
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])
-      assert.match(report.broken[0]!.detail, /^c1 waits for something outside .* "Driver.query"$/)
+      assert.match(
+        report.violations[0]!.detail,
+        /^c1 waits for something outside .* "Driver.query"$/
+      )
     })
   )
 
@@ -201,7 +207,7 @@ describe("stalls and outside influences", () => {
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: stuck, clients: 2 }))
       assert.match(
-        report.broken[0]!.detail,
+        report.violations[0]!.detail,
         /c1 has been waiting since .* "Client.ask"; c2 has been waiting since/
       )
     })
@@ -220,9 +226,9 @@ describe("stalls and outside influences", () => {
     Effect.gen(function* () {
       const endless = { client: () => Effect.forever(Effect.sleep("1 second")), clients: 1 }
       for (const client of [endless, { ...endless, client: stuck, check: [] }]) {
-        const { broken } = yield* Sim.run(options({ ...client, verify: () => Effect.void }))
+        const { violations } = yield* Sim.run(options({ ...client, verify: () => Effect.void }))
         assert.deepStrictEqual(
-          broken.map(({ detail, rule }) => `${rule}: ${detail}`),
+          violations.map(({ detail, rule }) => `${rule}: ${detail}`),
           ["Verify: verify did not run, because a client has not ended"]
         )
       }
@@ -234,21 +240,21 @@ describe("stalls and outside influences", () => {
       const opened = Layer.effectDiscard(Effect.never.pipe(Effect.withSpan("Driver.open")))
       const report = yield* Sim.run(options({ node: () => opened, client: () => Effect.void }))
       assert.deepStrictEqual(rules(report), ["Stalled"])
-      assert.strictEqual(report.broken[0]!.detail, 'n1 is still not built, in "Driver.open"')
+      assert.strictEqual(report.violations[0]!.detail, 'n1 is still not built, in "Driver.open"')
     })
   )
 
   it.effect("a run that is too long is stopped", () =>
     Effect.gen(function* () {
-      const { broken } = yield* Sim.run(options({ budget: { eventsMax: 500 } }))
-      assert.strictEqual(broken[0]?.rule, "BudgetExceeded")
+      const { violations } = yield* Sim.run(options({ budget: { eventsMax: 500 } }))
+      assert.strictEqual(violations[0]?.rule, "BudgetExceeded")
     })
   )
 
   it.effect("the real-time budget applies even under a test clock", () =>
     Effect.gen(function* () {
-      const { broken } = yield* Sim.run(options({ duration: "1 hour", budget: { realMs: 20 } }))
-      assert.match(broken[0]!.detail, /^the run takes more than 20 ms of real time/)
+      const { violations } = yield* Sim.run(options({ duration: "1 hour", budget: { realMs: 20 } }))
+      assert.match(violations[0]!.detail, /^the run takes more than 20 ms of real time/)
     })
   )
 
@@ -266,9 +272,9 @@ describe("stalls and outside influences", () => {
       Effect.gen(function* () {
         let runs = 0
         const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
-        const { broken } = yield* Sim.runTwice(options({ client: moody, clients: 1 }))
-        assert.strictEqual(broken[0]?.rule, "SIM1")
-        assert.match(broken[0]!.detail, /^a second run has hash [0-9a-f]{16}, the first /)
+        const { violations } = yield* Sim.runTwice(options({ client: moody, clients: 1 }))
+        assert.strictEqual(violations[0]?.rule, "SIM1")
+        assert.match(violations[0]!.detail, /^a second run has hash [0-9a-f]{16}, the first /)
       })
   )
 })
@@ -348,17 +354,28 @@ describe("Sim.search", () => {
     Effect.gen(function* () {
       let runs = 0
       const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
-      const { smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
+      const { report, smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
+      assert.deepStrictEqual(report.broken, report.violations)
       assert.isUndefined(smallest)
       assert.notInclude(text, "the smallest failing run")
       assert.strictEqual(runs, 6)
     })
   )
 
+  it.effect.each(["replayCommand", "repeat"])(
+    "starts the description with the option %s",
+    (option) =>
+      Effect.gen(function* () {
+        const failing = { client: diesInRoundSeven, seeds: [1], shrinkRunsMax: 1 }
+        const { text } = (yield* search({ ...failing, [option]: () => "replay it" }))!
+        assert.strictEqual(text.split("\n")[0], "replay it")
+      })
+  )
+
   it.effect("shrinks a run that recorded no call", () =>
     Effect.gen(function* () {
       const { smallest } = (yield* search({ client: diesInRoundSeven, seeds: [1] }))!
-      assert.strictEqual(smallest?.report.broken[0]?.rule, "ClientFailed")
+      assert.strictEqual(smallest?.report.violations[0]?.rule, "ClientFailed")
       assert.strictEqual(smallest?.options.rounds, 7)
     })
   )

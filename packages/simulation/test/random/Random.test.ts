@@ -34,7 +34,7 @@ describe("Random", () => {
   it("stays inside of its limits", () => {
     const random = new Random(1, "limits")
     for (let round = 0; round < 1_000; round++) {
-      const whole = random.whole(3, 6)
+      const whole = random.integer(3, 6)
       assert.isTrue(Number.isInteger(whole) && whole >= 3 && whole < 6)
       const between = random.between(-1, 1)
       assert.isTrue(between >= -1 && between < 1)
@@ -46,8 +46,14 @@ describe("Random", () => {
   it("samples a list without replacement", () => {
     const random = new Random(1, "some")
     const list = [1, 2, 3, 4, 5]
-    assert.deepStrictEqual(random.some(list, 9).toSorted(), list)
-    assert.strictEqual(random.some(list, 2).length, 2)
+    assert.deepStrictEqual(random.sample(list, 9).toSorted(), list)
+    assert.strictEqual(random.sample(list, 2).length, 2)
     assert.include(list, random.pick(list))
+  })
+
+  it("keeps the deprecated names of integer and sample", () => {
+    const [left, right] = [new Random(1, "names"), new Random(1, "names")]
+    assert.strictEqual(left.whole(3, 1_000), right.integer(3, 1_000))
+    assert.deepStrictEqual(left.some([1, 2, 3, 4], 2), right.sample([1, 2, 3, 4], 2))
   })
 })

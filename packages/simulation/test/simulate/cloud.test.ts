@@ -95,8 +95,8 @@ describe("a simulated cloud", () => {
     (seed) =>
       Effect.gen(function* () {
         const options = cloudOptions({ seed, nodes: 3, seconds: 8, clients: 2, rounds: 40, faults })
-        const { broken, history } = yield* Sim.runTwice(options)
-        assert.deepStrictEqual(broken, [])
+        const { violations, history } = yield* Sim.runTwice(options)
+        assert.deepStrictEqual(violations, [])
         assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 20)
       }),
     120_000
@@ -108,8 +108,8 @@ describe("a simulated cloud", () => {
       Effect.gen(function* () {
         const run = { seed: 4, nodes: 3, seconds: 25, clients: 2, hasDisk: true }
         const options = cloudOptions({ ...run, faults: { lostDisks: true, fromMs: 6_000 } })
-        const { broken, lastEvents, faults: drawn } = yield* Sim.run(options)
-        assert.deepStrictEqual(broken, [], lastEvents.join("\n"))
+        const { violations, lastEvents, faults: drawn } = yield* Sim.run(options)
+        assert.deepStrictEqual(violations, [], lastEvents.join("\n"))
         assert.isAbove(drawn.length, 3)
       }),
     120_000

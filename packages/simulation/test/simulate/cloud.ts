@@ -49,7 +49,7 @@ const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> =>
 const runOne = async (run: CloudRun): Promise<Done> => {
   const runOnce = run.seed % twiceEvery === 0 ? Sim.runTwice : Sim.run
   const report = await Effect.runPromise(runOnce(optionsOf(run)))
-  const { history, events, simulatedMs, faults, broken } = report
+  const { history, events, simulatedMs, faults, violations } = report
   return {
     ran: 1,
     simulatedMs,
@@ -58,7 +58,7 @@ const runOne = async (run: CloudRun): Promise<Done> => {
     answered: history.filter(({ outcome }) => outcome !== undefined).length,
     faults: faults.length,
     // The history is too large to send between processes.
-    failures: broken.length === 0 ? [] : [{ run, report: { ...report, history: [] } }]
+    failures: violations.length === 0 ? [] : [{ run, report: { ...report, history: [] } }]
   }
 }
 
@@ -80,7 +80,7 @@ export const work = async (runs: ReadonlyArray<CloudRun>): Promise<Done> => {
 }
 
 export const repeatLine = (run: CloudRun, faultsFile: string | undefined): string => {
-  const { seed, interleave, nodes, seconds, hasDisk, breaks = {}, clients, rounds } = run
+  const { seed, interleave, nodes, seconds, hasDisk, injectedBugs = {}, clients, rounds } = run
   const words = [
     `--seed ${seed}`,
     `--nodes ${nodes}`,
@@ -90,14 +90,14 @@ export const repeatLine = (run: CloudRun, faultsFile: string | undefined): strin
     ...(run.hasPeers === true ? ["--peers"] : []),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
-    ...Object.keys(breaks).map((name) => `--break ${name}`),
+    ...Object.keys(injectedBugs).map((name) => `--break ${name}`),
     ...(faultsFile === undefined ? [] : [`--faults ${faultsFile}`])
   ]
   return `npx -y pnpm@12 simulate cloud ${words.join(" ")}`
 }
 
-const inShort = ({ run: { seed, nodes }, report: { broken } }: Failure): string =>
-  `seed ${seed}, ${nodes} nodes: ${broken.map(({ rule, detail }) => `${rule} ${detail.split("\n")[0]}`).join("; ")}`
+const inShort = ({ run: { seed, nodes }, report: { violations } }: Failure): string =>
+  `seed ${seed}, ${nodes} nodes: ${violations.map(({ rule, detail }) => `${rule} ${detail.split("\n")[0]}`).join("; ")}`
 
 /** For a run whose faults differ from those that its replay command would draw. */
 const kept = (run: CloudRun, faults: Report["faults"]): string => {

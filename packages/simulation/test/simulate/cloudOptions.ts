@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import type { Fault } from "../../src/program/Fault.ts"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
-import { faultsProblem, namesOf } from "../../src/program/Options.ts"
+import { validateFaults, machineNames } from "../../src/program/Options.ts"
 import {
   breakNames,
-  type CloudBreaks,
+  type CloudBugs,
   type CloudRun,
   defaultKindsOf,
   faultKinds,
@@ -71,7 +71,7 @@ export const parse = (args: ReadonlyArray<string>) =>
 
 type Options = ReturnType<typeof parse>["values"]
 
-const breaksOf = (names: ReadonlyArray<string>): CloudBreaks => {
+const parseBugs = (names: ReadonlyArray<string>): CloudBugs => {
   const unknown = names.find((name) => !breakNames.includes(name))
   if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
   return Object.fromEntries(names.map((name) => [name, true]))
@@ -105,7 +105,7 @@ const faultsOf = (path: string, run: CloudRun): ReadonlyArray<Fault> => {
   const list = readFaults(path)
   if (!Array.isArray(list)) return complain(`${path} has to hold a list of faults, like [{...}]`)
   const clients = run.clients ?? drawProfile(run.seed).clients
-  const problem = faultsProblem(list, namesOf({ nodes: run.nodes, clients }).all)
+  const problem = validateFaults(list, machineNames({ nodes: run.nodes, clients }).all)
   return problem === undefined ? list : complain(`${path}, ${problem}`)
 }
 
@@ -122,7 +122,7 @@ export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
     ...(rounds === undefined ? {} : { rounds: wholeOf("rounds", rounds, 1) }),
     ...(values.disk ? { hasDisk: true } : {}),
     ...(values.peers ? { hasPeers: true } : {}),
-    ...(values.break.length === 0 ? {} : { breaks: breaksOf(values.break) }),
+    ...(values.break.length === 0 ? {} : { injectedBugs: parseBugs(values.break) }),
     faults: planOf(
       values.kinds ??
         (values.peers ? defaultKindsOf(true).replace(",clocks", "") : defaultKindsOf(values.disk))

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
-import { replayLine } from "../../src/consensus/describe.ts"
+import { replayCommand } from "../../src/consensus/describe.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
 import { run } from "../../src/consensus/Simulation.ts"
 import { find, type Switch } from "../consensus/builds.ts"
@@ -89,10 +89,13 @@ describe("simulate", () => {
     const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")
     const list = / --faults (\S+)/.exec(small[1]!)![1]!
     const [options] = repeated(small[1]!)
-    const { broken } = run(options!)
+    const { violation } = run(options!)
     assert.isNotEmpty(JSON.parse(readFileSync(list, "utf8")))
     rmSync(list)
-    assert.strictEqual(`${broken!.rule} after ${broken!.atMs} ms: ${broken!.detail}`, small[2])
+    assert.strictEqual(
+      `${violation!.rule} after ${violation!.atMs} ms: ${violation!.detail}`,
+      small[2]
+    )
     assert.strictEqual(status, 1)
   }, 60_000)
 })
@@ -102,7 +105,7 @@ describe("the replay command", () => {
     "[SIM9] is enough for runs of every schedule: %s",
     (name) => {
       const { options, report } = find(name, 1, 500)!
-      const line = replayLine(options)
+      const line = replayCommand(options)
       const again = repeated(line)
       assert.strictEqual(again.length, 1)
       assert.deepStrictEqual(run(again[0]!), report, line)
@@ -112,11 +115,11 @@ describe("the replay command", () => {
 
   it("[SIM9] names the file where the faults are not those of the seed", () => {
     const faults: ReadonlyArray<Fault> = [{ kind: "flood", at: 10, entries: 3 }]
-    const line = replayLine({ seed: 1, nodes: 3, faults, clients: 0, durationMs: 500 }, file)
+    const line = replayCommand({ seed: 1, nodes: 3, faults, clients: 0, durationMs: 500 }, file)
     writeFileSync(file, JSON.stringify(faults))
     assert.deepStrictEqual(
       repeated(line)[0],
-      { seed: 1, nodes: 3, faults, clients: 0, durationMs: 500, breaks: {} },
+      { seed: 1, nodes: 3, faults, clients: 0, durationMs: 500, injectedBugs: {} },
       line
     )
     rmSync(file)
@@ -144,7 +147,7 @@ describe("breaks", () => {
 
   it("counts only the requested rules", () => {
     // With this bug, the Raft core's own RA16 assertion fails.
-    assert.strictEqual(find("dropCommitFromBatch", 1, 1)?.report.broken?.rule, "RA16")
+    assert.strictEqual(find("dropCommitFromBatch", 1, 1)?.report.violation?.rule, "RA16")
     assert.isUndefined(find("dropCommitFromBatch", 1, 1, ["RA12"]))
   })
 })

@@ -1,9 +1,9 @@
 /** The command line options and help text of `simulate raft`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
-import { type Breaks, brokenRules, isBreak } from "../../src/consensus/Breaks.ts"
+import { type InjectedBugs, ruleByBug, isBugName } from "../../src/consensus/InjectedBugs.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
-import { faultProblem, nodeNames } from "../../src/consensus/faultProblem.ts"
+import { validateFault, nodeNames } from "../../src/consensus/validateFault.ts"
 import type { RunOptions } from "../../src/consensus/Report.ts"
 import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
@@ -33,7 +33,7 @@ On a violation, prints the rule, the replay command, the last events and the fau
 Otherwise exits with 0. The same options always give the same run.
 
 Breaks, and the rule each is made to break:
-${Object.entries(brokenRules)
+${Object.entries(ruleByBug)
   .map(([name, rule]) => `  ${name.padEnd(24)} ${rule}`)
   .join("\n")}
 `
@@ -51,8 +51,8 @@ const secondsOf = (text: string): number =>
     ? Number(text)
     : complain(`--seconds takes a number above 0, not ${JSON.stringify(text)}`)
 
-const breaksOf = (names: ReadonlyArray<string>): Breaks => {
-  const unknown = names.find((name) => !isBreak(name))
+const parseBugs = (names: ReadonlyArray<string>): InjectedBugs => {
+  const unknown = names.find((name) => !isBugName(name))
   if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
   return Object.fromEntries(names.map((name) => [name, true]))
 }
@@ -73,7 +73,7 @@ const faultsOf = (path: string, list: unknown, nodes: number): ReadonlyArray<Fau
   if (!Array.isArray(list)) return complain(`${path} has to hold a list of faults, like [{...}]`)
   const names = nodeNames(nodes)
   for (const [at, fault] of list.entries()) {
-    const problem = faultProblem(fault, names)
+    const problem = validateFault(fault, names)
     if (problem !== undefined) complain(`${path}, fault ${at + 1} of ${list.length}: ${problem}`)
   }
   return list
@@ -113,7 +113,7 @@ export const runsOf = (values: Options): ReadonlyArray<RunOptions> => {
   const given: Partial<RunOptions> = {
     ...(values.seconds === undefined ? {} : { durationMs: secondsOf(values.seconds) * 1_000 }),
     ...(values.clients === undefined ? {} : { clients: wholeOf("clients", values.clients, 0) }),
-    breaks: breaksOf(values.break)
+    injectedBugs: parseBugs(values.break)
   }
   const list = path === undefined ? undefined : readFaults(path)
   return Array.from({ length: only === undefined ? count : 1 }, (_, at) => {

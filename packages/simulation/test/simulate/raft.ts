@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { describeFailure } from "../../src/consensus/describe.ts"
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { shrinkRun } from "../../src/consensus/shrinkRun.ts"
-import { runTwice } from "../../src/consensus/Simulation.ts"
+import { runAndCheckDeterminism } from "../../src/consensus/Simulation.ts"
 import { wholeOf } from "./commandLine.ts"
 import { help, parse, runsOf } from "./options.ts"
 import { print, progress } from "./progress.ts"
@@ -32,11 +32,11 @@ export const work = (runs: ReadonlyArray<RunOptions>): Done => {
   let stats = noStats
   const failures: Array<Failure> = []
   for (const options of runs) {
-    const report = runTwice(options)
+    const report = runAndCheckDeterminism(options)
     simulatedMs += report.simulatedMs
     events += report.events
     stats = addStats(stats, { runs: 1, ...report.stats })
-    if (report.broken !== undefined) failures.push({ options, report })
+    if (report.violation !== undefined) failures.push({ options, report })
   }
   return { ran: runs.length, simulatedMs, events, stats, failures }
 }
@@ -83,7 +83,7 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
   if (values.all) {
     for (const { options, report: failed } of failures) {
       print(
-        `seed ${options.seed}, ${options.nodes} nodes: ${failed.broken!.rule} ${failed.broken!.detail}`
+        `seed ${options.seed}, ${options.nodes} nodes: ${failed.violation!.rule} ${failed.violation!.detail}`
       )
     }
   }

@@ -6,21 +6,21 @@ export type Totals = Readonly<Record<keyof RunStats | "runs", number>>
 export const noStats: Totals = {
   runs: 0,
   elections: 0,
-  commits: 0,
-  acknowledged: 0,
+  appliedEntries: 0,
+  acknowledgedWrites: 0,
   reads: 0,
-  refused: 0,
+  rejections: 0,
   snapshots: 0,
-  installs: 0,
+  snapshotInstalls: 0,
   crashes: 0,
   disksLost: 0,
   confChanges: 0,
-  healed: 0,
-  minoritiesCut: 0,
+  livenessChecks: 0,
+  minorityPartitions: 0,
   lateElections: 0,
   quorumLost: 0,
   messages: 0,
-  dropped: 0
+  droppedMessages: 0
 }
 
 export const addStats = (left: Totals, right: Totals): Totals => {
@@ -31,8 +31,8 @@ export const addStats = (left: Totals, right: Totals): Totals => {
 
 /** Formats the statistics as one line. */
 export const describeStats = (stats: Totals): string =>
-  `${stats.elections} elections, ${stats.commits} entries applied, ${stats.acknowledged} writes and ` +
-  `${stats.reads} reads answered, ${stats.installs} snapshots installed, ${stats.confChanges} changes of ` +
+  `${stats.elections} elections, ${stats.appliedEntries} entries applied, ${stats.acknowledgedWrites} writes and ` +
+  `${stats.reads} reads answered, ${stats.snapshotInstalls} snapshots installed, ${stats.confChanges} changes of ` +
   `membership applied, ${stats.crashes} crashes, ${stats.disksLost} disks lost, ` +
-  `${stats.minoritiesCut} minorities cut off, ${stats.lateElections} late elections, ` +
-  `${stats.runs - stats.healed} runs not judged by RA18`
+  `${stats.minorityPartitions} minorities cut off, ${stats.lateElections} late elections, ` +
+  `${stats.runs - stats.livenessChecks} runs not judged by RA18`

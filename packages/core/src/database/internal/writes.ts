@@ -11,7 +11,7 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { keep } from "@distri/raft/wire/keep"
+import { copyToSlab } from "@distri/raft/wire/copyToSlab"
 import { isUserOperation, type Sender, type UserOperation } from "@distri/store/command/Command"
 import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
@@ -119,9 +119,9 @@ const makeExecuteAll =
       const parsed: Array<Parsed> = []
       const collect = (command: Parsed) => parsed.push(command)
       const parsing = pacer.start(() =>
-        // `keep` copies the bytes, so that the log does not retain the whole request buffer.
+        // `copyToSlab` copies the bytes, so that the log does not retain the whole request buffer.
         Work.reduce(commands, 0, (_, data) =>
-          Work.andThen(parseCommand(keep(data), replica.current(), owner), collect)
+          Work.andThen(parseCommand(copyToSlab(data), replica.current(), owner), collect)
         )
       )
       return Effect.flatMap(parsing, () => {

@@ -83,7 +83,7 @@ const oneWay = imposed("cut one way", 3, (victim, random) =>
 /** Clients are on both sides. */
 const split = imposed("split", 2, (victim, random) =>
   Effect.sync(() => {
-    const all = random.some(names(victim), names(victim).length)
+    const all = random.sample(names(victim), names(victim).length)
     const one = all.slice(0, Math.max(1, Math.floor(all.length / 2)))
     const other = all.slice(one.length)
     return [`split ${list(one)} from ${list(other)}`, between(one, other)]
@@ -93,7 +93,7 @@ const split = imposed("split", 2, (victim, random) =>
 /** No node can reach any other, although all are running. */
 const chain = imposed("cut a pair", 1, (victim, random) =>
   Effect.sync(() => {
-    const [one, other] = random.some(names(victim), 2)
+    const [one, other] = random.sample(names(victim), 2)
     if (one === undefined || other === undefined) return undefined
     return [`cut ${one} from ${other}`, between([one], [other])]
   })

@@ -48,7 +48,7 @@ const ending = (
     return Effect.succeed(
       free.length < wanted
         ? undefined
-        : restart(victim, random, random.some(free, wanted), how, kind)
+        : restart(victim, random, random.sample(free, wanted), how, kind)
     )
   }
 })

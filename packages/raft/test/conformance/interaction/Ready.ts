@@ -32,7 +32,7 @@ export interface Ready {
 
 /** The node's responses to itself that wait for `batch`. They are not part of `Output`. */
 export const answersOf = (state: State, batch: number): ReadonlyArray<Message> =>
-  state.inFlight.find((pending) => pending.batch === batch)?.responsesToSelf ?? []
+  state.batchesInFlight.find((pending) => pending.batch === batch)?.responsesToSelf ?? []
 
 export const hasContent = (ready: Ready): boolean =>
   ready.status !== undefined ||

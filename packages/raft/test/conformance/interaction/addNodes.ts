@@ -48,7 +48,7 @@ const configOf = (directive: Directive, id: string): RaftConfig => ({
   inflightMaxBytes: limit(directive, "inflight-bytes"),
   uncommittedMaxBytes: limit(directive, "uncommitted-bytes"),
   commitBeforePersist: !isSet(directive, "async-storage-writes"),
-  breaks: { changeWhilePending: isSet(directive, "disable-conf-change-validation") }
+  injectedBugs: { changeWhilePending: isSet(directive, "disable-conf-change-validation") }
 })
 
 const optionsOf = (directive: Directive): NodeOptions => ({

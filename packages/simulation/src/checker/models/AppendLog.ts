@@ -21,7 +21,7 @@ export type Input<Token> =
 export type Output<Token> = ReadonlyArray<Token> | undefined
 
 /**
- * The empty log, or one token after `before`. Logs with the same tokens are the same object.
+ * A linked list: the empty log, or the log `before` followed by `token`. Equal logs are the same object.
  *
  * @category models
  * @since 0.1.0
@@ -38,23 +38,24 @@ export interface Log<Token> {
 
 const tokensOf = <Token>(log: Log<Token>): Array<Token> => {
   const list = Array.from<Token>({ length: log.length })
-  for (let at = log; at.before !== undefined; at = at.before) list[at.length - 1] = at.token!
+  for (let prefix = log; prefix.before !== undefined; prefix = prefix.before)
+    list[prefix.length - 1] = prefix.token!
   return list
 }
 
 const append = <Token>(log: Log<Token>, token: Token): Log<Token> => {
-  let longer = log.longer.get(token)
-  if (longer === undefined) {
-    longer = { ...log, length: log.length + 1, token, before: log, longer: new Map() }
-    log.longer.set(token, longer)
+  let extended = log.longer.get(token)
+  if (extended === undefined) {
+    extended = { ...log, length: log.length + 1, token, before: log, longer: new Map() }
+    log.longer.set(token, extended)
   }
-  return longer
+  return extended
 }
 
 const equalsList = <Token>(log: Log<Token>, list: ReadonlyArray<Token>): boolean => {
   if (list.length !== log.length) return false
-  for (let at = log; at.before !== undefined; at = at.before) {
-    if (list[at.length - 1] !== at.token) return false
+  for (let prefix = log; prefix.before !== undefined; prefix = prefix.before) {
+    if (list[prefix.length - 1] !== prefix.token) return false
   }
   return true
 }

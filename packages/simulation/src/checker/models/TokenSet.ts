@@ -32,33 +32,33 @@ export const model = <Token extends string | number>(): Model<
   Input<Token>,
   Output<Token>
 > => {
-  const bits = new Map<Token, bigint>()
-  const bit = (token: Token): bigint => {
-    let known = bits.get(token)
-    if (known === undefined) {
-      known = 1n << BigInt(bits.size)
-      bits.set(token, known)
+  const masks = new Map<Token, bigint>()
+  const maskOf = (token: Token): bigint => {
+    let mask = masks.get(token)
+    if (mask === undefined) {
+      mask = 1n << BigInt(masks.size)
+      masks.set(token, mask)
     }
-    return known
+    return mask
   }
   const hasExactly = (state: bigint, tokens: ReadonlyArray<Token>): boolean => {
-    let seen = 0n
+    let readMask = 0n
     for (const token of tokens) {
-      if ((seen & bit(token)) !== 0n) return false
-      seen |= bit(token)
+      if ((readMask & maskOf(token)) !== 0n) return false
+      readMask |= maskOf(token)
     }
-    return seen === state
+    return readMask === state
   }
   return {
     initial: () => 0n,
     step: (state, input, outcome) => {
       switch (input.kind) {
         case "add":
-          return state | bit(input.token)
+          return state | maskOf(input.token)
         case "remove":
-          return state & ~bit(input.token)
+          return state & ~maskOf(input.token)
         case "has":
-          return outcome === undefined || outcome.value === ((state & bit(input.token)) !== 0n)
+          return outcome === undefined || outcome.value === ((state & maskOf(input.token)) !== 0n)
             ? state
             : impossible
         case "read":
@@ -70,6 +70,6 @@ export const model = <Token extends string | number>(): Model<
     },
     onlyReads: (input) => input.kind === "has" || input.kind === "read",
     describeState: (state) =>
-      JSON.stringify([...bits].filter(([, of]) => (state & of) !== 0n).map(([token]) => token))
+      JSON.stringify([...masks].filter(([, mask]) => (state & mask) !== 0n).map(([token]) => token))
   }
 }

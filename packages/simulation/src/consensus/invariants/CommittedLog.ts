@@ -8,9 +8,9 @@ import type { SimNode } from "../Invariant.ts"
 
 export class CommittedLog {
   readonly #terms: Array<Term> = [0]
-  readonly #committedIn: Array<Term> = [0]
+  readonly #commitTerms: Array<Term> = [0]
 
-  get last(): LogIndex {
+  get lastIndex(): LogIndex {
     return this.#terms.length - 1
   }
 
@@ -20,20 +20,20 @@ export class CommittedLog {
 
   /** Records the entries that the node has committed. Returns whether any were new. */
   recordCommits({ raft }: SimNode): boolean {
-    if (raft === undefined || raft.log.commit <= this.last) return false
+    if (raft === undefined || raft.log.commit <= this.lastIndex) return false
     const { log } = raft
-    // A committed index has no entry if the initial snapshot covers it, or after a bug of `Breaks.ts`.
-    for (let index = this.last + 1; index <= log.commit; index++) {
+    // A committed index has no entry if the initial snapshot covers it, or because of an injected bug.
+    for (let index = this.lastIndex + 1; index <= log.commit; index++) {
       this.#terms.push(log.term(index) ?? this.#terms.at(-1)!)
-      this.#committedIn.push(raft.term)
+      this.#commitTerms.push(raft.term)
     }
     return true
   }
 
   /** The last index that was committed in a term below `term`. */
-  lastBefore(term: Term): LogIndex {
-    let index = this.last
-    while (index > 0 && this.#committedIn[index]! >= term) index--
+  lastIndexBeforeTerm(term: Term): LogIndex {
+    let index = this.lastIndex
+    while (index > 0 && this.#commitTerms[index]! >= term) index--
     return index
   }
 }

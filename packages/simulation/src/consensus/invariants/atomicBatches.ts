@@ -15,7 +15,7 @@ import type { DiskView, Invariant } from "../Invariant.ts"
 /** The disk after a batch. */
 interface Boundary {
   readonly batch: number
-  readonly last: LogIndex
+  readonly lastIndex: LogIndex
   readonly lastTerm: Term | undefined
   readonly term: Term
   readonly vote: IncarnationId | undefined
@@ -25,32 +25,33 @@ interface Boundary {
 export const atomicBatches: Invariant = {
   rule: "RA16",
   title: "AtomicBatches",
-  on: ["Took", "Synced", "Started", "DiskLost"],
+  on: ["OutputTaken", "Synced", "Started", "DiskLost"],
   make: () => {
     // Per node: the synced state, followed by the state after each unsynced batch.
     const boundaries: Array<Array<Boundary>> = []
     return (_, event) => {
       if (!("node" in event)) return undefined
-      const { number, name, raft, disk } = event.node
-      const possible = (boundaries[number] ??= [])
-      if (event._tag === "Took") {
+      const { nodeIndex, name, raft, disk } = event.node
+      const validStates = (boundaries[nodeIndex] ??= [])
+      if (event._tag === "OutputTaken") {
         const { persist } = event.output
         if (persist === undefined || raft === undefined) return undefined
-        possible.push(boundaryAfter(persist, raft.log))
+        validStates.push(boundaryAfter(persist, raft.log))
         return persist.entries.length > 0 && persist.hardState.commit !== raft.log.commit
           ? `${name} writes entries up to ${raft.log.lastIndex} with commit ${persist.hardState.commit}, and has ${raft.log.commit}`
           : undefined
       }
       if (event._tag === "Synced") {
-        while (possible.length > 0 && possible[0]!.batch < event.batch.batch) possible.shift()
+        while (validStates.length > 0 && validStates[0]!.batch < event.batch.batch)
+          validStates.shift()
         return undefined
       }
       // After a disk loss, the new disk need not match any batch.
       const isAtBoundary =
         event._tag === "DiskLost" ||
-        possible.length === 0 ||
-        possible.some((boundary) => isAt(disk, boundary))
-      boundaries[number] = [currentBoundary(disk)]
+        validStates.length === 0 ||
+        validStates.some((boundary) => matchesBoundary(disk, boundary))
+      boundaries[nodeIndex] = [currentBoundary(disk)]
       return isAtBoundary
         ? undefined
         : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
@@ -60,7 +61,7 @@ export const atomicBatches: Invariant = {
 
 const boundaryAfter = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
   batch,
-  last: log.lastIndex,
+  lastIndex: log.lastIndex,
   lastTerm: log.lastTerm,
   term: hardState.term,
   vote: hardState.vote,
@@ -69,17 +70,17 @@ const boundaryAfter = ({ batch, hardState }: Batch, log: LogView): Boundary => (
 
 const currentBoundary = (disk: DiskView): Boundary => ({
   batch: 0,
-  last: disk.lastIndex,
+  lastIndex: disk.lastIndex,
   lastTerm: disk.term(disk.lastIndex),
   term: disk.hardState.term,
   vote: disk.hardState.vote,
   commit: disk.hardState.commit
 })
 
-const isAt = (disk: DiskView, boundary: Boundary): boolean => {
+const matchesBoundary = (disk: DiskView, boundary: Boundary): boolean => {
   const { term, vote, commit } = disk.hardState
   return (
-    disk.lastIndex === boundary.last &&
+    disk.lastIndex === boundary.lastIndex &&
     disk.term(disk.lastIndex) === boundary.lastTerm &&
     term === boundary.term &&
     vote === boundary.vote &&

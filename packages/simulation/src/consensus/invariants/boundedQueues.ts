@@ -16,11 +16,11 @@ export const boundedQueues: Invariant = {
   make: () => (_, event) => {
     if (event._tag === "Sent") {
       const { message, node } = event
-      return message._tag === "App" ? checkMessageSize(message, node.limits) : undefined
+      return message._tag === "App" ? checkMessageSize(message, node.config) : undefined
     }
     if (event._tag !== "Stepped" || event.node.raft?.role !== "leader") return undefined
-    const { limits, name, raft } = event.node
-    const problem = checkQueues(raft, limits)
+    const { config, name, raft } = event.node
+    const problem = checkQueues(raft, config)
     return problem === undefined ? undefined : `${name}: ${problem}`
   }
 }

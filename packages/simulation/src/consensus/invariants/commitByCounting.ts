@@ -13,12 +13,13 @@ export const commitByCounting: Invariant = {
     const commitByNode: Array<LogIndex> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name } = event.node
+      const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
       const { log } = raft
-      const before = commitByNode[number]
-      commitByNode[number] = log.commit
-      const hasAdvanced = event._tag === "Stepped" && before !== undefined && log.commit > before
+      const previous = commitByNode[nodeIndex]
+      commitByNode[nodeIndex] = log.commit
+      const hasAdvanced =
+        event._tag === "Stepped" && previous !== undefined && log.commit > previous
       if (!hasAdvanced || raft.role !== "leader" || log.term(log.commit) === raft.term)
         return undefined
       return `${name} leads term ${raft.term} and committed ${log.commit} of term ${log.term(log.commit)} by counting`

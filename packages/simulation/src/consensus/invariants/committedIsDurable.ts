@@ -22,7 +22,7 @@ export const committedIsDurable: Invariant = {
   title: "CommittedIsDurable",
   on: ["Stepped", "Synced", "Started", "DiskLost"],
   make: () => {
-    const committed = new CommittedLog()
+    const committedLog = new CommittedLog()
     // A lost disk never changes again, so its view can be retained.
     const lostDisks = new Map<IncarnationId, DiskView>()
     let configuration = emptyConfiguration
@@ -33,22 +33,22 @@ export const committedIsDurable: Invariant = {
             const problem = checkDurableIndex(event.node)
             if (problem !== undefined) return problem
           }
-          if (!committed.recordCommits(event.node)) return undefined
+          if (!committedLog.recordCommits(event.node)) return undefined
           configuration = event.node.raft!.configuration
           return checkCommit(
-            (id) => hasCommitted(world.node(id)?.disk ?? lostDisks.get(id), committed),
-            committed,
+            (id) => hasCommitted(world.node(id)?.disk ?? lostDisks.get(id), committedLog),
+            committedLog,
             configuration,
             event.node
           )
         case "DiskLost":
           lostDisks.set(event.id, event.disk)
-          return checkNoQuorumLacksEntry(world, committed, configuration, event.node)
+          return checkNoQuorumLacksEntry(world, committedLog, configuration, event.node)
         case "Synced":
         case "Started":
-          return hasCommitted(event.node.disk, committed)
+          return hasCommitted(event.node.disk, committedLog)
             ? undefined
-            : checkNoQuorumLacksEntry(world, committed, configuration, event.node)
+            : checkNoQuorumLacksEntry(world, committedLog, configuration, event.node)
         default:
           return undefined
       }
@@ -66,34 +66,34 @@ const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined =>
 }
 
 /** Whether the disk has all committed entries. By log matching (RA3), checking the last one is enough. */
-const hasCommitted = (disk: DiskView | undefined, committed: CommittedLog): boolean =>
+const hasCommitted = (disk: DiskView | undefined, committedLog: CommittedLog): boolean =>
   disk !== undefined &&
-  (disk.snapshot.index >= committed.last ||
-    disk.term(committed.last) === committed.term(committed.last))
+  (disk.snapshot.index >= committedLog.lastIndex ||
+    disk.term(committedLog.lastIndex) === committedLog.term(committedLog.lastIndex))
 
 const checkCommit = (
   hasEntry: (id: IncarnationId) => boolean,
-  committed: CommittedLog,
+  committedLog: CommittedLog,
   configuration: Configuration,
   { name }: SimNode
 ): string | undefined => {
   if (voteResult(configuration, hasEntry) === "won") return undefined
-  const lacking = configuration.voters.filter((id) => !hasEntry(id))
-  return `${name} committed ${committed.last}, which is not on the disks of ${lacking.join(", ")}`
+  const votersWithoutEntry = configuration.voters.filter((id) => !hasEntry(id))
+  return `${name} committed ${committedLog.lastIndex}, which is not on the disks of ${votersWithoutEntry.join(", ")}`
 }
 
 const checkNoQuorumLacksEntry = (
   world: World,
-  committed: CommittedLog,
+  committedLog: CommittedLog,
   configuration: Configuration,
   { name }: SimNode
 ): string | undefined => {
-  const lacks = (id: string) => {
+  const lacksEntry = (id: string) => {
     const node = world.node(id)
-    return node !== undefined && !hasCommitted(node.disk, committed)
+    return node !== undefined && !hasCommitted(node.disk, committedLog)
   }
-  if (configuration.voters.length === 0 || voteResult(configuration, lacks) !== "won") {
+  if (configuration.voters.length === 0 || voteResult(configuration, lacksEntry) !== "won") {
     return undefined
   }
-  return `with the disk of ${name}, a quorum lacks the committed entry ${committed.last}`
+  return `with the disk of ${name}, a quorum lacks the committed entry ${committedLog.lastIndex}`
 }

@@ -17,32 +17,32 @@ export const exactlyOnce: Invariant = {
   title: "ExactlyOnce",
   on: ["Applied", "Answered", "Ended"],
   make: () => {
-    const seenByIndex = new Map<LogIndex, AppliedCommand>()
-    const effectIndexes = new Map<string, LogIndex>()
-    const acknowledged: Array<Operation> = []
+    const appliedByIndex = new Map<LogIndex, AppliedCommand>()
+    const indexByCommand = new Map<string, LogIndex>()
+    const acknowledgedWrites: Array<Operation> = []
     return (world, event) => {
       switch (event._tag) {
         case "Applied": {
           const { entry, node, tookEffect } = event
           if (entry.kind !== "command") return undefined
-          const seen = seenByIndex.get(entry.index)
-          if (seen !== undefined) {
-            return seen.tookEffect === tookEffect
+          const firstApply = appliedByIndex.get(entry.index)
+          if (firstApply !== undefined) {
+            return firstApply.tookEffect === tookEffect
               ? undefined
               : `the command at ${entry.index} took effect on some nodes, and ${tookEffect ? "again" : "not"} on ${node.name}`
           }
           const command = decodeCommand(entry.data)
-          seenByIndex.set(entry.index, { command, tookEffect })
-          return tookEffect ? recordAndCheckEffect(effectIndexes, command, entry.index) : undefined
+          appliedByIndex.set(entry.index, { command, tookEffect })
+          return tookEffect ? checkFirstExecution(indexByCommand, command, entry.index) : undefined
         }
         case "Answered":
           if (event.operation.kind === "read") return undefined
-          acknowledged.push(event.operation)
-          return checkApplied(seenByIndex, event.operation)
+          acknowledgedWrites.push(event.operation)
+          return checkApplied(appliedByIndex, event.operation)
         case "Ended":
           for (const node of world.nodes) {
             const problem =
-              node.raft === undefined ? undefined : checkHasAcknowledged(acknowledged, node)
+              node.raft === undefined ? undefined : checkHasAcknowledged(acknowledgedWrites, node)
             if (problem !== undefined) return problem
           }
           return undefined
@@ -53,39 +53,39 @@ export const exactlyOnce: Invariant = {
   }
 }
 
-const recordAndCheckEffect = (
-  effectIndexes: Map<string, LogIndex>,
+const checkFirstExecution = (
+  indexByCommand: Map<string, LogIndex>,
   { session, seq }: Command,
   index: LogIndex
 ): string | undefined => {
   const name = `${session}/${seq}`
-  const before = effectIndexes.get(name)
-  if (before === undefined) effectIndexes.set(name, index)
-  return before === undefined
+  const previous = indexByCommand.get(name)
+  if (previous === undefined) indexByCommand.set(name, index)
+  return previous === undefined
     ? undefined
-    : `command ${seq} of session ${session} took effect at ${before} and at ${index}`
+    : `command ${seq} of session ${session} took effect at ${previous} and at ${index}`
 }
 
 const checkApplied = (
-  seenByIndex: ReadonlyMap<LogIndex, AppliedCommand>,
+  appliedByIndex: ReadonlyMap<LogIndex, AppliedCommand>,
   { session, seq, index }: Operation
 ): string | undefined => {
-  const command = seenByIndex.get(index ?? 0)?.command
+  const command = appliedByIndex.get(index ?? 0)?.command
   if (command?.session === session && command.seq === seq) return undefined
   return `command ${seq} of session ${session} was acknowledged at ${index}, where no node applied it`
 }
 
 const checkHasAcknowledged = (
-  acknowledged: ReadonlyArray<Operation>,
-  { name, machine }: SimNode
+  acknowledgedWrites: ReadonlyArray<Operation>,
+  { name, stateMachine }: SimNode
 ): string | undefined => {
-  for (const { session, seq, index } of acknowledged) {
-    if (index! > machine.applied) continue
-    const state = machine.session(session)
+  for (const { session, seq, index } of acknowledgedWrites) {
+    if (index! > stateMachine.appliedIndex) continue
+    const state = stateMachine.session(session)
     if (state === undefined || state.seq < seq) {
       return `${name} lacks the acknowledged command ${seq} of session ${session}`
     }
-    if (state.effects > state.seq)
+    if (state.executedCount > state.seq)
       return `${name} applied more commands of session ${session} than its client sent`
   }
   return undefined

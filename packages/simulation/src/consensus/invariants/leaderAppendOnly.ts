@@ -9,7 +9,7 @@ import { sameEntry } from "./sameEntry.ts"
 
 interface LeaderLogEnd {
   term: Term
-  last: LogIndex
+  lastIndex: LogIndex
   entry: Entry | undefined
 }
 
@@ -21,29 +21,36 @@ export const leaderAppendOnly: Invariant = {
     const logEndByNode: Array<LeaderLogEnd | undefined> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name } = event.node
-      const before = logEndByNode[number]
+      const { nodeIndex, raft, name } = event.node
+      const previous = logEndByNode[nodeIndex]
       if (event._tag === "Started" || raft?.role !== "leader") {
-        if (before !== undefined) logEndByNode[number] = undefined
+        if (previous !== undefined) logEndByNode[nodeIndex] = undefined
         return undefined
       }
       const { log, term } = raft
-      if (before === undefined || before.term !== term) {
-        logEndByNode[number] = { term, last: log.lastIndex, entry: log.entry(log.lastIndex) }
+      if (previous === undefined || previous.term !== term) {
+        logEndByNode[nodeIndex] = {
+          term,
+          lastIndex: log.lastIndex,
+          entry: log.entry(log.lastIndex)
+        }
         return undefined
       }
-      if (log.lastIndex < before.last) {
-        return `${name} leads term ${term} and dropped entry ${before.last}`
+      if (log.lastIndex < previous.lastIndex) {
+        return `${name} leads term ${term} and dropped entry ${previous.lastIndex}`
       }
-      if (before.entry !== undefined && before.last >= log.firstIndex) {
-        const now = log.entry(before.last)
-        if (now !== before.entry && (now === undefined || !sameEntry(now, before.entry))) {
-          return `${name} leads term ${term} and replaced entry ${before.last}`
+      if (previous.entry !== undefined && previous.lastIndex >= log.firstIndex) {
+        const current = log.entry(previous.lastIndex)
+        if (
+          current !== previous.entry &&
+          (current === undefined || !sameEntry(current, previous.entry))
+        ) {
+          return `${name} leads term ${term} and replaced entry ${previous.lastIndex}`
         }
       }
-      if (log.lastIndex !== before.last) {
-        before.last = log.lastIndex
-        before.entry = log.entry(log.lastIndex)
+      if (log.lastIndex !== previous.lastIndex) {
+        previous.lastIndex = log.lastIndex
+        previous.entry = log.entry(log.lastIndex)
       }
       return undefined
     }

@@ -13,18 +13,18 @@ export const leaderCompleteness: Invariant = {
   title: "LeaderCompleteness",
   on: ["Stepped"],
   make: () => {
-    const committed = new CommittedLog()
+    const committedLog = new CommittedLog()
     const checkedTerms = new Set<Term>()
     return (world, event) => {
       if (event._tag !== "Stepped" || event.node.raft === undefined) return undefined
       const { raft } = event.node
-      if (committed.recordCommits(event.node)) {
-        const problem = checkLaterLeaders(world, committed, raft.term)
+      if (committedLog.recordCommits(event.node)) {
+        const problem = checkLaterLeaders(world, committedLog, raft.term)
         if (problem !== undefined) return problem
       }
       if (raft.role !== "leader" || checkedTerms.has(raft.term)) return undefined
       checkedTerms.add(raft.term)
-      return checkHasCommitted(event.node, committed)
+      return checkHasCommitted(event.node, committedLog)
     }
   }
 }
@@ -32,13 +32,13 @@ export const leaderCompleteness: Invariant = {
 /** Checks the leaders of terms after `term`. A commit observed in `term` happened in that term or earlier. */
 const checkLaterLeaders = (
   world: World,
-  committed: CommittedLog,
+  committedLog: CommittedLog,
   term: Term
 ): string | undefined => {
   for (const node of world.nodes) {
     const { raft } = node
     if (raft === undefined || raft.role !== "leader" || raft.term <= term) continue
-    const problem = checkHasCommitted(node, committed)
+    const problem = checkHasCommitted(node, committedLog)
     if (problem !== undefined) return problem
   }
   return undefined
@@ -46,12 +46,12 @@ const checkLaterLeaders = (
 
 const checkHasCommitted = (
   { name, raft }: SimNode,
-  committed: CommittedLog
+  committedLog: CommittedLog
 ): string | undefined => {
   const { log, term: leaderTerm } = raft!
-  const last = committed.lastBefore(leaderTerm)
-  if (last === 0 || last < log.firstIndex - 1) return undefined
-  const term = log.term(last)
-  if (term === committed.term(last)) return undefined
-  return `${name} leads term ${leaderTerm} without the committed entry ${last} of term ${committed.term(last)}: it has ${term === undefined ? "none" : `one of term ${term}`}`
+  const lastCommitted = committedLog.lastIndexBeforeTerm(leaderTerm)
+  if (lastCommitted === 0 || lastCommitted < log.firstIndex - 1) return undefined
+  const term = log.term(lastCommitted)
+  if (term === committedLog.term(lastCommitted)) return undefined
+  return `${name} leads term ${leaderTerm} without the committed entry ${lastCommitted} of term ${committedLog.term(lastCommitted)}: it has ${term === undefined ? "none" : `one of term ${term}`}`
 }

@@ -13,12 +13,12 @@ import { sameEntry } from "./sameEntry.ts"
 
 interface RecordedEntry {
   readonly entry: Entry
-  readonly termBefore: Term | undefined
+  readonly prevTerm: Term | undefined
 }
 
 /** A copy of a node's log at the previous event. Entries below the log's first index are stale. */
 interface LogCopy {
-  last: LogIndex
+  lastIndex: LogIndex
   readonly entries: Map<LogIndex, Entry>
 }
 
@@ -27,25 +27,25 @@ export const logMatching: Invariant = {
   title: "LogMatching",
   on: ["Stepped", "Started"],
   make: () => {
-    const seenByIndex = new Map<LogIndex, Array<RecordedEntry>>()
+    const recordsByIndex = new Map<LogIndex, Array<RecordedEntry>>()
     const copyByNode: Array<LogCopy> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name } = event.node
+      const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
       const { log } = raft
-      const copy = (copyByNode[number] ??= { last: 0, entries: new Map() })
+      const copy = (copyByNode[nodeIndex] ??= { lastIndex: 0, entries: new Map() })
       for (let index = firstChangedIndex(copy, log); index <= log.lastIndex; index++) {
         const entry = log.entry(index)
         if (entry === undefined) return `${name} has a gap at ${index}`
         copy.entries.set(index, entry)
-        const before = log.entry(index - 1)
-        if (before !== undefined && before.time > entry.time)
+        const previous = log.entry(index - 1)
+        if (previous !== undefined && previous.time > entry.time)
           return `${name}: time goes back at ${index}`
-        const problem = recordAndCheckEntry(seenByIndex, entry, index, log.term(index - 1))
+        const problem = recordAndCheckEntry(recordsByIndex, entry, index, log.term(index - 1))
         if (problem !== undefined) return `${name} at ${index} in term ${entry.term}: ${problem}`
       }
-      copy.last = log.lastIndex
+      copy.lastIndex = log.lastIndex
       return undefined
     }
   }
@@ -54,30 +54,30 @@ export const logMatching: Invariant = {
 /** The first index that changed since the previous event. Logs change only at the end, so scan backwards. */
 const firstChangedIndex = (copy: LogCopy, log: LogView): LogIndex => {
   if (log.lastIndex < log.firstIndex) return log.lastIndex + 1
-  let index = Math.min(copy.last, log.lastIndex)
+  let index = Math.min(copy.lastIndex, log.lastIndex)
   while (index >= log.firstIndex && log.entry(index) !== copy.entries.get(index)) index--
   return Math.max(index + 1, log.firstIndex)
 }
 
 const recordAndCheckEntry = (
-  seenByIndex: Map<LogIndex, Array<RecordedEntry>>,
+  recordsByIndex: Map<LogIndex, Array<RecordedEntry>>,
   entry: Entry,
   index: LogIndex,
-  termBefore: Term | undefined
+  prevTerm: Term | undefined
 ): string | undefined => {
   if (entry.index !== index) return `the entry has index ${entry.index}`
-  if (termBefore !== undefined && termBefore > entry.term) {
-    return `terms go back along the log, from ${termBefore}`
+  if (prevTerm !== undefined && prevTerm > entry.term) {
+    return `terms go back along the log, from ${prevTerm}`
   }
-  const known = seenByIndex.get(index)
-  const seen = known?.find((seen) => seen.entry.term === entry.term)
-  if (seen === undefined) {
-    if (known === undefined) seenByIndex.set(index, [{ entry, termBefore }])
-    else known.push({ entry, termBefore })
+  const records = recordsByIndex.get(index)
+  const record = records?.find((record) => record.entry.term === entry.term)
+  if (record === undefined) {
+    if (records === undefined) recordsByIndex.set(index, [{ entry, prevTerm }])
+    else records.push({ entry, prevTerm })
     return undefined
   }
-  if (!sameEntry(seen.entry, entry)) return "another log holds another entry there"
-  return seen.termBefore === termBefore
+  if (!sameEntry(record.entry, entry)) return "another log holds another entry there"
+  return record.prevTerm === prevTerm
     ? undefined
-    : `another log has term ${seen.termBefore} before it, not ${termBefore}`
+    : `another log has term ${record.prevTerm} before it, not ${prevTerm}`
 }

@@ -12,7 +12,7 @@ import type { Invariant } from "../Invariant.ts"
 
 interface PreviousState {
   configuration: Configuration
-  last: LogIndex
+  lastIndex: LogIndex
   applied: LogIndex
 }
 
@@ -24,22 +24,26 @@ export const membershipSafety: Invariant = {
     const previousByNode: Array<PreviousState> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name } = event.node
+      const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
       const { configuration, log } = raft
-      const before = previousByNode[number]
-      if (event._tag === "Started" || before === undefined) {
-        previousByNode[number] = { configuration, last: log.lastIndex, applied: log.applied }
+      const previous = previousByNode[nodeIndex]
+      if (event._tag === "Started" || previous === undefined) {
+        previousByNode[nodeIndex] = {
+          configuration,
+          lastIndex: log.lastIndex,
+          applied: log.applied
+        }
         return undefined
       }
-      const { configuration: old, last, applied } = before
-      before.configuration = configuration
-      before.last = log.lastIndex
-      before.applied = log.applied
+      const { configuration: oldConfig, lastIndex, applied } = previous
+      previous.configuration = configuration
+      previous.lastIndex = log.lastIndex
+      previous.applied = log.applied
       const problem =
-        (raft.role === "leader" ? checkOnePendingChange(raft, last) : undefined) ??
-        (old !== configuration && countAppliedChanges(log, applied) === 1
-          ? checkQuorumOverlap(old, configuration)
+        (raft.role === "leader" ? checkOnePendingChange(raft, lastIndex) : undefined) ??
+        (oldConfig !== configuration && countAppliedChanges(log, applied) === 1
+          ? checkQuorumOverlap(oldConfig, configuration)
           : undefined)
       return problem === undefined ? undefined : `${name}: ${problem}`
     }
@@ -68,16 +72,19 @@ const checkOnePendingChange = ({ log }: RaftView, lastBefore: LogIndex): string 
   return undefined
 }
 
-const checkQuorumOverlap = (old: Configuration, now: Configuration): string | undefined => {
-  if (old.voters.length === 0) return undefined
-  if (now.voters.length === 0) return "the last voter is gone"
-  const oldHalves = [old.voters, old.votersOutgoing]
-  const nowHalves = [now.voters, now.votersOutgoing]
+const checkQuorumOverlap = (
+  oldConfig: Configuration,
+  newConfig: Configuration
+): string | undefined => {
+  if (oldConfig.voters.length === 0) return undefined
+  if (newConfig.voters.length === 0) return "the last voter is gone"
+  const oldHalves = [oldConfig.voters, oldConfig.votersOutgoing]
+  const newHalves = [newConfig.voters, newConfig.votersOutgoing]
   // A joint quorum needs a majority of each half (outgoing and new voters), so one overlapping pair is enough.
-  const overlaps = oldHalves.some((left) => nowHalves.some((right) => alwaysOverlap(left, right)))
+  const overlaps = oldHalves.some((left) => newHalves.some((right) => alwaysOverlap(left, right)))
   return overlaps
     ? undefined
-    : `majorities of ${old.voters.join(", ")} and of ${now.voters.join(", ")} may not overlap`
+    : `majorities of ${oldConfig.voters.join(", ")} and of ${newConfig.voters.join(", ")} may not overlap`
 }
 
 /** Two majorities must overlap if their sizes add up to more than the union of the voters. */

@@ -23,16 +23,16 @@ export const monotonicIndices: Invariant = {
     const previousByNode: Array<PreviousState> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name, disk } = event.node
+      const { nodeIndex, raft, name, disk } = event.node
       if (raft === undefined) return undefined
-      const before = previousByNode[number]
-      const hasJustStarted = event._tag === "Started" || before === undefined
+      const previous = previousByNode[nodeIndex]
+      const hasJustStarted = event._tag === "Started" || previous === undefined
       const problem =
         checkIndexOrder(raft) ??
-        (hasJustStarted ? checkRestored(disk, raft) : checkMonotonic(before, raft))
+        (hasJustStarted ? checkRestored(disk, raft) : checkMonotonic(previous, raft))
       if (problem !== undefined) return `${name}: ${problem}`
-      if (hasJustStarted) previousByNode[number] = captureState(raft)
-      else updateState(before, raft)
+      if (hasJustStarted) previousByNode[nodeIndex] = captureState(raft)
+      else updateState(previous, raft)
       return undefined
     }
   }
@@ -45,11 +45,11 @@ const captureState = ({ term, vote, log }: RaftView): PreviousState => ({
   applied: log.applied
 })
 
-const updateState = (before: PreviousState, { term, vote, log }: RaftView): void => {
-  before.term = term
-  before.vote = vote
-  before.commit = log.commit
-  before.applied = log.applied
+const updateState = (previous: PreviousState, { term, vote, log }: RaftView): void => {
+  previous.term = term
+  previous.vote = vote
+  previous.commit = log.commit
+  previous.applied = log.applied
 }
 
 const checkIndexOrder = ({ log }: RaftView): string | undefined => {
@@ -62,15 +62,16 @@ const checkIndexOrder = ({ log }: RaftView): string | undefined => {
 }
 
 const checkMonotonic = (
-  before: PreviousState,
+  previous: PreviousState,
   { term, vote, log }: RaftView
 ): string | undefined => {
-  if (term < before.term) return `the term went from ${before.term} to ${term}`
-  if (term === before.term && before.vote !== undefined && vote !== before.vote) {
-    return `the vote of term ${term} went from ${before.vote} to ${vote}`
+  if (term < previous.term) return `the term went from ${previous.term} to ${term}`
+  if (term === previous.term && previous.vote !== undefined && vote !== previous.vote) {
+    return `the vote of term ${term} went from ${previous.vote} to ${vote}`
   }
-  if (log.commit < before.commit) return `commit went from ${before.commit} to ${log.commit}`
-  if (log.applied < before.applied) return `applied went from ${before.applied} to ${log.applied}`
+  if (log.commit < previous.commit) return `commit went from ${previous.commit} to ${log.commit}`
+  if (log.applied < previous.applied)
+    return `applied went from ${previous.applied} to ${log.applied}`
   return undefined
 }
 

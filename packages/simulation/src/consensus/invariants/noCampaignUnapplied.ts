@@ -21,17 +21,17 @@ export const noCampaignUnapplied: Invariant = {
     const previousByNode: Array<PreviousState> = []
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
-      const { number, raft, name } = event.node
+      const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
-      const before = (previousByNode[number] ??= { role: raft.role, term: raft.term })
-      const campaigns =
-        raft.role !== "follower" && (raft.role !== before.role || raft.term !== before.term)
-      before.role = raft.role
-      before.term = raft.term
-      const change = campaigns ? findUnappliedChange(raft.log) : undefined
-      return change === undefined
+      const previous = (previousByNode[nodeIndex] ??= { role: raft.role, term: raft.term })
+      const isCampaigning =
+        raft.role !== "follower" && (raft.role !== previous.role || raft.term !== previous.term)
+      previous.role = raft.role
+      previous.term = raft.term
+      const changeIndex = isCampaigning ? findUnappliedChange(raft.log) : undefined
+      return changeIndex === undefined
         ? undefined
-        : `${name} is ${raft.role} of term ${raft.term} and has not applied the change at ${change}`
+        : `${name} is ${raft.role} of term ${raft.term} and has not applied the change at ${changeIndex}`
     }
   }
 }

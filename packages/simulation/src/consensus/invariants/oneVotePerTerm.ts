@@ -15,11 +15,11 @@ export const oneVotePerTerm: Invariant = {
     const recordAndCheckVote = (voter: IncarnationId, term: Term, candidate: IncarnationId) => {
       let terms = votes.get(voter)
       if (terms === undefined) votes.set(voter, (terms = new Map()))
-      const before = terms.get(term)
-      if (before === undefined) terms.set(term, candidate)
-      return before === undefined || before === candidate
+      const previous = terms.get(term)
+      if (previous === undefined) terms.set(term, candidate)
+      return previous === undefined || previous === candidate
         ? undefined
-        : `${voter} voted for ${before} and for ${candidate} in term ${term}`
+        : `${voter} voted for ${previous} and for ${candidate} in term ${term}`
     }
     return (_, event) => {
       if (event._tag === "Sent") {

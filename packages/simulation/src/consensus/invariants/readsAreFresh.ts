@@ -10,18 +10,18 @@ import type { Invariant } from "../Invariant.ts"
 export const readsAreFresh: Invariant = {
   rule: "RA13",
   title: "ReadsAreFresh",
-  on: ["ReadIndexed", "Called", "Answered"],
+  on: ["ReadIndexAssigned", "Called", "Answered"],
   make: () => {
     const acknowledgedAtCall = new Map<Operation["calledAt"], LogIndex>()
     return (world, event) => {
       switch (event._tag) {
-        case "ReadIndexed":
-          return event.index < event.acknowledged
-            ? `${event.node.name} reads at ${event.index}; ${event.acknowledged} was acknowledged before`
+        case "ReadIndexAssigned":
+          return event.index < event.acknowledgedIndex
+            ? `${event.node.name} reads at ${event.index}; ${event.acknowledgedIndex} was acknowledged before`
             : undefined
         case "Called":
           if (event.operation.kind !== "read") return undefined
-          acknowledgedAtCall.set(event.operation.calledAt, world.history.acknowledged)
+          acknowledgedAtCall.set(event.operation.calledAt, world.history.acknowledgedIndex)
           return undefined
         case "Answered": {
           const { calledAt, client, index } = event.operation

@@ -11,7 +11,7 @@ import type { Invariant, StateMachineView } from "../Invariant.ts"
  * The log indexes and sequence numbers of a session's commands that took effect (were not duplicates), in
  * order.
  */
-interface Effects {
+interface ExecutedCommands {
   readonly indexes: Array<LogIndex>
   readonly seqs: Array<number>
 }
@@ -22,52 +22,52 @@ export const snapshotEqualsReplay: Invariant = {
   on: ["Applied", "SnapshotInstalled", "Started"],
   make: () => {
     const digests = new Map<LogIndex, number>()
-    const sessions = new Map<number, Effects>()
+    const sessions = new Map<number, ExecutedCommands>()
     let highestApplied: LogIndex = 0
     return (_, event) => {
       if (event._tag === "SnapshotInstalled" || event._tag === "Started") {
-        const { name, machine } = event.node
-        const digest = digests.get(machine.applied)
+        const { name, stateMachine } = event.node
+        const digest = digests.get(stateMachine.appliedIndex)
         const problem =
-          digest !== undefined && digest !== machine.digest
+          digest !== undefined && digest !== stateMachine.digest
             ? "the digest differs"
-            : checkSessions(sessions, machine)
+            : checkSessions(sessions, stateMachine)
         return problem === undefined
           ? undefined
-          : `${name} restored the snapshot at ${machine.applied}, and ${problem}`
+          : `${name} restored the snapshot at ${stateMachine.appliedIndex}, and ${problem}`
       }
       if (event._tag !== "Applied" || event.entry.index <= highestApplied) return undefined
       const { entry, node, tookEffect } = event
       highestApplied = entry.index
-      digests.set(entry.index, node.machine.digest)
-      if (tookEffect) recordEffect(sessions, entry.index, decodeCommand(entry.data))
+      digests.set(entry.index, node.stateMachine.digest)
+      if (tookEffect) recordCommand(sessions, entry.index, decodeCommand(entry.data))
       return undefined
     }
   }
 }
 
-const recordEffect = (
-  sessions: Map<number, Effects>,
+const recordCommand = (
+  sessions: Map<number, ExecutedCommands>,
   index: LogIndex,
   { session, seq }: { readonly session: number; readonly seq: number }
 ): void => {
-  let effects = sessions.get(session)
-  if (effects === undefined) sessions.set(session, (effects = { indexes: [], seqs: [] }))
-  effects.indexes.push(index)
-  effects.seqs.push(seq)
+  let commands = sessions.get(session)
+  if (commands === undefined) sessions.set(session, (commands = { indexes: [], seqs: [] }))
+  commands.indexes.push(index)
+  commands.seqs.push(seq)
 }
 
 /** Describes the first session that differs. Searches backwards, because snapshots are usually recent. */
 const checkSessions = (
-  sessions: ReadonlyMap<number, Effects>,
+  sessions: ReadonlyMap<number, ExecutedCommands>,
   machine: StateMachineView
 ): string | undefined => {
   for (const [id, { indexes, seqs }] of sessions) {
     let count = indexes.length
-    while (count > 0 && indexes[count - 1]! > machine.applied) count--
+    while (count > 0 && indexes[count - 1]! > machine.appliedIndex) count--
     const state = machine.session(id)
-    if ((state?.effects ?? 0) !== count || (count > 0 && state?.seq !== seqs[count - 1])) {
-      return `session ${id} is at ${state?.seq} after ${state?.effects} effects, not at ${seqs[count - 1]} after ${count}`
+    if ((state?.executedCount ?? 0) !== count || (count > 0 && state?.seq !== seqs[count - 1])) {
+      return `session ${id} is at ${state?.seq} after ${state?.executedCount} effects, not at ${seqs[count - 1]} after ${count}`
     }
   }
   return undefined

@@ -12,21 +12,21 @@ export const stateMachineSafety: Invariant = {
   on: ["Applied", "SnapshotInstalled", "Started"],
   make: () => {
     const digests = new Map<LogIndex, number>()
-    const applied: Array<LogIndex> = []
+    const appliedByNode: Array<LogIndex> = []
     return (_, event) => {
       if (event._tag === "SnapshotInstalled" || event._tag === "Started") {
-        applied[event.node.number] = event.node.machine.applied
+        appliedByNode[event.node.nodeIndex] = event.node.stateMachine.appliedIndex
         return undefined
       }
       if (event._tag !== "Applied") return undefined
-      const { number, machine, name } = event.node
+      const { nodeIndex, stateMachine, name } = event.node
       const { index } = event.entry
-      const before = applied[number] ?? index - 1
-      applied[number] = index
-      if (index !== before + 1) return `${name} applied ${index} after ${before}`
+      const previous = appliedByNode[nodeIndex] ?? index - 1
+      appliedByNode[nodeIndex] = index
+      if (index !== previous + 1) return `${name} applied ${index} after ${previous}`
       const digest = digests.get(index)
-      if (digest === undefined) digests.set(index, machine.digest)
-      else if (digest !== machine.digest) return `${name} is in another state at ${index}`
+      if (digest === undefined) digests.set(index, stateMachine.digest)
+      else if (digest !== stateMachine.digest) return `${name} is in another state at ${index}`
       return undefined
     }
   }

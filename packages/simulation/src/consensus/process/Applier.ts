@@ -2,7 +2,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { emptyImage, type StateMachineImage } from "../StateMachine.ts"
+import { emptySnapshotData, type SnapshotData } from "../StateMachine.ts"
 import type { Process } from "../Process.ts"
 
 export class Applier {
@@ -25,24 +25,25 @@ export class Applier {
   install(snapshot: SnapshotMeta): void {
     const { process } = this
     this.queue = []
-    process.machine.install(readImage(process, snapshot))
+    process.stateMachine.install(readSnapshotData(process, snapshot))
     process.cloud.emit({ _tag: "SnapshotInstalled", node: process, snapshot })
-    process.requests.onInstalled()
+    process.requests.onSnapshotInstalled()
   }
 
   /**
-   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `keep` entries
+   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `trailingEntries` entries
    * that the snapshot covers.
    */
-  takeSnapshot(keep: number): void {
+  takeSnapshot(trailingEntries: number): void {
     const { process } = this
-    const { machine, disk } = process
+    const { stateMachine, disk } = process
     const log = process.raft!.log
     const index = log.applied
-    if (this.isSnapshotting || index <= disk.snapshot.index || index !== machine.applied) return
+    if (this.isSnapshotting || index <= disk.snapshot.index || index !== stateMachine.appliedIndex)
+      return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
-    const image = captureImage(process)
+    const contents = captureSnapshotData(process)
     const snapshot: SnapshotMeta = {
       index,
       term: log.term(index)!,
@@ -50,19 +51,21 @@ export class Applier {
       configuration: process.raft!.configuration,
       reference: `${process.id}#${process.generation}@${index}`,
       bytes: 100,
-      digest: String(machine.digest)
+      digest: String(stateMachine.digest)
     }
     this.isSnapshotting = true
-    process.after(process.cloud.profile.snapshotMs, () => this.store(snapshot, image, keep))
+    process.schedule(process.cloud.profile.snapshotMs, () =>
+      this.store(snapshot, contents, trailingEntries)
+    )
   }
 
-  private store(snapshot: SnapshotMeta, image: StateMachineImage, keep: number): void {
+  private store(snapshot: SnapshotMeta, contents: SnapshotData, trailingEntries: number): void {
     const { process } = this
     const { disk } = process
     this.isSnapshotting = false
     if (disk.snapshot.index >= snapshot.index) return
-    const keepFrom = Math.max(1, snapshot.index + 1 - keep)
-    disk.store(snapshot, image)
+    const keepFrom = Math.max(1, snapshot.index + 1 - trailingEntries)
+    disk.storeSnapshot(snapshot, contents)
     disk.compact(snapshot, keepFrom)
     process.cloud.emit({ _tag: "SnapshotStored", node: process, snapshot })
     process.step({ _tag: "SnapshotTaken", snapshot, keepFrom })
@@ -71,51 +74,55 @@ export class Applier {
   private schedule(): void {
     if (this.isScheduled || this.queue.length === 0) return
     this.isScheduled = true
-    this.process.after(this.process.speed.applyMs(), () => this.applyQueued())
+    this.process.schedule(this.process.timing.applyMs(), () => this.applyQueued())
   }
 
   private applyQueued(): void {
     const { process } = this
     this.isScheduled = false
     if (this.queue.length === 0) return
-    const entries = this.queue.splice(0, process.speed.applyCount(this.queue.length))
+    const entries = this.queue.splice(0, process.timing.applyCount(this.queue.length))
     const results = entries.map((entry) => {
-      const applied = process.machine.apply(entry)
-      const { tookEffect } = applied
+      const outcome = process.stateMachine.apply(entry)
+      const { tookEffect } = outcome
       process.cloud.emit({ _tag: "Applied", node: process, entry, tookEffect })
-      return applied
+      return outcome
     })
-    if (process.crashesAt("beforeAnswer")) return
-    entries.forEach((entry, at) => process.requests.onApplied(entry, results[at]!.result))
-    const index = process.machine.applied
-    if (process.cloud.profile.reportMaxMs === 0) this.report(index)
-    else process.after(process.speed.reportMs(), () => this.report(index))
+    if (process.crashIfDue("beforeAnswer")) return
+    entries.forEach((entry, position) =>
+      process.requests.onApplied(entry, results[position]!.result)
+    )
+    const index = process.stateMachine.appliedIndex
+    if (process.cloud.profile.applyReportMaxMs === 0) this.reportApplied(index)
+    else process.schedule(process.timing.applyReportMs(), () => this.reportApplied(index))
     this.schedule()
   }
 
   /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */
-  private report(index: LogIndex): void {
+  private reportApplied(index: LogIndex): void {
     const { process } = this
     if (index < this.reportedIndex) return
     this.reportedIndex = index
     if (!process.step({ _tag: "Applied", index })) return
-    const { snapshotEvery, snapshotKeep } = process.cloud.profile
-    if (process.machine.applied - process.disk.snapshot.index >= snapshotEvery) {
-      this.takeSnapshot(snapshotKeep)
+    const { snapshotThreshold, trailingEntries } = process.cloud.profile
+    if (process.stateMachine.appliedIndex - process.disk.snapshot.index >= snapshotThreshold) {
+      this.takeSnapshot(trailingEntries)
     }
   }
 }
 
 /** Reads the contents of a snapshot from the disk. */
-const readImage = (process: Process, snapshot: SnapshotMeta): StateMachineImage => {
-  const image = process.disk.image(snapshot.reference)
-  if (image === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
-  return image
+const readSnapshotData = (process: Process, snapshot: SnapshotMeta): SnapshotData => {
+  const contents = process.disk.readSnapshot(snapshot.reference)
+  if (contents === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
+  return contents
 }
 
-/** Copies the state machine as the contents of a new snapshot. `breaks` holds deliberate bugs. */
-const captureImage = (process: Process): StateMachineImage => {
-  const image = process.machine.image()
-  const { sessions } = emptyImage(0)
-  return process.breaks.snapshotWithoutSessions === true ? { ...image, sessions } : image
+/** Copies the state machine as the contents of a new snapshot. */
+const captureSnapshotData = (process: Process): SnapshotData => {
+  const contents = process.stateMachine.snapshot()
+  const { sessions } = emptySnapshotData(0)
+  return process.injectedBugs.snapshotWithoutSessions === true
+    ? { ...contents, sessions }
+    : contents
 }

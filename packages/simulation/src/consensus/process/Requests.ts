@@ -6,7 +6,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Output } from "@distri/raft/Output"
-import { encodeCommand, encodeNoise } from "../Command.ts"
+import { encodeCommand, encodeFiller } from "../Command.ts"
 import type { Operation } from "../History.ts"
 import type { Process } from "../Process.ts"
 
@@ -24,7 +24,7 @@ export interface Request {
 interface Read {
   readonly request: Request
   /** The highest acknowledged index when the read arrived. */
-  readonly acknowledged: LogIndex
+  readonly acknowledgedIndex: LogIndex
 }
 
 /** A write that was appended in `term`, and waits until its index is applied. */
@@ -38,7 +38,7 @@ export class Requests {
   /**
    * Writes that wait for their log indexes, by token: the number by which Raft's output refers to a request.
    */
-  private readonly proposed = new Map<number, ReadonlyArray<Request>>()
+  private readonly proposedWrites = new Map<number, ReadonlyArray<Request>>()
   private readonly waiters = new Map<LogIndex, Array<Waiter>>()
   /** Reads that wait for their read index, by token. */
   private readonly pendingReads = new Map<number, Read>()
@@ -55,29 +55,29 @@ export class Requests {
     if (request.operation.kind === "read") return this.requestReadIndex(request)
     this.queuedWrites.push(request)
     if (this.queuedWrites.length === 1) {
-      this.process.after(this.process.speed.turnMs(), () => this.propose())
+      this.process.schedule(this.process.timing.batchWindowMs(), () => this.propose())
     }
   }
 
   /** Proposes `count` filler entries that no client waits for. */
-  addNoise(count: number): void {
+  proposeFiller(count: number): void {
     const { cloud } = this.process
     const token = cloud.nextToken()
-    const entries = Array.from({ length: count }, () => encodeNoise(cloud.nextToken()))
+    const entries = Array.from({ length: count }, () => encodeFiller(cloud.nextToken()))
     this.process.step({ _tag: "Proposed", token, entries, timeMs: this.process.clockMs() })
   }
 
   onOutput({ proposed, reads, refused }: Output): void {
     for (const { token, first, term } of proposed) {
-      const requests = this.proposed.get(token) ?? []
-      this.proposed.delete(token)
+      const requests = this.proposedWrites.get(token) ?? []
+      this.proposedWrites.delete(token)
       requests.forEach((request, offset) => this.addWaiter(first + offset, { term, request }))
     }
     for (const { token, leader } of refused) {
       const reply: Reply = { _tag: "Refused", leader: leader?.split("/")[0] }
-      for (const request of this.proposed.get(token) ?? []) request.sendReply(reply)
+      for (const request of this.proposedWrites.get(token) ?? []) request.sendReply(reply)
       this.pendingReads.get(token)?.request.sendReply(reply)
-      this.proposed.delete(token)
+      this.proposedWrites.delete(token)
       this.pendingReads.delete(token)
     }
     for (const { token, index } of reads) this.onReadIndex(token, index)
@@ -98,16 +98,19 @@ export class Requests {
   }
 
   /** Drops the writes that an installed snapshot skipped. Their outcome is unknown, so they get no reply. */
-  onInstalled(): void {
+  onSnapshotInstalled(): void {
     for (const index of this.waiters.keys()) {
-      if (index <= this.process.machine.applied) this.waiters.delete(index)
+      if (index <= this.process.stateMachine.appliedIndex) this.waiters.delete(index)
     }
     this.serveReads()
   }
 
   private requestReadIndex(request: Request): void {
     const token = this.process.cloud.nextToken()
-    this.pendingReads.set(token, { request, acknowledged: this.process.cloud.history.acknowledged })
+    this.pendingReads.set(token, {
+      request,
+      acknowledgedIndex: this.process.cloud.history.acknowledgedIndex
+    })
     this.process.step({ _tag: "ReadRequested", token })
   }
 
@@ -115,7 +118,7 @@ export class Requests {
     const requests = this.queuedWrites
     this.queuedWrites = []
     const token = this.process.cloud.nextToken()
-    this.proposed.set(token, requests)
+    this.proposedWrites.set(token, requests)
     this.process.step({
       _tag: "Proposed",
       token,
@@ -127,32 +130,37 @@ export class Requests {
   }
 
   private addWaiter(index: LogIndex, waiter: Waiter): void {
-    if (this.process.breaks.acknowledgeBeforeCommit === true) {
+    if (this.process.injectedBugs.acknowledgeBeforeCommit === true) {
       return waiter.request.sendReply({ _tag: "Done", result: 1, index })
     }
-    const others = this.waiters.get(index)
-    if (others === undefined) this.waiters.set(index, [waiter])
-    else others.push(waiter)
+    const waiters = this.waiters.get(index)
+    if (waiters === undefined) this.waiters.set(index, [waiter])
+    else waiters.push(waiter)
   }
 
   private onReadIndex(token: number, index: LogIndex): void {
     const read = this.pendingReads.get(token)
     if (read === undefined) return
     this.pendingReads.delete(token)
-    const { request, acknowledged } = read
-    this.process.cloud.emit({ _tag: "ReadIndexed", node: this.process, index, acknowledged })
+    const { request, acknowledgedIndex } = read
+    this.process.cloud.emit({
+      _tag: "ReadIndexAssigned",
+      node: this.process,
+      index,
+      acknowledgedIndex
+    })
     this.indexedReads.push({ request, index })
     this.serveReads()
   }
 
   private serveReads(): void {
     if (this.indexedReads.length === 0) return
-    const { machine, breaks } = this.process
+    const { stateMachine, injectedBugs } = this.process
     const isReady = (index: LogIndex) =>
-      index <= machine.applied || breaks.readBeforeApplied === true
+      index <= stateMachine.appliedIndex || injectedBugs.readBeforeApplied === true
     for (const { request, index } of this.indexedReads) {
       if (!isReady(index)) continue
-      const result = machine.read(request.operation.key)
+      const result = stateMachine.read(request.operation.key)
       request.sendReply({ _tag: "Done", result, index })
     }
     this.indexedReads = this.indexedReads.filter(({ index }) => !isReady(index))

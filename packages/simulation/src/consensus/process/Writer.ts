@@ -10,8 +10,8 @@ import type { Process } from "../Process.ts"
 export class Writer {
   private isSyncing = false
   /** The number of the last batch written, and of the last batch reported to the Raft core as durable. */
-  private written = 0
-  private confirmed = 0
+  private lastWrittenBatch = 0
+  private lastConfirmedBatch = 0
   private readonly process: Process
 
   constructor(process: Process) {
@@ -19,12 +19,12 @@ export class Writer {
   }
 
   write(batch: Batch): void {
-    const { disk, breaks } = this.process
+    const { disk, injectedBugs } = this.process
     disk.write(batch)
-    const areEarlierConfirmed = this.confirmed === this.written
-    this.written = batch.batch
-    if (breaks.answerBeforeSync === true && !this.process.sendAll(batch.afterPersist)) return
-    if ((!batch.mustSync && areEarlierConfirmed) || breaks.persistedBeforeSync === true) {
+    const areEarlierConfirmed = this.lastConfirmedBatch === this.lastWrittenBatch
+    this.lastWrittenBatch = batch.batch
+    if (injectedBugs.answerBeforeSync === true && !this.process.sendAll(batch.afterPersist)) return
+    if ((!batch.mustSync && areEarlierConfirmed) || injectedBugs.persistedBeforeSync === true) {
       this.confirm(batch)
     } else this.startSync()
   }
@@ -34,23 +34,23 @@ export class Writer {
     this.isSyncing = true
     const { disk } = this.process
     const count = disk.unsyncedCount
-    this.process.after(this.process.speed.syncMs(), () => this.finishSync(count))
+    this.process.schedule(this.process.timing.syncMs(), () => this.finishSync(count))
   }
 
   private finishSync(count: number): void {
     const { process } = this
-    if (process.crashesAt("beforeSync")) return
+    if (process.crashIfDue("beforeSync")) return
     this.isSyncing = false
-    const synced: Array<Batch> = []
-    for (let left = count; left > 0; left--) {
+    const syncedBatches: Array<Batch> = []
+    for (let remaining = count; remaining > 0; remaining--) {
       const batch = process.disk.syncOne()
       process.cloud.emit({ _tag: "Synced", node: process, batch })
-      if (batch.batch > this.confirmed) synced.push(batch)
+      if (batch.batch > this.lastConfirmedBatch) syncedBatches.push(batch)
     }
-    if (process.crashesAt("afterSync")) return
-    if (process.cloud.profile.mergesBatches) this.confirmAll(synced)
-    else for (const batch of synced) if (!this.confirm(batch)) return
-    if (this.written > this.confirmed) this.startSync()
+    if (process.crashIfDue("afterSync")) return
+    if (process.cloud.profile.mergesBatches) this.confirmAll(syncedBatches)
+    else for (const batch of syncedBatches) if (!this.confirm(batch)) return
+    if (this.lastWrittenBatch > this.lastConfirmedBatch) this.startSync()
   }
 
   /** Reports only the last batch, because `Persisted` covers all earlier batches. */
@@ -70,9 +70,9 @@ export class Writer {
    * Installs the batch's snapshot, if any, and sends its messages. Returns whether the process is still up.
    */
   private completeBatch(batch: Batch): boolean {
-    this.confirmed = batch.batch
+    this.lastConfirmedBatch = batch.batch
     if (batch.snapshot !== undefined) this.process.applier.install(batch.snapshot)
-    if (this.process.breaks.answerBeforeSync === true) return true
+    if (this.process.injectedBugs.answerBeforeSync === true) return true
     return this.process.sendAll(batch.afterPersist)
   }
 }

@@ -5,7 +5,7 @@
  * acknowledged entry.
  */
 import * as Effect from "effect/Effect"
-import { append, barrier, bytes, deduplicate, read, withRetry, commands } from "../log.ts"
+import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -23,24 +23,24 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
     assertEqual(entries, yield* read(other, 1, last), "two readers see the same entries")
     assertEqual(
       entries.map(({ index }) => index),
-      entries.map((_, at) => at + 1),
+      entries.map((_, n) => n + 1),
       "indices grow by one"
     )
-    assertEqual(deduplicate(commands(entries)), ["a", "b", "c"], "the commands are in order")
+    assertEqual(deduplicate(textsOf(entries)), ["a", "b", "c"], "the commands are in order")
   }),
   contractTest("[RL2] every later read finds an acknowledged entry at its index", function* () {
     const { leader, other } = yield* open()
     for (const writer of [leader, other]) {
       const index = yield* append(writer, "kept")
       for (const reader of [leader, other])
-        assertEqual(commands(yield* read(reader, index, index)), ["kept"], "the entry is readable")
+        assertEqual(textsOf(yield* read(reader, index, index)), ["kept"], "the entry is readable")
     }
   }),
   contractTest("[RL3] stores an entry unchanged, at most once per attempt", function* () {
     const { leader, other } = yield* open()
     for (const log of [leader, other]) {
-      const before = yield* barrier(log)
-      const buffer = bytes("first")
+      const previous = yield* barrier(log)
+      const buffer = encodeText("first")
       let attempts = 0
       yield* withRetry(
         Effect.suspend(() => {
@@ -49,26 +49,26 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
         })
       )
       buffer.fill(0)
-      const found = commands(yield* read(log, before + 1, yield* barrier(log)))
-      assert(found.length >= 1 && found.length <= attempts, "at most one copy per attempt")
+      const texts = textsOf(yield* read(log, previous + 1, yield* barrier(log)))
+      assert(texts.length >= 1 && texts.length <= attempts, "at most one copy per attempt")
       assert(
-        found.every((word) => word === "first"),
+        texts.every((word) => word === "first"),
         "the log holds only the original bytes"
       )
     }
   }),
   contractTest("[RL4] sequential appends get increasing indices", function* () {
     const { leader, other } = yield* open()
-    let before = 0
-    for (let at = 0; at < 20; at += 1) {
-      const index = yield* append(at % 2 === 0 ? leader : other, `entry ${at}`)
-      assert(index > before, `${index} comes after ${before}`)
-      before = index
+    let previous = 0
+    for (let n = 0; n < 20; n += 1) {
+      const index = yield* append(n % 2 === 0 ? leader : other, `entry ${n}`)
+      assert(index > previous, `${index} comes after ${previous}`)
+      previous = index
     }
   }),
   contractTest("[RL5] a barrier covers all acknowledged and delivered entries", function* () {
     const { leader, other } = yield* open()
-    for (let at = 0; at < 5; at += 1) {
+    for (let n = 0; n < 5; n += 1) {
       const acknowledged = yield* append(leader, "a")
       assert((yield* barrier(other)) >= acknowledged, "the barrier covers the acknowledged entry")
       const delivered = yield* append(other, "b")

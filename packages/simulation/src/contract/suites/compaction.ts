@@ -10,12 +10,12 @@ import * as Stream from "effect/Stream"
 import {
   append,
   barrier,
-  bytes,
+  encodeText,
   deduplicate,
   awaitReadError,
   read,
   withRetry,
-  commands,
+  textsOf,
   writeSnapshot
 } from "../log.ts"
 import {
@@ -30,18 +30,18 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
   contractTest("[RL6] a reader that needs compacted entries fails with Compacted", function* () {
     const { leader } = yield* open()
     const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
-    const at = indexes[1]!
-    yield* writeSnapshot(leader, at, Stream.make(bytes("state")))
-    yield* leader.trim(at)
-    const error = yield* awaitReadError(leader, at)
+    const snapshotIndex = indexes[1]!
+    yield* writeSnapshot(leader, snapshotIndex, Stream.make(encodeText("state")))
+    yield* leader.trim(snapshotIndex)
+    const error = yield* awaitReadError(leader, snapshotIndex)
     assert(error instanceof Compacted, "the read fails instead of skipping entries")
     assertEqual(
       [error.first, error.snapshot.index],
-      [at + 1, at],
+      [snapshotIndex + 1, snapshotIndex],
       "the error names the first index and the snapshot"
     )
-    const rest = yield* read(leader, at + 1, yield* barrier(leader))
-    assertEqual(deduplicate(commands(rest)), ["c"], "the remaining entries are readable")
+    const rest = yield* read(leader, snapshotIndex + 1, yield* barrier(leader))
+    assertEqual(deduplicate(textsOf(rest)), ["c"], "the remaining entries are readable")
   }),
   contractTest("[RL10] trim stops at the latest complete snapshot", function* () {
     const { leader } = yield* open()
@@ -49,17 +49,17 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
     const [first, , last] = indexes
     yield* leader.trim(last!)
     assertEqual(
-      deduplicate(commands(yield* read(leader, 1, last!))),
+      deduplicate(textsOf(yield* read(leader, 1, last!))),
       ["a", "b", "c"],
       "without a snapshot, no entry is compacted"
     )
-    yield* writeSnapshot(leader, first!, Stream.make(bytes("state")))
+    yield* writeSnapshot(leader, first!, Stream.make(encodeText("state")))
     yield* leader.trim(last!)
     const error = yield* awaitReadError(leader, first!)
     assert(error instanceof Compacted, "entries covered by the snapshot are compacted")
     assert(error.snapshot.index >= error.first - 1, "the snapshot reaches the first entry")
     assertEqual(
-      deduplicate(commands(yield* read(leader, first! + 1, last!))),
+      deduplicate(textsOf(yield* read(leader, first! + 1, last!))),
       ["b", "c"],
       "later entries remain"
     )
@@ -68,7 +68,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
     "[RL13] a full log rejects appends at once, and accepts them after compaction",
     function* () {
       const { leader } = yield* open({ retainedMaxBytes: 8192 })
-      const before = yield* barrier(leader)
+      const startIndex = yield* barrier(leader)
       // A stalled reader must not block compaction.
       yield* Effect.forkChild(
         Stream.runForEach(leader.entries(LogIndex.make(1)), () => Effect.never),
@@ -78,14 +78,14 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
       const error = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
       assertEqual(error._tag, "Overloaded", "a full log rejects appends")
       const lastIndex = yield* barrier(leader)
-      assert(lastIndex - before <= 10, "memory stays bounded")
-      yield* writeSnapshot(leader, lastIndex, Stream.make(bytes("state")))
+      assert(lastIndex - startIndex <= 10, "memory stays bounded")
+      yield* writeSnapshot(leader, lastIndex, Stream.make(encodeText("state")))
       yield* leader.trim(lastIndex)
-      const again = Effect.retry(append(leader, "again"), {
+      const appendAgain = Effect.retry(append(leader, "again"), {
         while: ({ _tag }) => _tag === "Overloaded",
         schedule: Schedule.spaced("20 millis")
       })
-      assert((yield* again) > lastIndex, "appends succeed after compaction")
+      assert((yield* appendAgain) > lastIndex, "appends succeed after compaction")
     }
   )
 ]

@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { append, barrier, bytes, deduplicate, read, withRetry, commands } from "../log.ts"
+import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -26,14 +26,18 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
       const acknowledged = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
       const identity = yield* withRetry(leader.identity)
       if (reopen === undefined) return
-      const before = commands(yield* read(leader, 1, yield* barrier(leader)))
+      const commandsBefore = textsOf(yield* read(leader, 1, yield* barrier(leader)))
       const reopened = yield* reopen
       if ((yield* withRetry(reopened.leader.identity)) !== identity) return
       const last = yield* barrier(reopened.leader)
       assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")
-      const found = yield* read(reopened.leader, 1, last)
-      assertEqual(commands(found), before, "the restart preserves the commands")
-      assertEqual(deduplicate(before), ["a", "b", "c"], "the log holds the appended commands")
+      const actual = yield* read(reopened.leader, 1, last)
+      assertEqual(textsOf(actual), commandsBefore, "the restart preserves the commands")
+      assertEqual(
+        deduplicate(commandsBefore),
+        ["a", "b", "c"],
+        "the log holds the appended commands"
+      )
     }
   ),
   contractTest("[RL14] an interrupted call leaves no partial entry", function* () {
@@ -43,20 +47,20 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
       const calls = Effect.all(
         [
           read(log, start + 1, start + 1000),
-          log.append(bytes("half"), { id: "half" }),
+          log.append(encodeText("half"), { id: "half" }),
           log.barrier
         ],
         { concurrency: "unbounded" }
       )
-      for (let at = 0; at < 50; at += 1) {
-        const fiber = yield* Effect.forkChild(calls, { startImmediately: at % 2 === 0 })
-        if (at % 3 === 0) yield* Effect.yieldNow
+      for (let position = 0; position < 50; position += 1) {
+        const fiber = yield* Effect.forkChild(calls, { startImmediately: position % 2 === 0 })
+        if (position % 3 === 0) yield* Effect.yieldNow
         yield* Fiber.interrupt(fiber)
       }
       const index = yield* append(log, "whole")
-      const found = commands(yield* read(log, 1, index))
+      const actual = textsOf(yield* read(log, 1, index))
       assert(
-        found.every((word) => word === "half" || word === "whole"),
+        actual.every((word) => word === "half" || word === "whole"),
         "every entry is complete"
       )
     }
@@ -65,16 +69,16 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
     const scope = yield* Scope.make()
     const { leader, other } = yield* Scope.provide(open(), scope)
     const last = yield* append(leader, "a")
-    const waiting = yield* Effect.forEach([leader, other], (log) =>
+    const pendingReads = yield* Effect.forEach([leader, other], (log) =>
       Effect.forkChild(Effect.flip(read(log, last + 1, last + 1000)), { startImmediately: true })
     )
     yield* Effect.yieldNow
     yield* Scope.close(scope, Exit.void)
-    const stopping = new Unavailable({ reason: "Stopping" })
-    for (const [at, log] of [leader, other].entries()) {
-      assertEqual(yield* Fiber.join(waiting[at]!), stopping, "a pending read fails")
-      assertEqual(yield* Effect.flip(log.barrier), stopping, "a barrier fails")
-      const { _tag } = yield* Effect.flip(log.append(bytes("b"), { id: "b" }))
+    const stoppingError = new Unavailable({ reason: "Stopping" })
+    for (const [position, log] of [leader, other].entries()) {
+      assertEqual(yield* Fiber.join(pendingReads[position]!), stoppingError, "a pending read fails")
+      assertEqual(yield* Effect.flip(log.barrier), stoppingError, "a barrier fails")
+      const { _tag } = yield* Effect.flip(log.append(encodeText("b"), { id: "b" }))
       assert(_tag === "Unavailable" || _tag === "Ambiguous", "an append fails")
     }
   })

@@ -7,7 +7,7 @@
 import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { append, barrier, deduplicate, read, commands } from "../log.ts"
+import { append, barrier, deduplicate, read, textsOf } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -23,9 +23,11 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
       const { leader, other } = yield* open()
       for (const word of ["a", "b"]) yield* append(leader, word)
       const from = (yield* barrier(other)) + 1
-      const waiting = yield* Effect.forkChild(read(other, from, from), { startImmediately: true })
+      const pendingRead = yield* Effect.forkChild(read(other, from, from), {
+        startImmediately: true
+      })
       const index = yield* append(leader, "c")
-      const [entry] = yield* Fiber.join(waiting)
+      const [entry] = yield* Fiber.join(pendingRead)
       assertEqual(entry!.index, from, "the read starts at the requested index")
       assert(from <= index, "the read starts at or before the new entry")
     }
@@ -51,7 +53,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     yield* Effect.repeat(Effect.yieldNow, { until: () => receivedIndexes.at(-1)! >= last })
     assertEqual(
       receivedIndexes,
-      receivedIndexes.map((_, at) => at + 1),
+      receivedIndexes.map((_, position) => position + 1),
       "each entry arrives once, in order"
     )
   }),
@@ -78,9 +80,9 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     const fill = Effect.suspend(() => append(leader, `${acknowledged}`.padEnd(1000))).pipe(
       Effect.tap(() => Effect.sync(() => void (acknowledged += 1)))
     )
-    const full = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
-    assertEqual(full._tag, "Overloaded", "a full log rejects appends")
-    const found = deduplicate(commands(yield* read(leader, 1, yield* barrier(leader))))
-    assertEqual(found.length, acknowledged, "the log holds only acknowledged entries")
+    const overloadError = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
+    assertEqual(overloadError._tag, "Overloaded", "a full log rejects appends")
+    const storedCommands = deduplicate(textsOf(yield* read(leader, 1, yield* barrier(leader))))
+    assertEqual(storedCommands.length, acknowledged, "the log holds only acknowledged entries")
   })
 ]

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { append, bytes, bytesEqual, withRetry, writeSnapshot } from "../log.ts"
+import { append, encodeText, bytesEqual, withRetry, writeSnapshot } from "../log.ts"
 import {
   type Engine,
   type ContractTest,
@@ -20,12 +20,12 @@ export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTes
     const { leader } = yield* open()
     const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
     assert(Option.isNone(yield* withRetry(leader.snapshots.latest)), "a new log has no snapshot")
-    const pieces = Array.from({ length: 5 }, (_, at) => new Uint8Array(200_000).fill(at))
-    yield* writeSnapshot(leader, LogIndex.make(indexes[2]!), Stream.fromIterable(pieces))
+    const chunks = Array.from({ length: 5 }, (_, index) => new Uint8Array(200_000).fill(index))
+    yield* writeSnapshot(leader, LogIndex.make(indexes[2]!), Stream.fromIterable(chunks))
     const older = yield* writeSnapshot(
       leader,
       LogIndex.make(indexes[0]!),
-      Stream.make(bytes("old"))
+      Stream.make(encodeText("old"))
     )
     assertEqual(older.index, indexes[2], "an older snapshot does not replace the latest")
     const latest = Option.getOrThrow(yield* withRetry(leader.snapshots.latest))
@@ -34,26 +34,28 @@ export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTes
       [indexes[2], 1_000_000],
       "the latest snapshot has the written index and size"
     )
-    const whole = Bytes.concat(pieces)
+    const expected = Bytes.concat(chunks)
     for (const offset of [0, 1, 199_999, 200_000, 999_999]) {
-      const found = yield* Stream.runCollect(leader.snapshots.read(latest, offset))
+      const actual = yield* Stream.runCollect(leader.snapshots.read(latest, offset))
       assert(
-        bytesEqual(Bytes.concat(found), whole.subarray(offset)),
+        bytesEqual(Bytes.concat(actual), expected.subarray(offset)),
         `the snapshot reads back from offset ${offset}`
       )
     }
   }),
   contractTest("[RL11] an interrupted snapshot is never visible", function* () {
     const { leader } = yield* open()
-    const at = yield* append(leader, "a")
-    const begun = yield* Deferred.make<void>()
-    const endless = Stream.concat(
-      Stream.make(bytes("half")),
-      Stream.fromEffectDrain(Effect.andThen(Deferred.succeed(begun, undefined), Effect.never))
+    const index = yield* append(leader, "a")
+    const writeStarted = yield* Deferred.make<void>()
+    const endlessStream = Stream.concat(
+      Stream.make(encodeText("half")),
+      Stream.fromEffectDrain(
+        Effect.andThen(Deferred.succeed(writeStarted, undefined), Effect.never)
+      )
     )
-    const writing = yield* Effect.forkChild(writeSnapshot(leader, at, endless))
-    yield* Deferred.await(begun)
-    yield* Fiber.interrupt(writing)
+    const writeFiber = yield* Effect.forkChild(writeSnapshot(leader, index, endlessStream))
+    yield* Deferred.await(writeStarted)
+    yield* Fiber.interrupt(writeFiber)
     assert(
       Option.isNone(yield* withRetry(leader.snapshots.latest)),
       "a partial snapshot is not visible"

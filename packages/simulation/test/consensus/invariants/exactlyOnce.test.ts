@@ -8,7 +8,7 @@ describe("exactlyOnce", () => {
     for (const node of [cloud.a, cloud.b]) {
       assert.isUndefined(cloud.applied(node, first, 11, true))
       assert.isUndefined(cloud.applied(node, again, 12, false))
-      node.machine.sessions.set(1, { seq: 1, effects: 1 })
+      node.stateMachine.sessions.set(1, { seq: 1, executedCount: 1 })
     }
     assert.isUndefined(cloud.answered(acknowledged))
     assert.isUndefined(cloud.ended())
@@ -36,12 +36,12 @@ describe("exactlyOnce", () => {
   it("[RA12] detects a missing acknowledged command, except on a lagging node", () => {
     const cloud = new HandMade(exactlyOnce)
     cloud.applied(cloud.a, first, 11, true)
-    cloud.a.machine.sessions.set(1, { seq: 1, effects: 1 })
+    cloud.a.stateMachine.sessions.set(1, { seq: 1, executedCount: 1 })
     cloud.answered(acknowledged)
     assert.isUndefined(cloud.ended())
-    cloud.b.machine.applied = 1
+    cloud.b.stateMachine.appliedIndex = 1
     assert.match(cloud.ended()!, /b lacks the acknowledged command 1/)
-    cloud.b.machine.sessions.set(1, { seq: 1, effects: 2 })
+    cloud.b.stateMachine.sessions.set(1, { seq: 1, executedCount: 2 })
     assert.match(cloud.ended()!, /b applied more commands of session 1/)
   })
 })
@@ -50,4 +50,4 @@ const first = command(1, { session: 1, seq: 1 })
 
 const again = command(2, { session: 1, seq: 1 })
 
-const acknowledged = operation({ session: 1, seq: 1, answeredAt: 2, index: 1 })
+const acknowledged = operation({ session: 1, seq: 1, returnedAt: 2, index: 1 })

@@ -22,10 +22,10 @@ describe("stateMachineSafety", () => {
     cloud.applied(cloud.a, entry(1, 1), 11)
     assert.match(cloud.applied(cloud.a, entry(3, 1), 13)!, /a applied 3 after 1/)
     assert.match(cloud.applied(cloud.a, entry(3, 1), 13)!, /a applied 3 after 3/)
-    cloud.a.machine.applied = 1
+    cloud.a.stateMachine.appliedIndex = 1
     cloud.started(cloud.a)
     assert.isUndefined(cloud.applied(cloud.a, entry(2, 1), 12))
-    cloud.a.machine.applied = 7
+    cloud.a.stateMachine.appliedIndex = 7
     cloud.installed(cloud.a)
     assert.isUndefined(cloud.applied(cloud.a, entry(8, 1), 18))
   })

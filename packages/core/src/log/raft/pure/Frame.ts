@@ -70,7 +70,7 @@ const buildFrame = (
   parts: ReadonlyArray<Uint8Array>,
   bytes: number
 ): Uint8Array => {
-  const frame = slab.take(bytes)
+  const frame = slab.allocate(bytes)
   const view = new DataView(frame.buffer, frame.byteOffset)
   frame[0] = idBytes.length
   frame.set(idBytes, 1)

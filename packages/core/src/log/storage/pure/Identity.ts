@@ -25,10 +25,10 @@ export interface Identity {
 
 export const encodeIdentity = (identity: Identity): Uint8Array => {
   const writer = new Writer(256)
-  writer.text(identity.cluster)
-  writer.text(identity.node)
-  writer.text(identity.incarnation)
-  writer.number(identity.quarantineNumber)
+  writer.string(identity.cluster)
+  writer.string(identity.node)
+  writer.string(identity.incarnation)
+  writer.varint(identity.quarantineNumber)
   const body = writer.finish()
   const bytes = new Uint8Array(markerBytes + 4 + body.length)
   writeMarker(bytes, magicNumbers.identity)
@@ -52,10 +52,10 @@ export const decodeIdentity = (
   if (view.getUint32(markerBytes, true) !== Crc32c.of(body)) return undefined
   const reader = new Reader(body)
   const identity = reader.finish({
-    cluster: reader.text(),
-    node: reader.text(),
-    incarnation: reader.text(),
-    quarantineNumber: reader.number()
+    cluster: reader.string(),
+    node: reader.string(),
+    incarnation: reader.string(),
+    quarantineNumber: reader.varint()
   })
   return "problem" in identity ? undefined : identity
 }

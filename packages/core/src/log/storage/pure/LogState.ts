@@ -8,7 +8,7 @@
 import type { HardState } from "@distri/raft/HardState"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { Stored } from "@distri/raft/wire/RecordCodec"
+import type { StoredBatch } from "@distri/raft/wire/RecordCodec"
 
 export interface LogState {
   /** The id of the log. */
@@ -33,7 +33,7 @@ export interface Compaction {
   readonly keepFrom: LogIndex
 }
 
-export const afterBatch = (state: LogState, batch: Stored): LogState | string => {
+export const afterBatch = (state: LogState, batch: StoredBatch): LogState | string => {
   const { entries, snapshot, truncateFrom } = batch
   let { lastIndex } = state
   if (snapshot !== undefined) lastIndex = snapshot.index

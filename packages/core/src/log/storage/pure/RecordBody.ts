@@ -6,7 +6,7 @@
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
-import { decodeBatch, encodeBatch, type Stored } from "@distri/raft/wire/RecordCodec"
+import { decodeBatch, encodeBatch, type StoredBatch } from "@distri/raft/wire/RecordCodec"
 import { Reader } from "@distri/raft/wire/Reader"
 import { Writer } from "@distri/raft/wire/Writer"
 import type { Compaction, LogState } from "./LogState.ts"
@@ -15,10 +15,10 @@ import type { Compaction, LogState } from "./LogState.ts"
 export const encodeHead = (state: LogState, entries: ReadonlyArray<Entry> = []): Uint8Array => {
   const { hardState, snapshot } = state
   const writer = new Writer(512)
-  writer.text(state.log)
-  writer.text(state.previousSnapshot)
-  writer.number(state.lastIndex)
-  writer.data(encodeBatch({ hardState, truncateFrom: undefined, entries, snapshot }))
+  writer.string(state.log)
+  writer.string(state.previousSnapshot)
+  writer.varint(state.lastIndex)
+  writer.byteArray(encodeBatch({ hardState, truncateFrom: undefined, entries, snapshot }))
   return writer.finish()
 }
 
@@ -27,8 +27,12 @@ export const decodeHead = (
   bytes: Uint8Array
 ): { readonly state: LogState; readonly entries: ReadonlyArray<Entry> } | undefined => {
   const reader = new Reader(bytes)
-  const head = { log: reader.text(), previousSnapshot: reader.text(), lastIndex: reader.number() }
-  const batch = decodeBatch(reader.data())
+  const head = {
+    log: reader.string(),
+    previousSnapshot: reader.string(),
+    lastIndex: reader.varint()
+  }
+  const batch = decodeBatch(reader.byteArray())
   if ("problem" in batch || "problem" in reader.finish(head)) return undefined
   const { hardState, snapshot, entries } = batch
   return snapshot === undefined ? undefined : { state: { ...head, hardState, snapshot }, entries }
@@ -36,14 +40,14 @@ export const decodeHead = (
 
 export const encodeCompaction = ({ hardState, snapshot, keepFrom }: Compaction): Uint8Array => {
   const writer = new Writer(512)
-  writer.number(keepFrom)
-  writer.data(encodeBatch({ hardState, truncateFrom: undefined, entries: [], snapshot }))
+  writer.varint(keepFrom)
+  writer.byteArray(encodeBatch({ hardState, truncateFrom: undefined, entries: [], snapshot }))
   return writer.finish()
 }
 
 export const decodeCompaction = (bytes: Uint8Array): Compaction | undefined => {
   const reader = new Reader(bytes)
-  const parts = reader.finish({ keepFrom: reader.number(), batch: reader.data() })
+  const parts = reader.finish({ keepFrom: reader.varint(), batch: reader.byteArray() })
   const batch = "problem" in parts ? parts : decodeBatch(parts.batch)
   if ("problem" in parts || "problem" in batch) return undefined
   const { hardState, snapshot } = batch
@@ -69,9 +73,9 @@ export const writeBatches = (
   }
 }
 
-export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<Stored> | undefined => {
+export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<StoredBatch> | undefined => {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
-  const batches: Array<Stored> = []
+  const batches: Array<StoredBatch> = []
   let position = 0
   while (position + 4 <= bytes.length) {
     const end = position + 4 + view.getUint32(position, true)

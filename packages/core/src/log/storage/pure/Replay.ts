@@ -9,7 +9,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Restored } from "@distri/raft/Restored"
-import type { Stored } from "@distri/raft/wire/RecordCodec"
+import type { StoredBatch } from "@distri/raft/wire/RecordCodec"
 import { afterBatch, afterCompaction, type LogState } from "./LogState.ts"
 import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
 import type { ScannedRecord } from "./Record.ts"
@@ -88,7 +88,7 @@ export class Replay {
     return problem
   }
 
-  private applyBatch(batch: Stored): string | undefined {
+  private applyBatch(batch: StoredBatch): string | undefined {
     if (this.state === undefined) return "the head record is missing"
     const next = afterBatch(this.state, batch)
     if (batch.snapshot !== undefined) {

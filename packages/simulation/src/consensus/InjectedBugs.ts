@@ -1,14 +1,13 @@
 /**
- * Deliberate bugs ("breaks") for mutation testing of the simulator. The flags here affect the simulated shell
- * (the I/O code around the Raft core); those of the core are in `RaftConfig.breaks`. If no seed detects a
- * bug, the simulator has a blind spot.
+ * Deliberate bugs for mutation testing: if no seed detects one, the simulator has a blind spot. The switches
+ * here affect the simulated I/O code. Those for the Raft algorithm itself are in `RaftConfig.injectedBugs`.
  */
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 
-type CoreBreaks = NonNullable<RaftConfig["breaks"]>
+type RaftBugs = NonNullable<RaftConfig["injectedBugs"]>
 
 /** Bugs in the I/O code around the Raft core. */
-export interface ShellBreaks {
+export interface IoBugs {
   /** RA8: the vote is not read back after a restart. */
   readonly forgetVoteOnRestart?: boolean
   /** RA4: a node that lost its disk comes back under its old id. */
@@ -31,10 +30,10 @@ export interface ShellBreaks {
   readonly readBeforeApplied?: boolean
 }
 
-export type Breaks = CoreBreaks & ShellBreaks
+export type InjectedBugs = RaftBugs & IoBugs
 
 /** Maps each flag to the SPEC rule that it violates. */
-export const brokenRules: Record<keyof Breaks, string> = {
+export const ruleByBug: Record<keyof InjectedBugs, string> = {
   commitEarlierTerms: "RA6",
   voteTwice: "RA8",
   answerAppendEarly: "RA11",
@@ -62,4 +61,5 @@ export const brokenRules: Record<keyof Breaks, string> = {
   readBeforeApplied: "RA12"
 }
 
-export const isBreak = (name: string): name is keyof Breaks => Object.hasOwn(brokenRules, name)
+export const isBugName = (name: string): name is keyof InjectedBugs =>
+  Object.hasOwn(ruleByBug, name)

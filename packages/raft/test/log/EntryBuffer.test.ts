@@ -1,11 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { headBytes } from "../../src/Entry.ts"
+import { entryHeaderBytes } from "../../src/Entry.ts"
 import { InvariantViolation } from "../../src/invariant.ts"
 import { entries, entry, logOf, snapshot } from "./entries.ts"
 
 const fresh = snapshot(0, 0)
 
-describe("Retained", () => {
+describe("EntryBuffer", () => {
   it("finds where two logs can still match, skipping whole terms", () => {
     const whole = logOf(fresh, 2, 2, 5, 5, 5)
     const compacted = logOf(snapshot(10, 3), 3, 3, 4, 4, 4)
@@ -72,7 +72,7 @@ describe("Retained", () => {
     const log = logOf(before)
     const all = [1, 2, 3, 4].map((term) => entry(100 + term, term, 10))
     log.append(all)
-    const size = headBytes + 10
+    const size = entryHeaderBytes + 10
     for (const [from, maxBytes, count] of [
       [101, 0, 1],
       [101, size - 1, 1],

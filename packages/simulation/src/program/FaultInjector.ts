@@ -12,15 +12,15 @@ import type { Machine } from "./Machine.ts"
 import type { AnyOptions } from "./Options.ts"
 import type { AddressPool } from "./AddressPool.ts"
 
-type LastingFault = Extract<Fault, { readonly forMs: number }>
+type TemporaryFault = Extract<Fault, { readonly forMs: number }>
 
-export class Faults {
+export class FaultInjector {
   private readonly net: SimNet
   private readonly journal: Journal
   private readonly machines: ReadonlyMap<string, Machine>
   private readonly addressPool: AddressPool
   private readonly canLose: AnyOptions["canLose"]
-  private readonly active = new Set<LastingFault>()
+  private readonly activeFaults = new Set<TemporaryFault>()
   private isStopped = false
   /** How many node crashes, restarts and moves were injected so far. */
   private terminations = 0
@@ -49,7 +49,7 @@ export class Faults {
 
   /** Ends all faults and restarts the machines that are down. */
   heal(): void {
-    for (const fault of this.active) this.end(fault)
+    for (const fault of this.activeFaults) this.end(fault)
     this.isStopped = true
     this.journal.add("", "all faults are over")
     this.kernel.enter(() => {
@@ -61,7 +61,7 @@ export class Faults {
     if (this.isStopped || this.isVetoed(fault)) return
     this.journal.add("", `fault ${describeFault(fault)}`)
     if ("forMs" in fault) {
-      this.active.add(fault)
+      this.activeFaults.add(fault)
       this.kernel.setTimer(this.net.process, fault.forMs, () => this.end(fault))
     }
     switch (fault.kind) {
@@ -90,16 +90,16 @@ export class Faults {
   private isVetoed(fault: Fault): boolean {
     if (this.canLose === undefined) return false
     if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
-    const running = new Map<string, Context.Context<any>>()
+    const servicesByNode = new Map<string, Context.Context<any>>()
     for (const { name, services, isTerminating } of this.machines.values()) {
-      if (services !== undefined && !isTerminating) running.set(name, services)
+      if (services !== undefined && !isTerminating) servicesByNode.set(name, services)
     }
     const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
-    return !nodes.every((node) => this.canLose!(node, running, this.terminations))
+    return !nodes.every((node) => this.canLose!(node, servicesByNode, this.terminations))
   }
 
-  private end(fault: LastingFault): void {
-    if (!this.active.delete(fault)) return
+  private end(fault: TemporaryFault): void {
+    if (!this.activeFaults.delete(fault)) return
     if (fault.kind === "pause") this.machine(fault.node).resume(fault)
     else this.applyToLinks(fault, -1)
   }
@@ -145,9 +145,9 @@ export class Faults {
   }
 
   private reset(from: string, to: string, isHalf: boolean): void {
-    for (const connection of this.net.between(from, to)) {
-      const { left, right } = connection
-      if (isHalf) connection.lose(left.host.name === from ? left : right)
+    for (const connection of this.net.connectionsBetween(from, to)) {
+      const { client, server } = connection
+      if (isHalf) connection.dropSilently(client.host.name === from ? client : server)
       else connection.reset()
     }
   }

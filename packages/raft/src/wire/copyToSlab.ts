@@ -8,8 +8,8 @@ import { Slab } from "./Slab.ts"
 const slab = new Slab()
 
 /** Returns a copy of `bytes` that the log can retain. */
-export const keep = (bytes: Uint8Array): Uint8Array => {
-  const copy = slab.take(bytes.length)
+export const copyToSlab = (bytes: Uint8Array): Uint8Array => {
+  const copy = slab.allocate(bytes.length)
   copy.set(bytes)
   return copy
 }

@@ -2,7 +2,7 @@
 import type { Operation } from "./Operation.ts"
 
 /** Returns why the history is malformed, which indicates a bug in the recording code, or undefined. */
-export const historyProblem = (
+export const validateHistory = (
   history: ReadonlyArray<Operation<unknown, unknown>>
 ): string | undefined => {
   for (const { client, called, returned } of history) {
@@ -11,14 +11,14 @@ export const historyProblem = (
       return `an operation of client ${client} is called at ${called} and returns at ${returned}`
     }
   }
-  const inOrder = history.toSorted(
+  const sorted = history.toSorted(
     (left, right) => left.called - right.called || (left.returned < right.returned ? -1 : 1)
   )
   const busyUntil = new Map<string, number>()
-  for (const { client, called, returned } of inOrder) {
-    const until = busyUntil.get(client) ?? -Infinity
-    if (called < until) {
-      return `client ${client} calls at ${called}, before its last call returned at ${until}`
+  for (const { client, called, returned } of sorted) {
+    const lastReturn = busyUntil.get(client) ?? -Infinity
+    if (called < lastReturn) {
+      return `client ${client} calls at ${called}, before its last call returned at ${lastReturn}`
     }
     // A client that gave up may call again, although its operation may still take effect.
     if (returned < Infinity) busyUntil.set(client, returned)

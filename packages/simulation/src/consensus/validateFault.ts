@@ -4,42 +4,45 @@
 import type { Fault } from "./Fault.ts"
 
 /** Returns the requirement that `value` fails ("has to be ..."), or undefined. `names`: the node names. */
-type Check = (value: unknown, names: ReadonlyArray<string>) => string | undefined
+type FieldValidator = (value: unknown, names: ReadonlyArray<string>) => string | undefined
 
-const nonNegative: Check = (value) =>
+const nonNegative: FieldValidator = (value) =>
   typeof value === "number" && Number.isFinite(value) && value >= 0
     ? undefined
     : "has to be a number of 0 or more"
 
-const ratio: Check = (value) =>
+const ratio: FieldValidator = (value) =>
   nonNegative(value, []) === undefined && (value as number) <= 1
     ? undefined
     : "has to be a number from 0 to 1"
 
-const flag: Check = (value) => (typeof value === "boolean" ? undefined : "has to be true or false")
+const flag: FieldValidator = (value) =>
+  typeof value === "boolean" ? undefined : "has to be true or false"
 
-const name: Check = (value, names) =>
-  names.some((known) => known === value) ? undefined : `has to be one of ${names.join(", ")}`
+const name: FieldValidator = (value, names) =>
+  names.some((nodeName) => nodeName === value) ? undefined : `has to be one of ${names.join(", ")}`
 
-const nameList: Check = (value, names) =>
+const nameList: FieldValidator = (value, names) =>
   Array.isArray(value) && value.every((item) => name(item, names) === undefined)
     ? undefined
     : `has to be a list of some of ${names.join(", ")}`
 
 const oneOf =
-  (...words: ReadonlyArray<string>): Check =>
+  (...choices: ReadonlyArray<string>): FieldValidator =>
   (value) =>
-    words.some((word) => word === value) ? undefined : `has to be one of ${words.join(", ")}`
+    choices.some((choice) => choice === value)
+      ? undefined
+      : `has to be one of ${choices.join(", ")}`
 
 const twoNodes = { node: name, peer: name }
 const node = { node: name }
-const lasting = { forMs: nonNegative }
+const duration = { forMs: nonNegative }
 
 /** The fields of each kind, besides `kind` and `at`. */
-const fields: Readonly<Record<Fault["kind"], Readonly<Record<string, Check>>>> = {
-  partition: { ...lasting, shape: oneOf("split", "oneWay", "ring"), nodes: nameList },
-  storm: { ...lasting, lossRatio: ratio, duplicateRatio: ratio, extraMs: nonNegative },
-  slowLink: { ...lasting, from: name, to: name, extraMs: nonNegative },
+const fieldsByKind: Readonly<Record<Fault["kind"], Readonly<Record<string, FieldValidator>>>> = {
+  partition: { ...duration, shape: oneOf("split", "oneWay", "ring"), nodes: nameList },
+  storm: { ...duration, lossRatio: ratio, duplicateRatio: ratio, extraMs: nonNegative },
+  slowLink: { ...duration, from: name, to: name, extraMs: nonNegative },
   crash: {
     ...node,
     point: oneOf("now", "beforeWrite", "beforeSync", "afterSync", "betweenSends", "beforeAnswer"),
@@ -48,9 +51,9 @@ const fields: Readonly<Record<Fault["kind"], Readonly<Record<string, Check>>>> =
     isTorn: flag,
     losesDisk: flag
   },
-  pause: { ...node, ...lasting },
-  slowDisk: { ...node, ...lasting, syncMs: nonNegative },
-  slowApply: { ...node, ...lasting, applyMs: nonNegative },
+  pause: { ...node, ...duration },
+  slowDisk: { ...node, ...duration, syncMs: nonNegative },
+  slowApply: { ...node, ...duration, applyMs: nonNegative },
   transfer: twoNodes,
   campaign: twoNodes,
   forgetLeader: twoNodes,
@@ -68,19 +71,19 @@ const fields: Readonly<Record<Fault["kind"], Readonly<Record<string, Check>>>> =
 
 /** The node names of a run: the initial voters, and two spares that may join later. */
 export const nodeNames = (voterCount: number): ReadonlyArray<string> =>
-  Array.from({ length: voterCount + 2 }, (_, number) => `n${number + 1}`)
+  Array.from({ length: voterCount + 2 }, (_, index) => `n${index + 1}`)
 
 /** Returns an error message if `fault` is invalid for a cluster with these node names. */
-export const faultProblem = (fault: unknown, names: ReadonlyArray<string>): string | undefined => {
+export const validateFault = (fault: unknown, names: ReadonlyArray<string>): string | undefined => {
   if (typeof fault !== "object" || fault === null) return "a fault has to be an object"
   const record = fault as Readonly<Record<string, unknown>>
   const { kind } = record
-  if (typeof kind !== "string" || !Object.hasOwn(fields, kind)) {
-    return `kind is ${JSON.stringify(kind)}, and has to be one of ${Object.keys(fields).join(", ")}`
+  if (typeof kind !== "string" || !Object.hasOwn(fieldsByKind, kind)) {
+    return `kind is ${JSON.stringify(kind)}, and has to be one of ${Object.keys(fieldsByKind).join(", ")}`
   }
   for (const [field, check] of Object.entries({
     at: nonNegative,
-    ...fields[kind as Fault["kind"]]
+    ...fieldsByKind[kind as Fault["kind"]]
   })) {
     const problem = check(record[field], names)
     if (problem !== undefined) {

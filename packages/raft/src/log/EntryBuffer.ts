@@ -4,7 +4,7 @@ import { invariant } from "../invariant.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
 
 /** A shared empty array, to avoid allocations. */
-export const none: ReadonlyArray<Entry> = []
+export const noEntries: ReadonlyArray<Entry> = []
 
 /**
  * Holds the entries that are in memory, and compares them with the logs of other nodes.
@@ -13,14 +13,14 @@ export const none: ReadonlyArray<Entry> = []
  * consistency check for the first retained entry needs it (Raft §7). Entries are immutable and are returned
  * without copying.
  */
-export class Retained {
+export class EntryBuffer {
   private baseIndex: LogIndex
   private baseTerm: Term
   private entries: Array<Entry> = []
   /**
    * The last result of `range`: the followers, the disk and the application usually need the same entries.
    */
-  private cachedRange: ReadonlyArray<Entry> = none
+  private cachedRange: ReadonlyArray<Entry> = noEntries
 
   constructor(baseIndex: LogIndex, baseTerm: Term) {
     this.baseIndex = baseIndex
@@ -40,9 +40,9 @@ export class Retained {
   }
 
   entry(index: LogIndex): Entry | undefined {
-    const at = index - this.baseIndex - 1
+    const position = index - this.baseIndex - 1
     // V8 deoptimizes the access after an out-of-bounds read.
-    return at >= 0 && at < this.entries.length ? this.entries[at] : undefined
+    return position >= 0 && position < this.entries.length ? this.entries[position] : undefined
   }
 
   /** The term of the entry at `index`. Also known for `firstIndex - 1`. */
@@ -69,10 +69,10 @@ export class Retained {
     index: LogIndex,
     term: Term
   ): { readonly index: LogIndex; readonly term: Term } {
-    let at = index
-    let localTerm = this.term(at)
-    while (localTerm !== undefined && localTerm > term) localTerm = this.term(--at)
-    return { index: at, term: localTerm ?? 0 }
+    let position = index
+    let localTerm = this.term(position)
+    while (localTerm !== undefined && localTerm > term) localTerm = this.term(--position)
+    return { index: position, term: localTerm ?? 0 }
   }
 
   /** The entries from `from` on that fit into `maxBytes`, and at least one if there is one. */
@@ -89,8 +89,8 @@ export class Retained {
 
   /** Whether a change of membership is among the retained entries from `from` to `to`. */
   protected hasConfChange(from: LogIndex, to: LogIndex): boolean {
-    for (let at = Math.max(from, this.firstIndex); at <= to; at++) {
-      if (this.entry(at)?.kind === "confChange") return true
+    for (let position = Math.max(from, this.firstIndex); position <= to; position++) {
+      if (this.entry(position)?.kind === "confChange") return true
     }
     return false
   }
@@ -99,7 +99,7 @@ export class Retained {
   protected range(from: LogIndex, to: LogIndex): ReadonlyArray<Entry> {
     invariant(from > this.baseIndex && to <= this.lastIndex, "RA7: only what is retained is read")
     const count = to - from + 1
-    if (count <= 0) return none
+    if (count <= 0) return noEntries
     if (this.cachedRange.length !== count || this.cachedRange[0]!.index !== from) {
       this.cachedRange = this.entries.slice(from - this.firstIndex, to - this.baseIndex)
     }
@@ -108,8 +108,8 @@ export class Retained {
 
   /** Adds `entries` from position `start` of that array on. */
   protected push(entries: ReadonlyArray<Entry>, start: number): void {
-    for (let at = start; at < entries.length; at++) {
-      const entry = entries[at]!
+    for (let position = start; position < entries.length; position++) {
+      const entry = entries[position]!
       invariant(
         entry.index === this.lastIndex + 1,
         "RA3: each entry directly follows the previous one"
@@ -121,7 +121,7 @@ export class Retained {
   /** Deletes the entries from index `from` on. */
   protected truncateFrom(from: LogIndex): void {
     this.entries.length = from - this.firstIndex
-    this.cachedRange = none
+    this.cachedRange = noEntries
   }
 
   /** Deletes the entries before index `from`. The term at `from - 1` must be known. */
@@ -129,7 +129,7 @@ export class Retained {
     const term = this.term(from - 1)
     invariant(term !== undefined, "RA7: only what is retained is dropped")
     this.entries = this.entries.slice(from - this.firstIndex)
-    this.cachedRange = none
+    this.cachedRange = noEntries
     this.baseIndex = from - 1
     this.baseTerm = term
   }
@@ -137,7 +137,7 @@ export class Retained {
   /** Deletes all entries. The next entry has index `baseIndex + 1`. */
   protected clear(baseIndex: LogIndex, baseTerm: Term): void {
     this.entries = []
-    this.cachedRange = none
+    this.cachedRange = noEntries
     this.baseIndex = baseIndex
     this.baseTerm = baseTerm
   }

@@ -13,10 +13,10 @@ interface Change {
   readonly file: SimFile
 }
 
-export class SimNames {
+export class DirectoryEntries {
   private cached = new Map<string, SimFile>()
   private durable = new Map<string, SimFile>()
-  private unsynced: Array<Change> = []
+  private unsyncedChanges: Array<Change> = []
 
   get(path: string): SimFile | undefined {
     return this.cached.get(path)
@@ -46,40 +46,42 @@ export class SimNames {
 
   /** Persists the changes in `directory`, and the earlier changes to the same paths. */
   sync(directory: string): void {
-    const needed = new Set<string>()
-    const rest: Array<Change> = []
+    const requiredPaths = new Set<string>()
+    const stillUnsynced: Array<Change> = []
     const persisted: Array<Change> = []
-    for (const change of this.unsynced.toReversed()) {
+    for (const change of this.unsyncedChanges.toReversed()) {
       const paths = pathsOf(change)
-      const isPersisted = paths.some((path) => parentOf(path) === directory || needed.has(path))
-      if (isPersisted) for (const path of paths) needed.add(path)
-      ;(isPersisted ? persisted : rest).push(change)
+      const isPersisted = paths.some(
+        (path) => parentOf(path) === directory || requiredPaths.has(path)
+      )
+      if (isPersisted) for (const path of paths) requiredPaths.add(path)
+      ;(isPersisted ? persisted : stillUnsynced).push(change)
     }
     for (const change of persisted.toReversed()) apply(this.durable, change)
-    this.unsynced = rest.toReversed()
+    this.unsyncedChanges = stillUnsynced.toReversed()
   }
 
   /** Keeps synced entries and data, and each unsynced change with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
     // Include removed files: if the removal was not synced, the file may reappear.
-    const unsynced = this.unsynced.map(({ file }) => file)
-    const files = new Set([...this.cached.values(), ...this.durable.values(), ...unsynced])
+    const changedFiles = this.unsyncedChanges.map(({ file }) => file)
+    const files = new Set([...this.cached.values(), ...this.durable.values(), ...changedFiles])
     for (const file of files) file.crash(random, keepRatio)
-    const lost = new Set<string>()
-    for (const change of this.unsynced) {
+    const lostPaths = new Set<string>()
+    for (const change of this.unsyncedChanges) {
       const paths = pathsOf(change)
-      if (random.chance(keepRatio) && !paths.some((path) => lost.has(path))) {
+      if (random.chance(keepRatio) && !paths.some((path) => lostPaths.has(path))) {
         apply(this.durable, change)
-      } else for (const path of paths) lost.add(path)
+      } else for (const path of paths) lostPaths.add(path)
     }
-    this.unsynced = []
+    this.unsyncedChanges = []
     this.cached = new Map(this.durable)
     for (const [path, file] of this.cached) file.path = path
   }
 
   /** Copies the durable entries and their files. */
-  copy(): SimNames {
-    const copy = new SimNames()
+  copy(): DirectoryEntries {
+    const copy = new DirectoryEntries()
     const files = new Map<SimFile, SimFile>()
     for (const [path, file] of this.durable) {
       if (!files.has(file)) files.set(file, file.copy())
@@ -91,7 +93,7 @@ export class SimNames {
 
   private recordChange(change: Change): void {
     apply(this.cached, change)
-    this.unsynced.push(change)
+    this.unsyncedChanges.push(change)
   }
 }
 
@@ -100,7 +102,7 @@ export const parentOf = (path: string): string => path.slice(0, Math.max(0, path
 const pathsOf = ({ from, to }: Change): ReadonlyArray<string> =>
   [from, to].filter((path) => path !== undefined)
 
-const apply = (names: Map<string, SimFile>, { from, to, file }: Change): void => {
-  if (from !== undefined) names.delete(from)
-  if (to !== undefined) names.set(to, file)
+const apply = (entries: Map<string, SimFile>, { from, to, file }: Change): void => {
+  if (from !== undefined) entries.delete(from)
+  if (to !== undefined) entries.set(to, file)
 }

@@ -8,23 +8,23 @@ import { isNetworkFault, type NetworkFault } from "./Network.ts"
 import type { Operator } from "./Operator.ts"
 import type { Process } from "./Process.ts"
 
-export class Faults {
+export class FaultInjector {
   private readonly cloud: Cloud
   private readonly operator: Operator
-  private readonly active = new Set<Fault>()
+  private readonly activeFaults = new Set<Fault>()
   private isStopped = false
 
   constructor(cloud: Cloud, operator: Operator, faults: ReadonlyArray<Fault>) {
     this.cloud = cloud
     this.operator = operator
-    for (const fault of faults) cloud.heap.set(fault.at, () => this.begin(fault))
+    for (const fault of faults) cloud.timers.schedule(fault.at, () => this.begin(fault))
   }
 
   /** Ends all faults and restarts crashed nodes, for the liveness phase (RA18). */
   heal(): void {
-    for (const fault of this.active) this.end(fault)
+    for (const fault of this.activeFaults) this.end(fault)
     this.isStopped = true
-    this.cloud.isFaulty = false
+    this.cloud.isFaultPhase = false
     this.cloud.network.heal()
     this.operator.heal()
     for (const node of this.cloud.nodes) {
@@ -36,14 +36,14 @@ export class Faults {
 
   private begin(fault: Fault): void {
     if (this.isStopped) return
-    this.cloud.emit({ _tag: "FaultBegan", fault })
+    this.cloud.emit({ _tag: "FaultInjected", fault })
     if ("forMs" in fault) {
-      this.active.add(fault)
-      this.cloud.heap.set(this.cloud.nowMs + fault.forMs, () => this.end(fault))
+      this.activeFaults.add(fault)
+      this.cloud.timers.schedule(this.cloud.nowMs + fault.forMs, () => this.end(fault))
     }
     if (isNetworkFault(fault)) return this.cloud.network.begin(fault)
     if (fault.kind === "flood") return this.flood(fault.entries)
-    const node = this.cloud.named(fault.node)
+    const node = this.cloud.nodeByName(fault.node)
     if (node !== undefined) this.injectAtNode(node, fault)
   }
 
@@ -54,10 +54,10 @@ export class Faults {
       case "pause":
         return node.pause(fault)
       case "slowDisk":
-        node.speed.slowSyncMs += fault.syncMs
+        node.timing.slowSyncMs += fault.syncMs
         return
       case "slowApply":
-        node.speed.slowApplyMs += fault.applyMs
+        node.timing.slowApplyMs += fault.applyMs
         return
       case "snapshot":
         return node.run(() => node.applier.takeSnapshot(fault.keep))
@@ -72,19 +72,19 @@ export class Faults {
   }
 
   /** The node to crash: the given node or, if it is already down, the next running node. */
-  private nodeToCrash({ number }: Process): Process | undefined {
+  private nodeToCrash({ nodeIndex }: Process): Process | undefined {
     const { nodes } = this.cloud
-    return [...nodes.slice(number), ...nodes.slice(0, number)].find(({ isUp }) => isUp)
+    return [...nodes.slice(nodeIndex), ...nodes.slice(0, nodeIndex)].find(({ isUp }) => isUp)
   }
 
   private flood(entries: number): void {
     for (const node of this.cloud.nodes) {
-      if (node.raft?.role === "leader") node.run(() => node.requests.addNoise(entries))
+      if (node.raft?.role === "leader") node.run(() => node.requests.proposeFiller(entries))
     }
   }
 
   private injectEvent(node: Process, { kind, peer: name }: InjectedEvent): void {
-    const peer = this.cloud.named(name)?.id
+    const peer = this.cloud.nodeByName(name)?.id
     if (kind === "campaign") node.step({ _tag: "CampaignRequested" })
     else if (kind === "forgetLeader") node.step({ _tag: "LeaderForgotten" })
     else if (peer === undefined) return
@@ -93,12 +93,12 @@ export class Faults {
   }
 
   private end(fault: Fault): void {
-    if (!this.active.delete(fault)) return
+    if (!this.activeFaults.delete(fault)) return
     if (isNetworkFault(fault)) return this.cloud.network.end(fault)
-    const node = "node" in fault ? this.cloud.named(fault.node) : undefined
+    const node = "node" in fault ? this.cloud.nodeByName(fault.node) : undefined
     if (node === undefined) return
     if (fault.kind === "pause") node.resume(fault)
-    if (fault.kind === "slowDisk") node.speed.slowSyncMs -= fault.syncMs
-    if (fault.kind === "slowApply") node.speed.slowApplyMs -= fault.applyMs
+    if (fault.kind === "slowDisk") node.timing.slowSyncMs -= fault.syncMs
+    if (fault.kind === "slowApply") node.timing.slowApplyMs -= fault.applyMs
   }
 }

@@ -2,7 +2,7 @@
 import { Random } from "../../random/Random.ts"
 import type { Profile } from "../Profile.ts"
 
-export class SpeedProfile {
+export class NodeTiming {
   /** The extra delay per sync and per apply, set by faults. */
   slowSyncMs = 0
   slowApplyMs = 0
@@ -29,9 +29,9 @@ export class SpeedProfile {
     return this.profile.tickMs + this.random.next() * this.profile.tickJitterMs
   }
 
-  /** The length of one turn of the event loop, during which events accumulate. */
-  turnMs(): number {
-    return this.random.next() * this.profile.turnMaxMs
+  /** How long events accumulate before the node processes them together. */
+  batchWindowMs(): number {
+    return this.random.next() * this.profile.batchWindowMaxMs
   }
 
   syncMs(): number {
@@ -43,12 +43,12 @@ export class SpeedProfile {
   }
 
   /** How many of the queued entries to apply in one batch. */
-  applyCount(waiting: number): number {
-    return this.random.chance(0.8) ? waiting : 1 + this.random.below(waiting)
+  applyCount(queuedCount: number): number {
+    return this.random.chance(0.8) ? queuedCount : 1 + this.random.below(queuedCount)
   }
 
   /** The delay before an apply is reported to the Raft core. */
-  reportMs(): number {
-    return this.random.next() * this.profile.reportMaxMs
+  applyReportMs(): number {
+    return this.random.next() * this.profile.applyReportMaxMs
   }
 }

@@ -1,8 +1,4 @@
-/**
- * Handles the leader's messages at a follower (Raft figure 2, AppendEntries; §7 for snapshots).
- *
- * `breaks` holds deliberate bugs that only tests enable (`internal/breaks.ts`).
- */
+/** Handles the leader's messages at a follower (Raft figure 2, AppendEntries; §7 for snapshots). */
 import { invariant } from "../invariant.ts"
 import type { Log } from "../log/Log.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
@@ -28,7 +24,7 @@ const respond = (
     index,
     hint
   }
-  if (state.breaks.answerAppendEarly === true) state.outbox.send(response)
+  if (state.injectedBugs.answerAppendEarly === true) state.outbox.send(response)
   else state.outbox.sendAfterPersist(response)
 }
 
@@ -36,7 +32,7 @@ const respond = (
  * Every later leader must have the entries that are committed here (Raft §5.4). A mismatch means that the
  * histories have diverged, and the node stops rather than spread the damage.
  */
-const checkHistory = ({ log }: State, { prevIndex, prevTerm, entries }: App): void => {
+const checkCommittedPrefix = ({ log }: State, { prevIndex, prevTerm, entries }: App): void => {
   checkCommitted(log, prevIndex, prevTerm)
   for (const { index, term } of entries) {
     if (index > log.commit) return
@@ -45,25 +41,28 @@ const checkHistory = ({ log }: State, { prevIndex, prevTerm, entries }: App): vo
 }
 
 const checkCommitted = (log: Log, index: LogIndex, term: Term): void => {
-  const known = index > log.commit ? undefined : log.term(index)
-  invariant(known === undefined || known === term, "RA4: a leader's log holds what is committed")
+  const committedTerm = index > log.commit ? undefined : log.term(index)
+  invariant(
+    committedTerm === undefined || committedTerm === term,
+    "RA4: a leader's log holds what is committed"
+  )
 }
 
 export const onAppend = (state: State, message: App): void => {
   invariant(state.role !== "leader", "RA2: a leader only appends to its own log")
-  checkHistory(state, message)
+  checkCommittedPrefix(state, message)
   const { log } = state
   const { prevIndex, prevTerm, entries } = message
   // An old message: everything up to the commit index is known to match the leader's log.
   if (prevIndex < log.commit) return respond(state, message, log.commit)
-  const last = log.maybeAppend(prevIndex, prevTerm, entries)
-  if (last === undefined) {
+  const lastNewIndex = log.maybeAppend(prevIndex, prevTerm, entries)
+  if (lastNewIndex === undefined) {
     const from = Math.min(prevIndex, log.lastIndex)
     return respond(state, message, prevIndex, log.findConflictByTerm(from, prevTerm))
   }
-  // Entries after `last` have not been compared with the leader's log.
-  log.commitTo(Math.min(message.commit, last))
-  respond(state, message, last)
+  // Entries after `lastNewIndex` have not been compared with the leader's log.
+  log.commitTo(Math.min(message.commit, lastNewIndex))
+  respond(state, message, lastNewIndex)
 }
 
 export const onHeartbeat = (state: State, message: Heartbeat): void => {
@@ -78,8 +77,8 @@ export const onHeartbeat = (state: State, message: Heartbeat): void => {
 }
 
 export const onSnapshot = (state: State, message: Snap): void => {
-  const restored = restore(state, message.snapshot)
-  respond(state, message, restored ? state.log.lastIndex : state.log.commit)
+  const isRestored = restore(state, message.snapshot)
+  respond(state, message, isRestored ? state.log.lastIndex : state.log.commit)
 }
 
 /**

@@ -2,7 +2,7 @@
  * Switches for mutation testing. Each one breaks a rule on purpose, to prove that the simulator
  * (`packages/simulation`) detects that bug. All are off by default, and only tests set them.
  */
-export interface Breaks {
+export interface InjectedBugs {
   /** RA6: commits entries of earlier terms as soon as a majority has them (Raft figure 8). */
   readonly commitEarlierTerms?: boolean
   /** RA1: gives a second vote in a term. */
