@@ -21,10 +21,18 @@ import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
 export interface Transaction {
+  /** The state before the entry. It stays intact only after a `savepoint`. */
+  readonly before: State
   /** A shallow copy owned by this transaction, so its fields can be assigned. */
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
+  /** The time that `currentDate` writes. */
+  readonly nowMs: number
+  /** The size of the documents updated so far. */
+  updatedBytes: number
+  /** The size of the documents and cursors put into the result so far. */
+  returnedBytes: number
 }
 
 /** The result of one operation. @category models */
@@ -38,7 +46,15 @@ export const make = (
 ): Transaction => {
   invariant(index === next(state.index), "ST4: entries are applied in order, without gaps")
   invariant(time >= state.time, "ST4: the time of the log never goes back")
-  return { state: { ...state, index, time }, edit, changes: [] }
+  return {
+    before: state,
+    state: { ...state, index, time },
+    edit,
+    changes: [],
+    nowMs: time,
+    updatedBytes: 0,
+    returnedBytes: 0
+  }
 }
 
 /**

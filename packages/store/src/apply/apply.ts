@@ -6,9 +6,10 @@
  * database version and the result stored for the sender.
  */
 import { checkOutside, checkSender } from "../command/validate.ts"
-import type { Batch, Command, Sender, SingleOperation } from "../command/Command.ts"
+import type { Batch, Command, Sender, SingleOperation, UserOperation } from "../command/Command.ts"
+import { pageMaxBytes } from "../command/Limits.ts"
 import type { Refused } from "../command/Refusal.ts"
-import type { Result, Written } from "../command/Result.ts"
+import type { Found, Result, Written } from "../command/Result.ts"
 import { InvariantViolation } from "../invariant.ts"
 import type { State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -16,7 +17,9 @@ import type { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
+import * as byFilter from "./byFilter.ts"
 import * as collections from "./collections.ts"
+import { conflict, hashOfWrites, runRead } from "./conflicts.ts"
 import * as documents from "./documents.ts"
 import { earlyResult, remember } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"
@@ -144,7 +147,8 @@ const recordRefusal = (
   edit: Tree.Edit
 ): Applied => {
   const tx = Transaction.make(before, entry, edit)
-  remember(tx, sender, result)
+  // After a conflict the caller retries under the same idempotency key.
+  if (result !== conflict || sender._tag !== "Key") remember(tx, sender, result)
   return { state: tx.state, result, changes: [] }
 }
 
@@ -173,8 +177,6 @@ const applyCommand = (
   const refused = checkOutside(operation)
   if (refused !== undefined) return refused
   switch (operation._tag) {
-    case "Batch":
-      return applyBatchOperation(tx, operation)
     case "OpenSession":
       return sessions.open(tx, operation)
     case "ExpireSessions":
@@ -185,14 +187,41 @@ const applyCommand = (
       tx.state.language = Math.max(tx.state.language, operation.language)
       return Transaction.writtenResult(tx, 0, 0)
     default:
-      return applySingle(tx, operation)
+      return "previewed" in operation
+        ? applyAsPreviewed(tx, operation, operation.previewed)
+        : applyOperation(tx, operation)
   }
+}
+
+const applyAsPreviewed = Work.fn(function* (
+  tx: Transaction.Transaction,
+  operation: UserOperation,
+  hash: number
+): Work.Steps<Result> {
+  Transaction.savepoint(tx)
+  const result = yield* Work.wait(applyOperation(tx, operation))
+  return result._tag !== "Written" || hash === (yield* Work.wait(hashOfWrites(tx)))
+    ? result
+    : conflict
+})
+
+/** Applies a validated operation. If it is refused, `tx` must be discarded. @category combinators */
+export const applyOperation = (tx: Transaction.Transaction, op: UserOperation): Work.Work<Result> =>
+  Work.andThen(op._tag === "Batch" ? applyBatchOperation(tx, op) : applySingle(tx, op), (result) =>
+    tx.returnedBytes > pageMaxBytes ? resultTooLarge : result
+  )
+
+const resultTooLarge: Refused = {
+  _tag: "LimitReached",
+  what: "bytes of documents in the result of a write; give it a lower limit",
+  max: pageMaxBytes
 }
 
 /** @category combinators */
 const applySingle = (
   tx: Transaction.Transaction,
-  op: SingleOperation
+  op: SingleOperation,
+  isInBatch = false
 ): Work.Work<Transaction.Outcome> => {
   switch (op._tag) {
     case "AddDocument":
@@ -202,7 +231,11 @@ const applySingle = (
     case "DeleteDocument":
       return documents.remove(tx, op)
     case "DeleteDocuments":
-      return documents.removeMatches(tx, op)
+      return byFilter.remove(tx, op)
+    case "UpdateDocuments":
+      return byFilter.update(tx, op, isInBatch)
+    case "AlterCollection":
+      return collections.alter(tx, op)
     case "CreateCollection":
       return collections.create(tx, op)
     case "DeleteCollection":
@@ -217,17 +250,25 @@ const applySingle = (
 /** Applies a batch atomically. Each operation sees the writes of the earlier ones. @category combinators */
 const applyBatchOperation = Work.fn(function* (
   tx: Transaction.Transaction,
-  { operations }: typeof Batch.Type
+  { operations, reads = [] }: typeof Batch.Type
 ): Work.Steps<Written | Refused> {
   let matched = 0
   let modified = 0
+  let found: ReadonlyArray<Found> | undefined
   Transaction.savepoint(tx)
-  for (let position = 0; position < operations.length; position += 1) {
-    const work = applySingle(tx, operations[position]!)
+  for (let position = 0; position <= operations.length; position += 1) {
+    for (const read of reads) {
+      if (read.position !== position) continue
+      const result = yield* Work.wait(runRead(tx, read))
+      if (result._tag !== "ReadResult" || result.hash !== read.hash) return conflict
+    }
+    if (position === operations.length) break
+    const work = applySingle(tx, operations[position]!, true)
     const outcome = Work.isReady(work) ? work : yield* Work.wait(work)
     if (outcome._tag !== "Written") return { _tag: "BatchRefused", position, reason: outcome }
     matched += outcome.matched
     modified += outcome.modified
+    if (outcome.found !== undefined) found = (found ?? []).concat(outcome.found)
   }
-  return Transaction.writtenResult(tx, matched, modified)
+  return { ...Transaction.writtenResult(tx, matched, modified), ...(found && { found }) }
 })

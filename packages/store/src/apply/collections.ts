@@ -1,5 +1,6 @@
-/** Applies the operations that create and delete collections and indexes. */
+/** Applies the operations that create, alter and delete collections and indexes. */
 import type {
+  AlterCollection,
   CreateCollection,
   CreateIndex,
   DeleteCollection,
@@ -30,6 +31,28 @@ export const create = (
 }
 
 /** @category combinators */
+export const alter = Work.fn(function* (
+  tx: Transaction.Transaction,
+  op: typeof AlterCollection.Type
+): Work.Steps<Transaction.Outcome> {
+  const before = Transaction.getCollection(tx, op.collection)
+  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+  const requested = (op.indexes ?? []).map(toIndexDefinition)
+  // Expired documents must not come back under another `expires`.
+  let remaining = yield* Work.wait(expireUntil(tx, before, () => false))
+  for (const index of Collections.ownIndexes(before))
+    if (!requested.some(isSameAs(index)))
+      remaining = Collections.withoutIndex(remaining, index.name)
+  let altered = yield* Work.wait(Collections.withOptions(remaining, optionsOf(op)))
+  for (const index of requested)
+    if (altered._tag === "Put" && !remaining.indexes.some(isSameAs(index)))
+      altered = yield* Work.wait(Collections.withIndex(altered.collection, index))
+  if (altered._tag !== "Put") return altered
+  Transaction.putCollection(tx, before, altered.collection)
+  return Transaction.writtenResult(tx, 0, 0)
+})
+
+/** @category combinators */
 export const remove = Work.fn(function* (
   tx: Transaction.Transaction,
   op: typeof DeleteCollection.Type
@@ -49,11 +72,8 @@ export const createIndex = Work.fn(function* (
   const before = Transaction.getCollection(tx, op.collection)
   if (before === undefined) return Transaction.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
-  const { keys, name, unique } = requested
-  const existing = Collections.ownIndexes(before).find((index) => index.name === name)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (existing?.unique === unique && equals(existing.keys, keys))
-    return Transaction.writtenResult(tx, 0, 0)
+  if (before.indexes.some(isSameAs(requested))) return Transaction.writtenResult(tx, 0, 0)
   const refused =
     Collections.indexRefusal(before, requested) ??
     Collections.buildRefusal(yield* Work.wait(countUnexpired(before, tx.state)))
@@ -80,13 +100,20 @@ export const removeIndex = (
   return Transaction.writtenResult(tx, 0, 0)
 }
 
+const isSameAs = (one: IndexDefinition) => (other: IndexDefinition) =>
+  one.name === other.name && one.unique === other.unique && equals(one.keys, other.keys)
+
 const toIndexDefinition = (index: (typeof CreateIndex.Type)["index"]): IndexDefinition => ({
   name: index.name,
   keys: index.keys,
   unique: index.unique === true
 })
 
-const optionsOf = ({ bytesMax, documentsMax, expires }: typeof CreateCollection.Type) => ({
+const optionsOf = ({
+  bytesMax,
+  documentsMax,
+  expires
+}: Omit<typeof CreateCollection.Type, "_tag">) => ({
   ...(expires === undefined ? {} : { expires }),
   ...(documentsMax === undefined ? {} : { documentsMax }),
   ...(bytesMax === undefined ? {} : { bytesMax })

@@ -10,6 +10,7 @@
 import type { Sender } from "../command/Command.ts"
 import { unacknowledgedMax } from "../command/Limits.ts"
 import type { Result } from "../command/Result.ts"
+import * as Footprint from "../state/Footprint.ts"
 import { keyName, ofKey } from "../state/resultFingerprints.ts"
 import type { Remembered, Session, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -109,6 +110,7 @@ const rememberKey = (tx: Transaction, sender: KeySender, result: Result) => {
   state.keys = Tree.set(state.keys, name, remembered, edit)
   state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
   state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, remembered))
+  state.keysFootprint += Footprint.ofReturned(result)
 }
 
 const rememberInSession = (
@@ -154,6 +156,7 @@ const overheadBytes = 200
  */
 export const bytesOfResult = ({ result }: Remembered): number =>
   overheadBytes +
+  Footprint.ofReturned(result) +
   (result._tag === "Written" ? (result.id?.length ?? 0) : JSON.stringify(result).length)
 
 /** Estimates the memory of all unacknowledged results of a session. @category getters */

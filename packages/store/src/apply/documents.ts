@@ -1,28 +1,22 @@
 /**
- * Applies the operations that add, update and delete documents. An expired document counts as absent. If a
+ * Applies the operations that add, update and delete one document. An expired document counts as absent. If a
  * write needs its id or one of its unique keys, the write removes the expired document first.
  */
-import { documentOf } from "../command/validate.ts"
-import type {
-  AddDocument,
-  DeleteDocument,
-  DeleteDocuments,
-  UpdateDocument
-} from "../command/Command.ts"
-import { matchesMax } from "../command/Limits.ts"
+import type { AddDocument, DeleteDocument, Update, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
-import * as Filter from "../filter/Filter.ts"
-import { find } from "../query/find.ts"
+import type { Found } from "../command/Result.ts"
+import { changedId, documentOf } from "../command/validate.ts"
 import * as Collections from "../state/Collections.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import { updateInSteps } from "../update/Update.ts"
+import * as Changes from "../update/Changes.ts"
+import { applyChanges } from "../update/Update.ts"
 import { equals } from "../value/Compare.ts"
-import { start, type LogIndex } from "../value/LogIndex.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
+import { checkAfter, checkBefore } from "./conditions.ts"
 import { expire, expireUntil, isExpired } from "./expiry.ts"
 
 /** @category combinators */
@@ -36,7 +30,7 @@ export const add = (
   const { _id: id } = document
   const found = Tree.get(collection.documents, id)
   if (unlessExpired(tx, found) !== undefined) return duplicateKey(collection, "_id", id)
-  const made = toStored(tx, collection, document)
+  const made = Collections.toStored(collection, document, tx.state.index, normalize)
   return made._tag === "Stored" ? put(tx, collection, made.stored, found) : made
 }
 
@@ -45,78 +39,99 @@ export const update = (
   tx: Transaction.Transaction,
   op: typeof UpdateDocument.Type
 ): Work.Work<Transaction.Outcome> => {
-  const { collection: name, id, ifRev, upsert } = op
+  const { collection: name, id, upsert } = op
   const collection = Transaction.getCollection(tx, name)
   if (collection === undefined) return Transaction.collectionNotFound(name)
-  const found = Tree.get(collection.documents, id)
-  const before = unlessExpired(tx, found)
+  const before = unlessExpired(tx, Tree.get(collection.documents, id))
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
-  const refused = checkRevision(name, id, ifRev, before?.rev ?? start)
-  if (refused !== undefined) return refused
-  Work.spend(before?.bytes ?? 0)
-  return Work.andThen(applyUpdate(tx, collection, before?.document ?? { _id: id }, op), (made) => {
-    if (made._tag !== "Stored") return made
-    // An update that changes nothing keeps the revision and emits no change.
-    if (before !== undefined && isSame(before, made.stored))
-      return Transaction.writtenResult(tx, 1, 0, id)
-    return put(tx, collection, made.stored, found)
-  })
+  const parsed = Work.andThen(checkBefore(op, before), (refused) => refused ?? Changes.of(op))
+  return Work.andThen(parsed, (changes) =>
+    changes._tag === "Branch"
+      ? updateStored(tx, op, changes, before?.document ?? { _id: id }, before)
+      : changes
+  )
 }
+
+/**
+ * Updates `document` and stores the result. `before` is its stored form, or undefined for an upsert.
+ *
+ * @category combinators
+ */
+export const updateStored = Work.fn(function* (
+  tx: Transaction.Transaction,
+  op: Update,
+  changes: Changes.Root,
+  document: Document,
+  before: Stored | undefined
+): Work.Steps<Transaction.Outcome> {
+  const { _id: id } = document
+  const collection = Transaction.getCollection(tx, op.collection)!
+  const found = before ?? Tree.get(collection.documents, id)
+  if (unlessExpired(tx, found) !== before) return duplicateKey(collection, "_id", id)
+  Work.spend(before?.bytes ?? 0)
+  const environment = {
+    nowMs: tx.nowMs,
+    isInsert: before === undefined,
+    language: tx.state.language
+  }
+  const updated =
+    op.replace === undefined
+      ? yield* Work.wait(applyChanges(document, changes, environment))
+      : ({ _tag: "Updated", document: { ...op.replace, _id: id } } as const)
+  if (updated._tag !== "Updated") return updated
+  if ((op.replace?.["_id"] ?? id) !== id) return changedId
+  const made = Collections.toStored(
+    collection,
+    updated.document,
+    tx.state.index,
+    op.replace && normalize
+  )
+  if (made._tag !== "Stored") return made
+  const refused = op.constraints && (yield* Work.wait(checkAfter(op.constraints, made.stored)))
+  if (refused !== undefined) return refused
+  tx.updatedBytes += Math.max(made.stored.bytes, before?.bytes ?? 0)
+  // An update that changes nothing keeps the revision and emits no change.
+  const after = before !== undefined && isSame(before, made.stored) ? before : made.stored
+  const outcome =
+    after === before
+      ? Transaction.writtenResult(tx, 1, 0, id)
+      : yield* Work.wait(put(tx, collection, after, found))
+  if (op.returning === undefined || outcome._tag !== "Written") return outcome
+  const returned = op.returning === "before" ? before : after
+  return { ...outcome, found: returned === undefined ? [] : [toFound(tx, returned)] }
+})
 
 /** @category combinators */
 export const remove = (
   tx: Transaction.Transaction,
   op: typeof DeleteDocument.Type
 ): Work.Work<Transaction.Outcome> => {
-  const { collection: name, id, ifRev } = op
+  const { collection: name, id } = op
   const collection = Transaction.getCollection(tx, name)
   if (collection === undefined) return Transaction.collectionNotFound(name)
   const before = unlessExpired(tx, Tree.get(collection.documents, id))
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
-  const refused = checkRevision(name, id, ifRev, before.rev)
-  if (refused !== undefined) return refused
-  return Work.andThen(removeStored(tx, collection, before), (remaining) => {
+  const finish = (remaining: Collection): Transaction.Outcome => {
     Transaction.putCollection(tx, collection, remaining)
-    return Transaction.writtenResult(tx, 1, 1, id)
-  })
+    const written = Transaction.writtenResult(tx, 1, 1, id)
+    return op.returning === undefined ? written : { ...written, found: [toFound(tx, before)] }
+  }
+  return Work.andThen(
+    checkBefore(op, before),
+    (refused) => refused ?? Work.andThen(removeStored(tx, collection, before), finish)
+  )
 }
 
-/** @category combinators */
-export const removeMatches = Work.fn(function* (
-  tx: Transaction.Transaction,
-  op: typeof DeleteDocuments.Type
-): Work.Steps<Transaction.Outcome> {
-  const collection = Transaction.getCollection(tx, op.collection)
-  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
-  const filter = Filter.parse(op.filter)
-  if (filter._tag !== "Filter") return filter
-  Work.spend(Work.entryCost * filter.text.length)
-  const max = Math.min(op.limit ?? Infinity, matchesMax + 1)
-  const matches = yield* Work.wait(find(collection, filter.node, tx.state.time, max))
-  const count = matches.length
-  if (count > matchesMax) return { _tag: "TooManyMatches", max: matchesMax }
-  const removal = Work.reduce(matches, collection, (remaining, stored) =>
-    removeStored(tx, remaining, stored)
-  )
-  if (count > 0) Transaction.putCollection(tx, collection, yield* Work.wait(removal))
-  return Transaction.writtenResult(tx, count, count)
-})
+/** Makes an item of the result's `found`, and counts its size. @category constructors */
+export const toFound = (tx: Transaction.Transaction, { bytes, document, rev }: Stored): Found => {
+  tx.returnedBytes += bytes
+  return { document, rev }
+}
 
 /** The document that was found, unless it has expired. */
 const unlessExpired = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
   found === undefined || isExpired(found, state) ? undefined : found
-
-/** Compare-and-set: a document's revision is the log index of its last change, or 0 if it is absent. */
-const checkRevision = (
-  collection: string,
-  id: string,
-  expected: LogIndex | undefined,
-  actual: LogIndex
-): OperationRefused | undefined =>
-  expected === undefined || expected === actual
-    ? undefined
-    : { _tag: "RevisionMismatch", collection, id, expected, actual }
 
 const duplicateKey = ({ name }: Collection, index: string, id: string): OperationRefused => ({
   _tag: "DuplicateKey",
@@ -125,7 +140,8 @@ const duplicateKey = ({ name }: Collection, index: string, id: string): Operatio
   id
 })
 
-const removeStored = (
+/** Removes a document from the collection, and records the change. @category combinators */
+export const removeStored = (
   tx: Transaction.Transaction,
   from: Collection,
   stored: Stored
@@ -133,26 +149,6 @@ const removeStored = (
   Transaction.recordChange(tx, from, { kind: "deleted", before: stored })
   return Collections.remove(from, stored, tx.edit)
 }
-
-/** Returns the stored form of `before` after the update `op`. */
-const applyUpdate = (
-  tx: Transaction.Transaction,
-  collection: Collection,
-  before: Document,
-  op: typeof UpdateDocument.Type
-) => {
-  const { _id } = before
-  if (op.replace !== undefined) return toStored(tx, collection, { ...op.replace, _id })
-  return Work.andThen(updateInSteps(before, op), (after) =>
-    after._tag === "Updated"
-      ? Collections.toStored(collection, after.document, tx.state.index)
-      : after
-  )
-}
-
-/** Validates a document from a command and, only if it is valid, copies it into its stored form. */
-const toStored = (tx: Transaction.Transaction, collection: Collection, document: Document) =>
-  Collections.toStored(collection, document, tx.state.index, normalize)
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)

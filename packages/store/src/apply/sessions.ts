@@ -1,6 +1,7 @@
 /** Opens sessions, and expires idle sessions and old idempotency keys. */
 import type { ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
+import * as Footprint from "../state/Footprint.ts"
 import { ofKey } from "../state/resultFingerprints.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -54,6 +55,7 @@ export const expire = (
     // Log time never decreases, so none of the remaining keys has expired.
     if (remembered.time > op.keysBefore) break
     sum = Fingerprint.subtract(sum, ofKey(name, remembered))
+    state.keysFootprint -= Footprint.ofReturned(remembered.result)
     keys = Tree.remove(keys, name, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }

@@ -38,6 +38,9 @@ export const FilterSchema = Schema.declare(
   { expected: "a filter without undefined and with finite numbers" }
 )
 
+/** Paths, each `1` (ascending) or `-1`. @category schemas */
+export const SortSchema = Schema.Array(Schema.Tuple([Schema.String, Schema.Literals([1, -1])]))
+
 /** An index definition. `keys` are the dotted paths of the indexed fields. @category schemas */
 export const IndexSchema = Schema.Struct({
   name: Schema.String,
@@ -54,6 +57,11 @@ export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
   documentsMax: Schema.optionalKey(Schema.Natural),
   bytesMax: Schema.optionalKey(Schema.Natural)
 })
+
+const { _tag, ...definitionFields } = CreateCollection.fields
+
+/** Replaces the definition of a collection: an index or option that is left out is removed. @category models */
+export const AlterCollection = Schema.TaggedStruct("AlterCollection", definitionFields)
 
 /** @category models */
 export const DeleteCollection = Schema.TaggedStruct("DeleteCollection", {
@@ -84,38 +92,111 @@ export const AddDocument = Schema.TaggedStruct("AddDocument", {
   newId: Schema.optionalKey(Schema.String)
 })
 
-/**
- * Changes the document `id`: either all of it (`replace`), or the fields under dotted paths.
- *
- * `upsert` adds the document if it is missing. With `ifRev`, the document must be at that revision, the log
- * index of its last change.
- *
- * @category models
- */
-export const UpdateDocument = Schema.TaggedStruct("UpdateDocument", {
+/** Bounded, because the state keeps the error of a refused command. */
+const ErrorText = Schema.String.check(Schema.isMaxLength(256))
+
+/** A filter that an updated document must match. If not, the error has `path` and `issue`. @category models */
+export const Constraint = Schema.Struct({
+  filter: FilterSchema,
+  path: ErrorText,
+  issue: ErrorText
+})
+/** @category models */
+export type Constraint = typeof Constraint.Type
+
+const byPath = Schema.optionalKey(FieldsSchema)
+
+/** The update operators. Except for `unset`, each maps dotted paths to operands. @category models */
+export const Operators = Schema.Struct({
+  set: byPath,
+  unset: Schema.optionalKey(Schema.Array(Schema.String)),
+  inc: byPath,
+  mul: byPath,
+  min: byPath,
+  max: byPath,
+  rename: byPath,
+  currentDate: byPath,
+  setOnInsert: byPath,
+  push: byPath,
+  addToSet: byPath,
+  pull: byPath,
+  pop: byPath
+})
+/** @category models */
+export type Operators = typeof Operators.Type
+
+/** @category models */
+export const operatorNames = Object.keys(Operators.fields) as ReadonlyArray<keyof Operators>
+
+/** The hash from a dry run (`apply/preview.ts`). The command is refused if its outcome now differs. */
+const previewed = Schema.optionalKey(Schema.Natural)
+
+const updateFields = {
+  /** The whole new document, instead of operators. */
+  replace: Schema.optionalKey(FieldsSchema),
+  ...Operators.fields,
+  /** Adds a document if none is found. */
+  upsert: Schema.optionalKey(Schema.Boolean),
+  /** Puts the documents into the result, as they were or as they are now. */
+  returning: Schema.optionalKey(Schema.Literals(["before", "after"])),
+  constraints: Schema.optionalKey(Schema.Array(Constraint)),
+  previewed
+}
+
+const deleteFields = { returning: Schema.optionalKey(Schema.Literal("before")) }
+
+const byIdFields = {
   collection: Schema.String,
   id: Schema.String,
-  replace: Schema.optionalKey(FieldsSchema),
-  set: Schema.optionalKey(FieldsSchema),
-  unset: Schema.optionalKey(Schema.Array(Schema.String)),
-  inc: Schema.optionalKey(FieldsSchema),
-  upsert: Schema.optionalKey(Schema.Boolean),
-  ifRev: Schema.optionalKey(LogIndex)
+  /** The revision that the document must have: the log index of its last change. */
+  ifRev: Schema.optionalKey(LogIndex),
+  /** A filter that the document must match. */
+  if: Schema.optionalKey(FilterSchema)
+}
+
+const queryFields = {
+  collection: Schema.String,
+  filter: FilterSchema,
+  /** Default: by `_id`. */
+  sort: Schema.optionalKey(SortSchema),
+  limit: Schema.optionalKey(Schema.Natural)
+}
+
+/** The path of a date. Only documents whose date the log's time has reached match. */
+const due = Schema.optionalKey(Schema.String)
+
+/** @category models */
+export const UpdateDocument = Schema.TaggedStruct("UpdateDocument", {
+  ...byIdFields,
+  ...updateFields
+})
+
+/** Updates all matching documents, or the first `limit`. @category models */
+export const UpdateDocuments = Schema.TaggedStruct("UpdateDocuments", {
+  ...queryFields,
+  ...updateFields,
+  due,
+  /** The `next` of an earlier result: continues after the last document of that write. */
+  cursor: Schema.optionalKey(Schema.String),
+  /** The `_id` for an upsert whose filter names none. */
+  newId: Schema.optionalKey(Schema.String)
 })
 
 /** @category models */
 export const DeleteDocument = Schema.TaggedStruct("DeleteDocument", {
-  collection: Schema.String,
-  id: Schema.String,
-  ifRev: Schema.optionalKey(LogIndex)
+  ...byIdFields,
+  ...deleteFields
 })
 
-/** Deletes all matching documents or, with `limit`, those with the lowest `_id`s. @category models */
+/** Deletes all matching documents, or the first `limit`. @category models */
 export const DeleteDocuments = Schema.TaggedStruct("DeleteDocuments", {
-  collection: Schema.String,
-  filter: FilterSchema,
-  limit: Schema.optionalKey(Schema.Natural)
+  ...queryFields,
+  ...deleteFields,
+  due
 })
+
+/** @category models */
+export type Update = typeof UpdateDocument.Type | typeof UpdateDocuments.Type
 
 const singleOperations = [
   CreateCollection,
@@ -125,7 +206,9 @@ const singleOperations = [
   AddDocument,
   UpdateDocument,
   DeleteDocument,
-  DeleteDocuments
+  DeleteDocuments,
+  UpdateDocuments,
+  AlterCollection
 ] as const
 
 /** An operation that a batch may contain. @category schemas */
@@ -133,9 +216,19 @@ export const SingleOperation = Schema.Union(singleOperations)
 /** @category models */
 export type SingleOperation = typeof SingleOperation.Type
 
+/** A read of a transaction: the matching documents or, with `count`, their number. @category models */
+export const Read = Schema.Struct({ ...queryFields, count: Schema.optionalKey(Schema.Boolean) })
+/** @category models */
+export type Read = typeof Read.Type
+
 /** Up to 100 operations, all or nothing; each sees the earlier ones. @category models */
 export const Batch = Schema.TaggedStruct("Batch", {
-  operations: Schema.Array(SingleOperation)
+  operations: Schema.Array(SingleOperation),
+  /** The reads of a transaction. After the first `position` operations, each must still give its `hash`. */
+  reads: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ ...Read.fields, position: Schema.Natural, hash: Schema.Natural }))
+  ),
+  previewed
 })
 
 /**
@@ -227,7 +320,7 @@ export const Command = Schema.Struct({
 /** @category models */
 export type Command = typeof Command.Type
 
-/** The version of the filter and update language that this release writes, and the highest it supports. */
+/** The language version that every database accepts. `Language.ts` has the later ones. */
 export const language = 1
 
 /** @category models */

@@ -1,6 +1,6 @@
 /**
- * The fixed limits of the database. They are part of version 1 of the command language (`language` in
- * `Command.ts`), so they are the same on every node. A node's configuration can only add stricter limits,
+ * The fixed limits of the database. They are part of the command language
+ * (`Language.ts`), so they are the same on every node. A node's configuration can only add stricter limits,
  * which it checks before it appends a command to the log.
  */
 
@@ -30,8 +30,12 @@ export const indexEntriesMax = 1000
  * @category configuration
  */
 export const indexBuildMax = 100_000
-/** Documents that `DeleteDocuments` without a limit deletes. @category configuration */
+/** Documents that one write by filter changes, or one read of a transaction returns. @category configuration */
 export const matchesMax = 10_000
+/** Bytes that one command updates by filter, or one read of a transaction returns. @category configuration */
+export const selectionMaxBytes = 4 * 1024 * 1024
+/** Reads of one transaction. @category configuration */
+export const readsMax = 1000
 /** Documents that one `ExpireDocuments` removes. @category configuration */
 export const expireMax = 1000
 /**

@@ -6,6 +6,7 @@
  * which differs from node to node.
  */
 import * as Schema from "effect/Schema"
+import * as SchemaGetter from "effect/SchemaGetter"
 import { LogIndex } from "../value/LogIndex.ts"
 
 /** @category errors @since 0.1.0 */
@@ -124,6 +125,35 @@ export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("Invali
   }
 }
 
+/** The document does not match the `if` of the write. Nothing was changed. @category errors */
+export class ConditionFailed extends Schema.TaggedError<ConditionFailed>()("ConditionFailed", {
+  issue: Schema.String
+}) {
+  override get message() {
+    return this.issue
+  }
+}
+
+/** The `path` of the `InvalidCommand` that stands for a `ConditionFailed` in encoded form. */
+export const conditionPath = "if"
+
+/**
+ * A new member in the encoded union of refusals would change the wire format of every service that declares
+ * it, those of applications too. So `ConditionFailed` is encoded as an `InvalidCommand`.
+ */
+const InvalidCommandOrConditionFailed = InvalidCommand.pipe(
+  Schema.decodeTo(Schema.toType(Schema.Union([InvalidCommand, ConditionFailed])), {
+    decode: SchemaGetter.transform((error) =>
+      error.path === conditionPath ? new ConditionFailed({ issue: error.issue }) : error
+    ),
+    encode: SchemaGetter.transform((error) =>
+      error._tag === "ConditionFailed"
+        ? new InvalidCommand({ path: conditionPath, issue: error.issue })
+        : error
+    )
+  })
+)
+
 /** `path` locates the error in the filter, as in `$or[1].age.$gt`. @category errors @since 0.1.0 */
 export class FilterError extends Schema.TaggedError<FilterError>()("FilterError", {
   path: Schema.String,
@@ -155,7 +185,7 @@ export class LimitReached extends Schema.TaggedError<LimitReached>()("LimitReach
   }
 }
 
-/** Nothing was deleted. Use a narrower filter or a limit. @category errors @since 0.1.0 */
+/** Nothing was changed. Use a narrower filter or a limit. @category errors @since 0.1.0 */
 export class TooManyMatches extends Schema.TaggedError<TooManyMatches>()("TooManyMatches", {
   max: Schema.Natural
 }) {
@@ -237,7 +267,7 @@ const operationRefusals = [
   RevisionMismatch,
   InvalidDocument,
   DocumentTooLarge,
-  InvalidCommand,
+  InvalidCommandOrConditionFailed,
   FilterError,
   CollectionFull,
   LimitReached,

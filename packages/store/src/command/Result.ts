@@ -1,6 +1,7 @@
 /** Defines the result of a command: `Written` or a refusal. */
 import * as Schema from "effect/Schema"
 import { LogIndex } from "../value/LogIndex.ts"
+import { FieldsSchema } from "./Command.ts"
 import { Refusal, type Refused } from "./Refusal.ts"
 
 /**
@@ -17,8 +18,28 @@ export const Written = Schema.TaggedStruct("Written", {
   modified: Schema.Natural,
   id: Schema.optionalKey(Schema.String)
 })
+
+/** A document with its revision: the log index of its last change. @category schemas */
+export const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
 /** @category models */
-export type Written = typeof Written.Type
+export type Found = typeof Found.Type
+
+/**
+ * `Written` with the fields that language 2 adds. It is a separate schema, because services that earlier
+ * releases call have the first one.
+ *
+ * - `found`: the documents that `returning` asked for.
+ * - `next`: the cursor to continue with, if an update by filter stopped at its limit.
+ *
+ * @category schemas
+ */
+export const WrittenV2 = Schema.Struct({
+  ...Written.fields,
+  found: Schema.optionalKey(Schema.Array(Found)),
+  next: Schema.optionalKey(Schema.String)
+})
+/** @category models */
+export type Written = typeof WrittenV2.Type
 
 /** A refused command is a result too. @category schemas */
 export const Result = Schema.Union([Written, Refusal])

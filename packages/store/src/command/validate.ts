@@ -4,8 +4,9 @@
  * A node validates a command before appending it, to keep invalid ones out of the log. Every node validates
  * it again when applying it, so that the result depends on the log alone.
  */
-import { parse as parseFilter } from "../filter/Filter.ts"
 import { own, parsePath } from "../filter/Path.ts"
+import { parseFilter } from "../query/find.ts"
+import * as Selection from "../query/Selection.ts"
 import * as IndexKeys from "../state/IndexKeys.ts"
 import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
@@ -13,8 +14,9 @@ import { sortedNames } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import type * as Command from "./Command.ts"
-import { batchMax, documentMaxBytes, indexesMax } from "./Limits.ts"
+import * as Command from "./Command.ts"
+import * as Language from "./Language.ts"
+import { batchMax, documentMaxBytes, indexesMax, readsMax } from "./Limits.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
 /** Returns the refusal for an invalid operation, or undefined for a valid one. @category predicates */
@@ -81,33 +83,37 @@ export const checkSender = (sender: Command.Sender): OperationRefused | undefine
 }
 
 /**
- * Hashes an operation that passed `check`. Ignores key order, and also generated ids, because a retry
- * generates new ones.
+ * Hashes an operation that passed `check`. Ignores key order, and what may differ in a retry: generated ids
+ * and the checks of a typed collection.
  *
  * @category getters
  */
 export const fingerprint = (operation: Command.Operation): number =>
-  Fingerprint.of(operationText(operation))
+  Fingerprint.of(operationText(Language.withoutSchemaChecks(operation)))
 
 /** The document to add, with `newId` as its `_id` if it has none. Does not validate it. @category getters */
 export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type): Fields =>
   own(document, "_id") === undefined && newId !== undefined ? { ...document, _id: newId } : document
 
 const checkBatch = (
-  { operations }: typeof Command.Batch.Type,
+  { operations, reads = [] }: typeof Command.Batch.Type,
   scope: Scope
 ): Work.Work<Refused | undefined> => {
   if (operations.length > batchMax)
     return { _tag: "LimitReached", what: "operations in a batch", max: batchMax }
+  if (reads.length > readsMax)
+    return { _tag: "LimitReached", what: "reads in a transaction", max: readsMax }
+  if (reads.some(({ position }) => position > operations.length))
+    return invalid("reads", "a position is beyond the last operation")
   const seen = new Set<string>()
   return Work.reduce(operations, undefined, (refused: Refused | undefined, operation, position) => {
     if (refused !== undefined) return refused
     const { _tag } = operation
     const checked =
-      onceInBatch.has(_tag) && seen.has(_tag)
+      isOnceInBatch(operation) && seen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
         : checkSingle(operation, scope)
-    seen.add(_tag)
+    if (isOnceInBatch(operation)) seen.add(_tag)
     return Work.andThen(
       checked,
       (reason): Refused | undefined => reason && { _tag: "BatchRefused", position, reason }
@@ -116,10 +122,10 @@ const checkBatch = (
 }
 
 /** Allowed once per batch, because each may scan a whole collection while all other commands wait. */
-const onceInBatch: ReadonlySet<Command.SingleOperation["_tag"]> = new Set([
-  "CreateIndex",
-  "DeleteDocuments"
-])
+const isOnceInBatch = (operation: Command.SingleOperation): boolean =>
+  operation._tag === "CreateIndex" ||
+  operation._tag === "AlterCollection" ||
+  (operation._tag === "DeleteDocuments" && !(operation.limit === 1 && Language.of(operation) > 1))
 
 const checkSingle = (
   operation: Command.SingleOperation,
@@ -132,6 +138,7 @@ const checkSingle = (
     )
   switch (operation._tag) {
     case "CreateCollection":
+    case "AlterCollection":
       return checkCollection(operation)
     case "DeleteCollection":
       return undefined
@@ -144,21 +151,51 @@ const checkSingle = (
     case "AddDocument":
       return checkDocument(documentOf(operation), scope)
     case "UpdateDocument":
-      return checkId("id", operation.id) ?? checkUpdate(operation, scope)
+      return (
+        checkId("id", operation.id) ?? checkIf(operation, scope) ?? checkUpdate(operation, scope)
+      )
+    case "UpdateDocuments":
+      return (
+        checkSelection(operation, scope) ?? checkCursor(operation) ?? checkUpdate(operation, scope)
+      )
     case "DeleteDocument":
-      return checkId("id", operation.id)
-    case "DeleteDocuments": {
-      const filter = scope === "all" ? parseFilter(operation.filter) : undefined
-      return filter?._tag === "FilterError" ? filter : undefined
-    }
+      return checkId("id", operation.id) ?? checkIf(operation, scope)
+    case "DeleteDocuments":
+      return checkSelection(operation, scope)
   }
+}
+
+const checkIf = (operation: { readonly if?: Fields }, scope: Scope) => {
+  const parsed =
+    scope === "all" && operation.if !== undefined ? parseFilter(operation.if) : undefined
+  return parsed?._tag === "FilterError" ? parsed : undefined
+}
+
+const checkSelection = (input: Selection.Input, scope: Scope) => {
+  const parsed = scope === "all" ? Selection.parse(input) : undefined
+  return parsed?._tag === "Selection" ? undefined : parsed
+}
+
+const checkCursor = (op: typeof Command.UpdateDocuments.Type) => {
+  if (op.cursor === undefined) return undefined
+  if (op.upsert === true) return invalid("cursor", "an upsert takes no cursor")
+  const fieldOf = (path: string) => path.split(".", 1)[0]
+  const changed = new Set(Changes.pathsOf(op).map(fieldOf))
+  const isChanged = (path: string) =>
+    path !== "_id" && (op.replace !== undefined || changed.has(fieldOf(path)))
+  return op.sort?.some(([path]) => isChanged(path)) === true
+    ? invalid(
+        "cursor",
+        "the update changes a field of its sort, so it could meet a document twice; sort by _id"
+      )
+    : undefined
 }
 
 const checkCollection = ({
   collection,
   expires,
   indexes = []
-}: typeof Command.CreateCollection.Type): OperationRefused | undefined => {
+}: Omit<typeof Command.CreateCollection.Type, "_tag">): OperationRefused | undefined => {
   if (indexes.length > indexesMax)
     return { _tag: "LimitReached", what: "indexes of a collection", max: indexesMax }
   const path = expires === undefined ? undefined : parsePath(expires)
@@ -187,12 +224,9 @@ const checkIndex = (
     : refused
 }
 
-const checkUpdate = (
-  op: typeof Command.UpdateDocument.Type,
-  scope: Scope
-): Work.Work<OperationRefused | undefined> => {
-  const { id, inc, replace, set, unset } = op
-  const hasFieldChanges = set !== undefined || unset !== undefined || inc !== undefined
+const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefused | undefined> => {
+  const { replace } = op
+  const hasFieldChanges = Command.operatorNames.some((name) => op[name] !== undefined)
   if (replace === undefined) {
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
@@ -201,9 +235,17 @@ const checkUpdate = (
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const replacementId = own(replace, "_id")
-  if (replacementId !== undefined && replacementId !== id)
-    return invalid("replace._id", "the _id of a document never changes")
+  // The id of a match is not known yet, so any valid one stands in for it.
+  const id = op._tag === "UpdateDocument" ? op.id : (replacementId ?? "_")
+  if (replacementId !== undefined && replacementId !== id) return changedId
   return checkDocument({ ...replace, _id: id }, scope)
+}
+
+/** The refusal of a replacement with another `_id`. @category constructors */
+export const changedId: OperationRefused = {
+  _tag: "InvalidCommand",
+  path: "replace._id",
+  issue: "the _id of a document never changes"
 }
 
 const checkDocument = (document: Fields, scope: Scope): OperationRefused | undefined => {

@@ -18,6 +18,8 @@ import { some, type Segment } from "./Path.ts"
 // Read from the module once, because `test` runs for every document of a scan.
 const { entryCost, spend, stepCost } = Work
 
+type Sized = Pick<Stored, "document" | "bytes">
+
 /** @category models */
 export interface Matcher {
   /** Tests a document without pausing. */
@@ -25,7 +27,7 @@ export interface Matcher {
   /** The maximum number of times that the filter traverses a document. */
   readonly walks: number
   /** Returns the same result as `matches`, but can pause between clauses. */
-  readonly inSteps: (stored: Stored) => Work.Work<boolean>
+  readonly inSteps: (stored: Sized) => Work.Work<boolean>
 }
 
 /** @category constructors */
@@ -50,7 +52,7 @@ export const of = (matches: Matcher["matches"]): Matcher => ({
 export const always: Matcher = of(() => true)
 
 /** Whether the filter is true of a document. @category predicates */
-export const test = (matcher: Matcher, stored: Stored): Work.Work<boolean> => {
+export const test = (matcher: Matcher, stored: Sized): Work.Work<boolean> => {
   const cost = matcher.walks * stored.bytes
   if (cost > stepCost) return matcher.inSteps(stored)
   spend(entryCost + cost)

@@ -1,45 +1,73 @@
-/** Finds the documents for `DeleteDocuments`, in id order regardless of which index is used. */
+/**
+ * Finds the documents that a command changes, or that a transaction reads. The result does not depend on
+ * which index is used, because it must be the same in every release.
+ */
 import * as Limits from "../command/Limits.ts"
-import type { Node } from "../filter/Filter.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
+import * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
-import { byText, type Collection, type Stored } from "../state/State.ts"
+import type { Collection, Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
+import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
-import { plan, type Access } from "./plan.ts"
-import { openMatches, type Search } from "./locate.ts"
+import { openMatches } from "./locate.ts"
+import type { Matches } from "./Matches.ts"
+import { plan } from "./plan.ts"
+import type { Position } from "./Query.ts"
 import * as Sort from "./Sort.ts"
+import { TopK } from "./TopK.ts"
 
 /**
- * Returns up to `max` documents that match and have not expired at `time`, lowest `_id` first.
+ * Returns the first `max` documents that match and have not expired at `time`, in sort order. `after` skips
+ * those up to that position.
  *
  * @category getters
  */
 export const find = Work.fn(function* (
   collection: Collection,
-  node: Node,
+  node: Filter.Node,
   time: LogTime,
-  max: number
+  max: number,
+  sort: Sort.Sort = Sort.byId,
+  after?: Position
 ): Work.Steps<ReadonlyArray<Stored>> {
+  if (max === 0) return []
   const search = { collection, clauses: Clauses.of(node), matcher: Matcher.make(node), time }
-  const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  if (access.ordered) return yield* takeMatches(search, access, max)
-  const found = yield* takeMatches(search, access, Limits.sortMax + 1)
-  // Too many to sort in memory, so scan in id order. The primary index always provides such a fallback.
-  if (found.length > Limits.sortMax) return yield* takeMatches(search, fallback!, max)
-  return found.toSorted((a, b) => byText(a.document["_id"], b.document["_id"])).slice(0, max)
+  const { access, fallback } = plan(collection, search.clauses, sort)
+  if (access.ordered) return yield* take(openMatches(search, access, sort, after), max)
+  const matches = openMatches(search, access, sort)
+  const top = new TopK(sort, max, after)
+  while (!matches.ended) {
+    const found = yield* take(matches, Limits.sortMax)
+    // With this many matches, scanning an index that has the sort order is cheaper than sorting.
+    if (!matches.ended && fallback !== undefined)
+      return yield* take(openMatches(search, fallback, sort, after), max)
+    yield* Work.wait(Work.reduce<Stored, void>(found, undefined, (_, stored) => top.add(stored)))
+  }
+  return (yield* Work.wait(top.sorted())).slice(0, max)
 })
 
-function* takeMatches(
-  search: Search,
-  access: Access,
-  max: number
-): Work.Steps<ReadonlyArray<Stored>> {
+function* take(matches: Matches, max: number): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
-  const matches = openMatches(search, access, Sort.byId)
   matches.setBudget(Infinity)
   while (found.length < max && !matches.ended)
     if (matches.next()) found.push(matches.value)
     else if (!matches.ended) yield
   return found
+}
+
+/** Parses the filter of a command, and charges the cost to the current step. @category constructors */
+export const parseFilter = (filter: Fields): Filter.Filter | Filter.FilterRefused => {
+  const parsed = Filter.parse(filter)
+  if (parsed._tag === "Filter") Work.spend(Work.entryCost * parsed.text.length)
+  return parsed
+}
+
+/** Parses the sort of a command. @category constructors */
+export const parseSort = (
+  sort: ReadonlyArray<readonly [string, Sort.Direction]> = []
+): Sort.Sort | OperationRefused => {
+  const parsed = Sort.parse(sort)
+  return parsed._tag === "Sort" ? parsed : { ...parsed, _tag: "InvalidCommand" }
 }

@@ -11,13 +11,13 @@
  */
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
-import { Written } from "../command/Result.ts"
+import { WrittenV2 } from "../command/Result.ts"
 import { ownIndexes } from "../state/Collections.ts"
 import { digest } from "../state/Digest.ts"
 import type { Collection, Remembered, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import { isDate, sortedNames } from "../value/Compare.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
+import { sortFields } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /** The version of the snapshot format. */
@@ -71,7 +71,7 @@ export const CollectionRecord = Schema.Tuple([
   )
 ])
 
-const Result = Schema.Union([Written, Schema.toEncoded(Refusal)])
+const Result = Schema.Union([WrittenV2, Schema.toEncoded(Refusal)])
 
 /** A session: id, owner, lowest unacknowledged sequence number, and time of last use. @category schemas */
 export const SessionRecord = Schema.Tuple([
@@ -193,26 +193,3 @@ const withSize = (record: ReadonlyArray<Value>): SizedRecord => ({
   record,
   bytes: JSON.stringify(record).length
 })
-
-/** Sorts the field names of `value` recursively. In memory they keep the order that the command had. */
-const sortFields = (value: Value): Value => (hasSortedFields(value) ? value : copySorted(value))
-
-/** Nearly all values are already sorted and need no copy. */
-const hasSortedFields = (value: Value): boolean => {
-  if (typeof value !== "object" || value === null) return true
-  if (Array.isArray(value)) return value.every(hasSortedFields)
-  if (isDate(value) || value instanceof Uint8Array) return true
-  const names = Object.keys(value)
-  for (let at = 0; at < names.length; at += 1) {
-    if (at > 0 && names[at - 1]! > names[at]!) return false
-    if (!hasSortedFields((value as Fields)[names[at]!]!)) return false
-  }
-  return true
-}
-
-const copySorted = (value: Value): Value => {
-  if (Array.isArray(value)) return value.map(sortFields)
-  const out: Record<string, Value> = {}
-  for (const name of sortedNames(value as Fields)) out[name] = sortFields((value as Fields)[name]!)
-  return out
-}

@@ -9,7 +9,7 @@
  * Equal states with equal headers encode to equal bytes.
  */
 import * as Schema from "effect/Schema"
-import { language } from "../command/Command.ts"
+import * as Language from "../command/Language.ts"
 import { digest } from "../state/Digest.ts"
 import type { State } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
@@ -158,8 +158,8 @@ const readHeader = (records: ReadonlyArray<Value>) => {
   if (read._tag === "Failure" || records.length !== 1) return "missing or malformed snapshot header"
   const [, format, { cluster, index, language: needed, members, term, time }] = read.success
   if (format !== Records.format) return `a snapshot of format ${format}; this release reads 1`
-  if (needed < 1 || needed > language)
-    return `a snapshot of language ${needed}; this release knows up to ${language}`
+  if (needed < 1 || needed > Language.latest)
+    return `a snapshot of language ${needed}; this release knows up to ${Language.latest}`
   const builder = makeStateBuilder({ index, time, language: needed })
   return { header: { cluster, term, members }, builder }
 }

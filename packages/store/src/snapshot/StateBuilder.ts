@@ -230,7 +230,7 @@ const makeSessions = (last: LogIndex) => {
  */
 const makeKeys = (last: LogIndex) => {
   const edit = Tree.makeEdit()
-  let { keys, keysSum } = empty
+  let { keys, keysFootprint, keysSum } = empty
   const order: Array<readonly [number, string]> = []
   return {
     add: (record: Value): string | undefined => {
@@ -244,12 +244,14 @@ const makeKeys = (last: LogIndex) => {
       const remembered = { index, time, fingerprint, result }
       keys = Tree.set(keys, name, remembered, edit)
       keysSum = Fingerprint.add(keysSum, ofKey(name, remembered))
+      keysFootprint += Footprint.ofReturned(result)
       return keys.size === order.length ? undefined : "two results of the same one-shot command"
     },
-    *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum">> {
+    *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum" | "keysFootprint">> {
       return {
         keys,
         keysSum,
+        keysFootprint,
         keyOrder: yield* Work.wait(Tree.build(empty.keyOrder.compare, order))
       }
     }

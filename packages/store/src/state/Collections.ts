@@ -283,6 +283,34 @@ export const withIndex = Work.fn(function* (
   return full ?? putResult({ ...collection, indexes: sortByName([...indexes, index]), bytes })
 })
 
+/** Replaces the options. Another `expires` changes every `Stored`, so all is rebuilt. @category combinators */
+export const withOptions = Work.fn(function* (
+  collection: Collection,
+  options: CollectionOptions
+): Work.Steps<Put | OperationRefused> {
+  const changed = { ...collection, options }
+  const result =
+    options.expires === collection.options.expires ? putResult(changed) : yield* rebuild(changed)
+  if (result._tag !== "Put") return result
+  return checkCapacity(changed, changed.documents.size, result.collection.bytes) ?? result
+})
+
+function* rebuild(collection: Collection): Work.Steps<Put | OperationRefused> {
+  if (collection.documents.size > Limits.indexBuildMax)
+    return limitReached(
+      "documents in a collection whose `expires` is changed",
+      Limits.indexBuildMax
+    )
+  const stored: Array<Stored> = []
+  for (const [, { document, rev }] of Tree.entries(collection.documents)) {
+    const result = yield* Work.wait(toStored(collection, document, rev))
+    if (result._tag !== "Stored") return result
+    stored.push(result.stored)
+  }
+  const definition = { ...collection, indexes: ownIndexes(collection) }
+  return yield* Work.wait(restore(definition, collection.version, stored))
+}
+
 /** Removes an index. Returns the same collection if the index does not exist. @category combinators */
 export const withoutIndex = (collection: Collection, name: string): Collection => {
   const removed = collection.indexes.find((index) => index.name === name)

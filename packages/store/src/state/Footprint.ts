@@ -5,22 +5,30 @@
  * takes twenty times its JSON size. The figures here are for V8 with 64-bit pointers. They do not affect
  * the state's hash (`Digest.ts`), snapshots or the results of `apply`, so a release may change them.
  */
+import type { Result } from "../command/Result.ts"
 import { isDate } from "../value/Compare.ts"
-import type { Document, Fields, Value } from "../value/Value.ts"
+import type { Fields, Value } from "../value/Value.ts"
 import type { Collection, State } from "./State.ts"
 
 const pointerBytes = 8
 
 /** The heap of a document, including its `Stored` record and its tree slot. @category getters */
-export const ofDocument = (document: Document): number => 128 + ofFields(document)
+export const ofDocument = (document: Fields): number => 128 + ofFields(document)
 
 /** The heap of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint, indexes }: Collection): number =>
   indexes.reduce((sum, { bytes, entries }) => sum + bytes + 72 * entries.size, footprint)
 
 /** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
-export const ofResults = ({ keys, resultBytes, sessions }: State): number =>
-  400 * (keys.size + sessions.size) + resultBytes
+export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>
+  400 * (keys.size + sessions.size) + keysFootprint + resultBytes
+
+/** The heap of the documents and the cursor in a result. @category getters */
+export const ofReturned = (result: Result): number => {
+  if (result._tag !== "Written") return 0
+  const documents = result.found?.reduce((sum, { document }) => sum + ofDocument(document), 0)
+  return (documents ?? 0) + (result.next?.length ?? 0)
+}
 
 const ofValue = (value: Value): number => {
   if (typeof value === "string") return ofText(value)

@@ -121,6 +121,8 @@ export interface State {
   readonly keyOrder: Tree.Tree<number, string>
   /** Invariant: the sum of the fingerprints of all results in `keys`. */
   readonly keysSum: number
+  /** Invariant: the estimated heap of the documents and cursors in the results in `keys`. */
+  readonly keysFootprint: number
 }
 
 /** Compares strings by UTF-16 code unit. */
@@ -143,5 +145,6 @@ export const empty: State = {
   resultBytes: 0,
   keys: Tree.empty<string, Remembered>(byText),
   keyOrder: Tree.empty<number, string>(byNumber),
-  keysSum: 0
+  keysSum: 0,
+  keysFootprint: 0
 }

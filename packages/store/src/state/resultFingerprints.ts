@@ -8,7 +8,7 @@
  * being applied, tree nodes are still mutated in place.
  */
 import type { Sender } from "../command/Command.ts"
-import type { Result } from "../command/Result.ts"
+import type { Result, Written } from "../command/Result.ts"
 import { byText, type Remembered, type Session, type State } from "./State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
@@ -65,8 +65,11 @@ const ofRemembered = (name: string, { fingerprint, index, result, time }: Rememb
 
 const textOf = (result: Result): string =>
   result._tag === "Written"
-    ? `${result.version} ${result.matched} ${result.modified} ${result.id ?? ""}`
+    ? `${result.version} ${result.matched} ${result.modified} ${result.id ?? ""}${returnedText(result)}`
     : serializeRefusal(result)
+
+const returnedText = ({ found = [], next = "" }: Written): string =>
+  found.map(({ document, rev }) => ` ${rev} ${document["_id"]}`).join("") + next
 
 /**
  * Serializes a refusal with sorted fields, because a snapshot may reorder them. Omits the error text,

@@ -2,21 +2,31 @@
  * Arranges the changes of an update in a tree by path. The tree reveals conflicting paths, and lets the
  * update copy each shared parent object only once.
  */
-import type { UpdateDocument } from "../command/Command.ts"
+import { operatorNames, type Operators } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
-import { parsePath } from "../filter/Path.ts"
-import * as Canonical from "../value/Canonical.ts"
+import { parsePath, type Path } from "../filter/Path.ts"
 import { sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
-import { normalizeValue } from "../value/Normal.ts"
-import type { Fields, Value } from "../value/Value.ts"
+import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
+import { addToSet, pop, pull, push } from "./arrayOperators.ts"
+import {
+  type Compute,
+  copyFrom,
+  currentDate,
+  max,
+  min,
+  mul,
+  setOnInsert,
+  withStorable
+} from "./operators.ts"
 
 /** What happens to the value at one path. @category models */
 export type Change =
   | { readonly _tag: "Set"; readonly value: Value }
   | { readonly _tag: "Unset" }
   | { readonly _tag: "Inc"; readonly by: number }
+  | { readonly _tag: "Compute"; readonly compute: Compute }
 
 /** The changes below one object or array, by field name or array index. @category models */
 export interface Branch {
@@ -24,16 +34,26 @@ export interface Branch {
   readonly below: Map<string, Branch | Change>
 }
 
-/** Validates the `set`, `unset` and `inc` of `op`, and builds their tree. @category constructors */
-export const of = (op: typeof UpdateDocument.Type): Work.Work<Branch | OperationRefused> =>
-  Work.reduce(listChanges(op), makeBranch(), addOrRefuse)
+/** The changes of a document. `computed` lists the `Compute` changes of the whole tree. @category models */
+export interface Root extends Branch {
+  readonly computed: Array<{ readonly path: Path; readonly compute: Compute }>
+}
+
+/** Validates the operators of an update, and builds their tree. @category constructors */
+export const of = (update: Operators): Work.Work<Root | OperationRefused> =>
+  Work.reduce(listChanges(update), { _tag: "Branch", below: new Map(), computed: [] }, addOrRefuse)
+
+/** The paths that an update changes. @category getters */
+export const pathsOf = (update: Operators): ReadonlyArray<string> =>
+  listChanges(update).map(({ path }) => path)
 
 const addOrRefuse = (
-  root: Branch | OperationRefused,
-  { change, operator, path }: RequestedChange
+  root: Root | OperationRefused,
+  { operand, operator, path }: RequestedChange
 ) => {
   if (root._tag !== "Branch") return root
   Work.spend(pathCost * path.length)
+  const change = parseChange(operator, operand)
   const issue = change._tag === "Issue" ? change : add(root, path, change)
   return issue === undefined ? root : toRefusal(operator, path, issue)
 }
@@ -42,27 +62,44 @@ const addOrRefuse = (
 const pathCost = 16
 
 interface RequestedChange {
-  readonly operator: "set" | "unset" | "inc"
+  readonly operator: keyof Operators
   readonly path: string
-  readonly change: Change | Issue.Issue
+  /** Undefined if the field is removed. */
+  readonly operand?: Value
 }
 
 /** Lists the requested changes. Sorts the paths, because key order must not affect the result. */
-const listChanges = ({ inc = none, set = none, unset = [] }: typeof UpdateDocument.Type) => {
+const listChanges = (update: Operators) => {
   const all: Array<RequestedChange> = []
-  for (const path of sortedNames(set))
-    if (set[path] !== undefined) all.push({ operator: "set", path, change: setTo(set[path]) })
-  for (const path of unset) all.push({ operator: "unset", path, change: { _tag: "Unset" } })
-  for (const path of sortedNames(inc))
-    if (inc[path] !== undefined) all.push({ operator: "inc", path, change: incBy(inc[path]) })
+  for (const operator of operatorNames) {
+    if (operator === "unset") for (const path of update.unset ?? []) all.push({ operator, path })
+    const operands = operator === "unset" ? undefined : update[operator]
+    if (operands === undefined) continue
+    for (const path of sortedNames(operands)) {
+      const operand = operands[path]
+      // A rename removes the old path, and copies from it to the new one.
+      if (operator === "rename" && typeof operand === "string")
+        all.push({ operator, path }, { operator, path: operand, operand: path })
+      else if (operand !== undefined) all.push({ operator, path, operand })
+    }
+  }
   return all
 }
 
-const none: Fields = {}
+const rename = (source: Value) =>
+  typeof source === "string" ? copyFrom(source) : Issue.make("expected the new path of the field")
 
-const setTo = (value: Value): Change | Issue.Issue => {
-  const measured = Canonical.measure(value)
-  return measured._tag === "Issue" ? measured : { _tag: "Set", value: normalizeValue(value) }
+const computing = { mul, min, max, rename, currentDate, setOnInsert, push, addToSet, pull, pop }
+
+const parseChange = (
+  operator: keyof Operators,
+  operand: Value | undefined
+): Change | Issue.Issue => {
+  if (operator === "unset" || operand === undefined) return { _tag: "Unset" }
+  if (operator === "set") return withStorable<Change>(operand, (value) => ({ _tag: "Set", value }))
+  if (operator === "inc") return incBy(operand)
+  const compute = computing[operator](operand)
+  return typeof compute === "function" ? { _tag: "Compute", compute } : compute
 }
 
 const incBy = (by: Value): Change | Issue.Issue =>
@@ -72,12 +109,12 @@ const incBy = (by: Value): Change | Issue.Issue =>
 
 const makeBranch = (): Branch => ({ _tag: "Branch", below: new Map() })
 
-const add = (root: Branch, text: string, change: Change): Issue.Issue | undefined => {
+const add = (root: Root, text: string, change: Change): Issue.Issue | undefined => {
   const path = parsePath(text)
   if (path._tag === "Issue") return Issue.make(path.issue)
   const { segments } = path
   if (segments[0]!.name === "_id") return Issue.make("the _id of a document never changes")
-  let at = root
+  let at: Branch = root
   for (let depth = 0; depth < segments.length - 1; depth += 1) {
     const { name } = segments[depth]!
     const below = at.below.get(name) ?? makeBranch()
@@ -88,6 +125,7 @@ const add = (root: Branch, text: string, change: Change): Issue.Issue | undefine
   const last = segments.at(-1)!.name
   if (at.below.has(last)) return conflict
   at.below.set(last, change)
+  if (change._tag === "Compute") root.computed.push({ path, compute: change.compute })
   return
 }
 

@@ -5,19 +5,22 @@
  * - A numeric segment selects an array element. An index equal to the length appends an element.
  * - A path through a scalar, or through an array by field name, is refused.
  * - `unset` removes fields but not array elements, and ignores missing fields.
- * - `inc` treats a missing field as 0.
+ * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that is not exact.
+ * - `operators.ts` has the other operators.
  *
  * The result is normalized (see `value/Normal.ts`) if the input was, and shares the unchanged parts with it.
  * `Collections.toStored` checks its size and depth later.
  */
-import type { UpdateDocument } from "../command/Command.ts"
+import type { Operators, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
+import { step } from "../filter/Path.ts"
 import { isFields } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Changes from "./Changes.ts"
+import type { Compute, Environment } from "./operators.ts"
 
 /** @category models */
 export interface Updated {
@@ -28,34 +31,54 @@ export interface Updated {
 /** Returns the updated document. `op` must have passed `Validate.check`. @category combinators */
 export const update = (
   document: Document,
-  op: typeof UpdateDocument.Type
-): Updated | OperationRefused => Work.finish(updateInSteps(document, op))
+  op: typeof UpdateDocument.Type,
+  environment?: Environment
+): Updated | OperationRefused => Work.finish(updateInSteps(document, op, environment))
 
 /** Like `update`, with pauses (see `Work.ts`). @category combinators */
 export const updateInSteps = (
   document: Document,
-  op: typeof UpdateDocument.Type
+  op: Operators & { readonly replace?: Fields },
+  environment: Environment = { nowMs: 0, isInsert: false, language: 1 }
 ): Work.Work<Updated | OperationRefused> => {
   const { _id } = document
   if (op.replace !== undefined)
     return { _tag: "Updated", document: { ...normalize(op.replace), _id } }
   return Work.andThen(Changes.of(op), (changes) =>
-    changes._tag === "Branch" ? changeDocument(document, changes) : changes
+    changes._tag === "Branch" ? applyChanges(document, changes, environment) : changes
   )
 }
 
-const changeDocument = (
+/** Like `updateInSteps`, for changes that are already parsed. @category combinators */
+export const applyChanges = (
   document: Document,
-  changes: Changes.Branch
-): Updated | OperationRefused => {
-  const context: Context = { issue: undefined }
-  const changed = changeFields(context, document, changes)
-  if (context.issue === undefined) return { _tag: "Updated", document: changed as Document }
-  const { issue, path } = context.issue
-  return { _tag: "InvalidDocument", path, issue }
+  changes: Changes.Root,
+  environment: Environment
+): Work.Work<Updated | OperationRefused> => {
+  const context: Context = { language: environment.language, computed: new Map(), issue: undefined }
+  // Computing a value may pause, so it is done before the document is traversed.
+  const computing = Work.reduce(changes.computed, context, (_, { compute, path }) => {
+    Work.spend(Work.entryCost)
+    const current = path.segments.reduce(step, document)
+    return Work.andThen(compute(current, environment, document), (result) => {
+      if (result._tag === "Value") context.computed.set(compute, result.value)
+      else context.issue ??= Issue.inField(result, path.text)
+      return context
+    })
+  })
+  return Work.andThen(computing, (): Updated | OperationRefused => {
+    const changed =
+      context.issue === undefined ? changeFields(context, document, changes) : document
+    if (context.issue === undefined) return { _tag: "Updated", document: changed as Document }
+    const { issue, path } = context.issue
+    return { _tag: "InvalidDocument", path, issue }
+  })
 }
 
 interface Context {
+  readonly language: number
+  /** The new values of the `Compute` changes. */
+  readonly computed: Map<Compute, Value | undefined>
   /** The first error. Once it is set, return values are ignored. */
   issue: Issue.Issue | undefined
 }
@@ -77,6 +100,8 @@ const applyChange = (
       return undefined
     case "Inc":
       return increment(context, value === undefined ? 0 : value, by.by)
+    case "Compute":
+      return context.computed.get(by.compute)
     case "Branch":
       return changeBelow(context, value, by)
   }
@@ -85,8 +110,20 @@ const applyChange = (
 const increment = (context: Context, value: Value, by: number): Value | undefined => {
   if (typeof value !== "number") return refuse(context, "a value that is not a number")
   const sum = value + by
-  return Number.isFinite(sum) ? sum : refuse(context, "a sum that is too large for a number")
+  if (!Number.isFinite(sum)) return refuse(context, "a sum that is too large for a number")
+  return context.language === 1 || isExact(value, by, sum)
+    ? sum
+    : refuse(
+        context,
+        `${value} + ${by} is not exact, since a number has 53 bits; use a larger unit`
+      )
 }
+
+/** Fractions are rounded as usual, but an increment may not vanish, nor an integer leave the safe range. */
+const isExact = (value: number, by: number, sum: number): boolean =>
+  Math.abs(sum) <= Number.MAX_SAFE_INTEGER
+    ? by === 0 || sum !== value
+    : !Number.isSafeInteger(value) && sum - value === by && sum - by === value
 
 const changeBelow = (
   context: Context,

@@ -2,7 +2,7 @@
  * Normalizes documents for storage: makes a deep copy that shares no mutable data with the caller, drops
  * `undefined` fields, and replaces -0 with 0.
  */
-import { date, isDate } from "./Compare.ts"
+import { date, isDate, sortedNames } from "./Compare.ts"
 import type { Fields, Value } from "./Value.ts"
 
 /**
@@ -34,4 +34,28 @@ export const normalizeValue = (value: Value): Value => {
   // Avoid `slice`: in a subclass such as `Buffer` it shares memory.
   if (value instanceof Uint8Array) return new Uint8Array(value)
   return normalize(value as Fields)
+}
+
+/** Sorts the field names of `value` recursively. In memory they keep the order that the command had. */
+export const sortFields = (value: Value): Value =>
+  hasSortedFields(value) ? value : copySorted(value)
+
+/** Nearly all values are already sorted and need no copy. */
+const hasSortedFields = (value: Value): boolean => {
+  if (typeof value !== "object" || value === null) return true
+  if (Array.isArray(value)) return value.every(hasSortedFields)
+  if (isDate(value) || value instanceof Uint8Array) return true
+  const names = Object.keys(value)
+  for (let at = 0; at < names.length; at += 1) {
+    if (at > 0 && names[at - 1]! > names[at]!) return false
+    if (!hasSortedFields((value as Fields)[names[at]!]!)) return false
+  }
+  return true
+}
+
+const copySorted = (value: Value): Value => {
+  if (Array.isArray(value)) return value.map(sortFields)
+  const out: Record<string, Value> = {}
+  for (const name of sortedNames(value as Fields)) out[name] = sortFields((value as Fields)[name]!)
+  return out
 }

@@ -1,0 +1,110 @@
+/** Applies the operations that update or delete the documents that match a filter. */
+import type { DeleteDocuments, UpdateDocuments } from "../command/Command.ts"
+import { selectionMaxBytes } from "../command/Limits.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
+import type { Found } from "../command/Result.ts"
+import * as Selection from "../query/Selection.ts"
+import * as Changes from "../update/Changes.ts"
+import { updateInSteps } from "../update/Update.ts"
+import { isId } from "../value/Canonical.ts"
+import type { Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+import { removeStored, toFound, updateStored } from "./documents.ts"
+import * as Transaction from "./Transaction.ts"
+
+/** @category combinators */
+export const remove = Work.fn(function* (
+  tx: Transaction.Transaction,
+  op: typeof DeleteDocuments.Type
+): Work.Steps<Transaction.Outcome> {
+  const selected = yield* select(tx, op)
+  if ("_tag" in selected) return selected
+  const { collection, matches } = selected
+  const removal = Work.reduce(matches, collection, (remaining, stored) =>
+    removeStored(tx, remaining, stored)
+  )
+  if (matches.length > 0) Transaction.putCollection(tx, collection, yield* Work.wait(removal))
+  const written = Transaction.writtenResult(tx, matches.length, matches.length)
+  if (op.returning === undefined) return written
+  return { ...written, found: matches.map((stored) => toFound(tx, stored)) }
+})
+
+/** The result of a batch has no cursor, so an update in a batch may not stop early. @category combinators */
+export const update = Work.fn(function* (
+  tx: Transaction.Transaction,
+  op: typeof UpdateDocuments.Type,
+  isInBatch: boolean
+): Work.Steps<Transaction.Outcome> {
+  const changes = yield* Work.wait(Changes.of(op))
+  if (changes._tag !== "Branch") return changes
+  const selected = yield* select(tx, op)
+  if ("_tag" in selected) return selected
+  const { matches, selection } = selected
+  if (matches.length === 0 && op.upsert === true) return yield* upsert(tx, op, selection, changes)
+  const found: Array<Found> = []
+  let matched = 0
+  let modified = 0
+  for (const stored of matches) {
+    if (tx.updatedBytes >= selectionMaxBytes) {
+      if (op.limit === undefined || isInBatch) return tooManyBytes
+      break
+    }
+    const outcome = yield* Work.wait(updateStored(tx, op, changes, stored.document, stored))
+    if (outcome._tag !== "Written") return inDocument(stored.document["_id"], outcome)
+    matched += 1
+    modified += outcome.modified
+    found.push(...(outcome.found ?? []))
+  }
+  const last = matches[matched - 1]
+  const mayHaveMore = last !== undefined && (matched === op.limit || matched < matches.length)
+  const next = mayHaveMore ? yield* Work.wait(Selection.cursorAfter(selection, last)) : undefined
+  tx.returnedBytes += next?.length ?? 0
+  const id = op.limit === 1 ? last?.document["_id"] : undefined
+  return {
+    ...Transaction.writtenResult(tx, matched, modified, id),
+    ...(op.returning !== undefined && { found }),
+    ...(next !== undefined && { next })
+  }
+})
+
+const tooManyBytes: OperationRefused = {
+  _tag: "LimitReached",
+  what: "bytes of documents in an update by filter; give it a limit, and continue with `next`",
+  max: selectionMaxBytes
+}
+
+const inDocument = (id: string, refused: OperationRefused): OperationRefused =>
+  refused._tag === "InvalidDocument"
+    ? { ...refused, issue: `${refused.issue} (in "${id}")` }
+    : refused
+
+function* select(tx: Transaction.Transaction, op: Selection.Input & { collection: string }) {
+  const collection = Transaction.getCollection(tx, op.collection)
+  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
+  const selection = Selection.parse(op)
+  if (selection._tag !== "Selection") return selection
+  const matches = yield* Work.wait(Selection.select(selection, collection, tx.state.time))
+  if ("_tag" in matches) return matches
+  // The command may be refused after some of the documents were written.
+  Transaction.savepoint(tx)
+  return { collection, selection, matches }
+}
+
+/** Adds a document. As in MongoDB, it starts with the fields that the filter requires to equal a value. */
+function* upsert(
+  tx: Transaction.Transaction,
+  op: typeof UpdateDocuments.Type,
+  { filter }: Selection.Selection,
+  changes: Changes.Root
+): Work.Steps<Transaction.Outcome> {
+  const equalities: Record<string, Value> = {}
+  for (const node of Selection.conjunctsOf(filter))
+    if (node._tag === "Field" && node.test._tag === "Eq")
+      equalities[node.path.text] = node.test.value
+  const { _id = op.replace?.["_id"] ?? op.newId, ...set } = equalities
+  if (!isId(_id))
+    return { _tag: "InvalidDocument", path: "_id", issue: "expected a string of 1 to 128 bytes" }
+  const initial = yield* Work.wait(updateInSteps({ _id }, { set }))
+  if (initial._tag !== "Updated") return initial
+  return yield* Work.wait(updateStored(tx, op, changes, initial.document, undefined))
+}

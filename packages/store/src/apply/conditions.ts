@@ -1,0 +1,46 @@
+/** Evaluates the conditions of a write: `ifRev` and `if` on the old document, `constraints` on the new one. */
+import type { Constraint, DeleteDocument } from "../command/Command.ts"
+import { conditionPath, type OperationRefused } from "../command/Refusal.ts"
+import * as Matcher from "../filter/Matcher.ts"
+import { parseFilter } from "../query/find.ts"
+import type { Stored } from "../state/State.ts"
+import { start } from "../value/LogIndex.ts"
+import type { Fields } from "../value/Value.ts"
+import * as Work from "../Work.ts"
+
+type Verdict = Work.Work<OperationRefused | undefined>
+
+/**
+ * `before` is undefined if an upsert adds the document. Its revision then counts as 0, and `if` is ignored.
+ *
+ * @category predicates
+ */
+export const checkBefore = (
+  op: Pick<typeof DeleteDocument.Type, "collection" | "id" | "ifRev" | "if">,
+  before: Stored | undefined
+): Verdict => {
+  const { collection, id, ifRev: expected } = op
+  const actual = before?.rev ?? start
+  if (expected !== undefined && expected !== actual)
+    return { _tag: "RevisionMismatch", collection, id, expected, actual }
+  if (op.if === undefined || before === undefined) return undefined
+  const issue = `"${id}" of "${collection}" does not match the condition of the write`
+  return requireMatch(op.if, before, { _tag: "InvalidCommand", path: conditionPath, issue })
+}
+
+/** @category predicates */
+export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored): Verdict =>
+  Work.reduce<Constraint, OperationRefused | undefined>(
+    constraints,
+    undefined,
+    (refused, { filter, issue, path }) =>
+      refused ?? requireMatch(filter, after, { _tag: "InvalidDocument", path, issue })
+  )
+
+const requireMatch = (filter: Fields, stored: Stored, otherwise: OperationRefused): Verdict => {
+  const parsed = parseFilter(filter)
+  if (parsed._tag !== "Filter") return parsed
+  return Work.andThen(Matcher.test(Matcher.make(parsed.node), stored), (isMatch) =>
+    isMatch ? undefined : otherwise
+  )
+}

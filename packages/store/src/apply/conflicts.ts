@@ -1,0 +1,93 @@
+/**
+ * Optimistic concurrency control. A transaction previews its reads and writes on a snapshot, and gets a hash
+ * of each outcome. When its batch is applied, the outcomes are computed again. If a hash differs, another
+ * write came in between: that is a conflict, and the batch is refused.
+ *
+ * A query is run again as a whole, so a document that has entered or left its range is a conflict too.
+ */
+import type { Read } from "../command/Command.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
+import { invariant } from "../invariant.ts"
+import { count } from "../query/count.ts"
+import * as Selection from "../query/Selection.ts"
+import type { State, Stored } from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
+import * as Fingerprint from "../value/Fingerprint.ts"
+import * as Work from "../Work.ts"
+import * as Transaction from "./Transaction.ts"
+
+/** The result of a read. A count has no `matches`, and its `hash` is the count. @category models */
+export interface ReadResult {
+  readonly _tag: "ReadResult"
+  readonly matches: ReadonlyArray<Stored>
+  readonly hash: number
+}
+
+/** Runs a read, which sees the writes that `tx` has made so far. @category getters */
+export const runRead = Work.fn(function* (
+  tx: Transaction.Transaction,
+  read: Read
+): Work.Steps<ReadResult | OperationRefused> {
+  const collection = Transaction.getCollection(tx, read.collection)
+  if (collection === undefined) return Transaction.collectionNotFound(read.collection)
+  const selection = Selection.parse(read)
+  if (selection._tag !== "Selection") return selection
+  if (read.count === true)
+    return { _tag: "ReadResult", matches: [], hash: yield* countMatches(tx.state, read) }
+  const matches = yield* Work.wait(Selection.select(selection, collection, tx.state.time))
+  if ("_tag" in matches) return matches
+  const hash = Work.reduce(matches, emptyHash, (sum, stored) =>
+    extend(sum, tx, read.collection, stored)
+  )
+  return { _tag: "ReadResult", matches, hash: yield* Work.wait(hash) }
+})
+
+function* countMatches(state: State, { collection, filter }: Read): Work.Steps<number> {
+  const reader = count(state, { collection, filter })
+  invariant(reader._tag === "Reader", "ST2: a read is validated before it is counted")
+  for (;;) {
+    const progress = reader.next(Infinity)
+    if (progress._tag === "Counted") return progress.count
+    yield
+  }
+}
+
+/** Hashes which documents `tx` has updated or added, and the revisions that they had. @category getters */
+export const hashOfWrites = (tx: Transaction.Transaction): Work.Work<number> =>
+  Work.reduce(tx.changes, emptyHash, (sum, change) =>
+    change.kind === "added" || change.kind === "updated"
+      ? extend(sum, tx, change.collection, change.after!)
+      : sum
+  )
+
+const emptyHash = Fingerprint.of("")
+
+/**
+ * Adds a document's id and revision to a hash. A document that `tx` itself wrote counts with its previous
+ * revision, because the new one is not known before the commit.
+ */
+const extend = (hash: number, tx: Transaction.Transaction, collection: string, stored: Stored) => {
+  Work.spend(4 * Work.entryCost)
+  const { _id: id } = stored.document
+  const rev = stored.rev === tx.state.index ? previousRevision(tx, collection, id) : stored.rev
+  return Fingerprint.of(`${hash} ${rev} ${id}`)
+}
+
+const previousRevision = ({ before, state }: Transaction.Transaction, name: string, id: string) => {
+  const collection = Tree.get(before.collections, name)
+  const stored = collection && Tree.get(collection.documents, id)
+  return stored === undefined || stored.expiresMs <= state.time ? 0 : stored.rev
+}
+
+/** The refusal of a command whose preview is outdated. @category constructors */
+export const conflict = {
+  _tag: "InvalidCommand",
+  path: "conflict",
+  issue: "another write has changed what this one depends on; read again, and retry"
+} as const
+
+/** @category predicates */
+export const isConflict = (result: unknown): boolean => {
+  const { _tag, path } = (result ?? {}) as Partial<typeof conflict>
+  return _tag === conflict._tag && path === conflict.path
+}

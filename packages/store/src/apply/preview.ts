@@ -1,0 +1,80 @@
+/**
+ * A dry run: applies a write to a state and runs a read on the result, which is then discarded. This is how
+ * a transaction reads its own writes, and how a typed collection sees the documents that an update would make.
+ */
+import * as Schema from "effect/Schema"
+import { FieldsSchema, type Read, type UserOperation } from "../command/Command.ts"
+import { selectionMaxBytes } from "../command/Limits.ts"
+import type { Refused } from "../command/Refusal.ts"
+import { Found } from "../command/Result.ts"
+import { checkInSteps } from "../command/validate.ts"
+import type { State, Stored } from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
+import { next } from "../value/LogIndex.ts"
+import * as Work from "../Work.ts"
+import { applyOperation } from "./apply.ts"
+import { hashOfWrites, runRead } from "./conflicts.ts"
+import * as Transaction from "./Transaction.ts"
+
+/**
+ * With a read, `found` has its documents. Otherwise `written` has each document that the write would add or
+ * update. `hash` identifies this outcome; see `conflicts.ts`.
+ *
+ * @category schemas
+ */
+export const Preview = Schema.TaggedStruct("Preview", {
+  found: Schema.Array(Found),
+  written: Schema.Array(
+    Schema.Struct({
+      collection: Schema.String,
+      before: Schema.optionalKey(Found),
+      after: FieldsSchema
+    })
+  ),
+  hash: Schema.Natural
+})
+/** @category models */
+export type Preview = typeof Preview.Type
+
+/** `nowMs` stands in for the timestamp that the write would get. @category getters */
+export const preview = Work.fn(function* (
+  state: State,
+  nowMs: number,
+  write: UserOperation,
+  read?: Read
+): Work.Steps<Preview | Refused> {
+  const entry = { index: next(state.index), time: state.time }
+  const tx = { ...Transaction.make(state, entry, Tree.makeEdit()), nowMs }
+  const refused = yield* Work.wait(checkInSteps(write))
+  const result = refused ?? (yield* Work.wait(applyOperation(tx, write)))
+  if (result._tag !== "Written") return result
+  if (read === undefined)
+    return {
+      _tag: "Preview",
+      found: [],
+      written: writtenBy(tx),
+      hash: yield* Work.wait(hashOfWrites(tx))
+    }
+  const outcome = yield* Work.wait(runRead(tx, read))
+  if (outcome._tag !== "ReadResult") return outcome
+  const { hash, matches } = outcome
+  return matches.reduce((sum, { bytes }) => sum + bytes, 0) > selectionMaxBytes
+    ? { _tag: "LimitReached", what: "bytes in one read of a transaction", max: selectionMaxBytes }
+    : { _tag: "Preview", found: matches.map(toFound), written: [], hash }
+})
+
+/** One item per document, with its first and its last version. */
+const writtenBy = ({ changes }: Transaction.Transaction): Preview["written"] => {
+  const written = new Map<string, Preview["written"][number]>()
+  for (const change of changes) {
+    if (change.kind === "dropped") continue
+    const { after, before, collection, id } = change
+    const key = `${collection}/${id}`
+    const first = written.get(key) ?? { collection, ...(before && { before: toFound(before) }) }
+    if (after === undefined) written.delete(key)
+    else written.set(key, { ...first, after: after.document })
+  }
+  return Array.from(written.values())
+}
+
+const toFound = ({ document, rev }: Stored): Found => ({ document, rev })

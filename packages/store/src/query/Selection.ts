@@ -1,0 +1,95 @@
+/** The documents that a write by filter changes: those that match, in sort order, after its cursor. */
+import type { UpdateDocuments } from "../command/Command.ts"
+import { matchesMax } from "../command/Limits.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
+import type { Node } from "../filter/Filter.ts"
+import { parsePath, type Path } from "../filter/Path.ts"
+import type { Collection, Stored } from "../state/State.ts"
+import * as Base64 from "../value/Base64.ts"
+import { date } from "../value/Compare.ts"
+import type { LogTime } from "../value/LogIndex.ts"
+import { sortFields } from "../value/Normal.ts"
+import * as Packed from "../value/Packed.ts"
+import * as Work from "../Work.ts"
+import { find, parseFilter, parseSort } from "./find.ts"
+import type { Position } from "./Query.ts"
+import * as Sort from "./Sort.ts"
+
+/** `command/Command.ts` describes the fields. @category models */
+export type Input = Pick<
+  typeof UpdateDocuments.Type,
+  "filter" | "sort" | "limit" | "due" | "cursor"
+>
+
+/** @category models */
+export interface Selection {
+  readonly _tag: "Selection"
+  readonly filter: Node
+  readonly sort: Sort.Sort
+  readonly limit: number
+  /** The path of a date that the log's time must have reached. */
+  readonly due: Path | undefined
+  readonly after: Position | undefined
+}
+
+/** @category constructors */
+export const parse = (input: Input): Selection | OperationRefused => {
+  const filter = parseFilter(input.filter)
+  if (filter._tag !== "Filter") return filter
+  const sort = parseSort(input.sort)
+  if (sort._tag !== "Sort") return sort
+  const due = input.due === undefined ? undefined : parsePath(input.due)
+  if (due?._tag === "Issue") return { _tag: "InvalidCommand", path: "due", issue: due.issue }
+  const after = input.cursor === undefined ? undefined : decodeCursor(input.cursor, sort)
+  if (input.cursor !== undefined && after === undefined) return invalidCursor
+  const limit = input.limit ?? Infinity
+  return { _tag: "Selection", filter: filter.node, sort, limit, due, after }
+}
+
+const invalidCursor: OperationRefused = {
+  _tag: "InvalidCommand",
+  path: "cursor",
+  issue: "expected the `next` of an earlier write with the same sort"
+}
+
+/** Finds the selected documents. Refuses more than `matchesMax`. @category getters */
+export const select = (
+  { after, due, filter, limit, sort }: Selection,
+  collection: Collection,
+  time: LogTime
+): Work.Work<ReadonlyArray<Stored> | OperationRefused> => {
+  const node = due === undefined ? filter : andDue(filter, due, time)
+  const found = find(collection, node, time, Math.min(limit, matchesMax + 1), sort, after)
+  return Work.andThen(found, (matches): ReadonlyArray<Stored> | OperationRefused =>
+    matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
+  )
+}
+
+/** The conditions of a filter that must all hold. @category getters */
+export const conjunctsOf = (filter: Node): ReadonlyArray<Node> =>
+  filter._tag === "And" ? filter.nodes : [filter]
+
+const andDue = (filter: Node, path: Path, time: LogTime): Node => ({
+  _tag: "And",
+  nodes: [
+    ...conjunctsOf(filter),
+    { _tag: "Field", path, test: { _tag: "Range", op: "$lte", value: date(time) } }
+  ]
+})
+
+/** The cursor with which the next write continues after `last`. @category encoding */
+export const cursorAfter = ({ sort }: Selection, last: Stored): Work.Work<string> =>
+  Work.andThen(Sort.positionOf(sort, last), ({ id, values }) =>
+    Base64.encode(Packed.encode([nameOf(sort), id, ...values.map(sortFields)]))
+  )
+
+const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => {
+  const decoded = Packed.decode(Base64.decode(cursor) ?? new Uint8Array())
+  if (decoded._tag !== "Value" || !Array.isArray(decoded.value)) return undefined
+  const [name, id, ...values] = decoded.value
+  const isValid = name === nameOf(sort) && typeof id === "string"
+  return isValid && values.length === sort.keys.length ? { id, values } : undefined
+}
+
+const nameOf = ({ idSign, keys }: Sort.Sort) =>
+  [...keys.flatMap(({ path, sign }) => [path.text, sign]), idSign].join()
