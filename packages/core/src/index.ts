@@ -38,6 +38,8 @@ export type {
   WriteOptions
 } from "./database/Documents.ts"
 export type * from "./database/Queries.ts"
+export * from "./database/Transaction.ts"
+export type { Changes, Returned } from "./database/TypedUpdate.ts"
 export { Ambiguous, LogIndex, LogTime, TooLarge, Unavailable } from "./log/ReplicatedLog.ts"
 export { Halt } from "./Halt.ts"
 export { InvariantViolation } from "./invariant.ts"
@@ -100,6 +102,7 @@ export {
   CollectionExists,
   CollectionFull,
   CollectionNotFound,
+  ConditionFailed,
   CursorInvalid,
   DocumentNotFound,
   DocumentTooLarge,

@@ -36,6 +36,7 @@ import * as Schema from "effect/Schema"
 import type * as Collection from "../database/Collection.ts"
 import { Database, type Options as DatabaseOptions } from "../database/Database.ts"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
+import { DatabaseServicesV2 } from "../database/DatabaseServicesV2.ts"
 import { Halt } from "../Halt.ts"
 import { LogServices } from "../log/LogServices.ts"
 import * as RaftLog from "../log/RaftLog.ts"
@@ -61,6 +62,7 @@ import { AccessServices } from "./AccessServices.ts"
 import { Extension } from "./Extension.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import { startNode } from "./internal/lifecycle.ts"
+import * as OtherNodes from "./internal/otherNodes.ts"
 import * as NodeList from "./internal/nodeList.ts"
 import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validation.ts"
 import { layerRaftTransport } from "./NodeCall.ts"
@@ -126,6 +128,11 @@ export interface CloudNodeOptions {
   readonly databaseLimits?:
     | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
     | undefined
+  /**
+   * The highest language of the log that this node lets the cloud enable. Default 2. With 1, the writes that
+   * need language 2 are refused, and the cloud can still return to a release that lacks it.
+   */
+  readonly language?: 1 | 2 | undefined
   /** Limits on the requests that the node accepts. Each field documents its unit and default. */
   readonly limits?: Partial<Admission.Limits>
 }
@@ -190,14 +197,20 @@ export class CloudNode extends Context.Service<
   > => Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options)))) as never
 }
 
+const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
+  NodeList.ListNodes
+)
+
+const builtInFor = ({ language }: CloudNodeOptions) =>
+  language === 1
+    ? builtIn.omit(...(DatabaseServicesV2.requests.keys() as Iterable<never>))
+    : builtIn
+
 /** Listens first and then composes the layers, because with port 0 the address is not known earlier. */
 const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
 ) {
-  const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
-    NodeList.ListNodes
-  )
   const issue = servicesIssue(group?.requests, builtIn.requests) ?? optionsIssue(options)
   if (issue !== undefined) return yield* Effect.die(new Error(issue))
   const transport = yield* transportOf("a CloudNode")
@@ -239,7 +252,7 @@ const assemble = Effect.fnUntraced(function* (
       ? []
       : Array.from(DatabaseServices.requests.keys(), (name) => [name, database])
   )
-  const RpcServer = Server.layer(group.merge(builtIn), node, callers).pipe(
+  const RpcServer = Server.layer(group.merge(builtInFor(options)), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
   // Scales with `retainedMaxBytes`, so that the log is compacted before it is full. Otherwise a leader with a
@@ -252,6 +265,7 @@ const assemble = Effect.fnUntraced(function* (
       Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory })
     ),
     Layer.provide(NodeReport.StatsSource.layer),
+    Layer.provide(OtherNodes.layer(node, options.language === 1)),
     Layer.provide(Log),
     Layer.provide(Connections),
     Layer.provide(Table),

@@ -16,16 +16,21 @@
  * ```
  */
 import * as Arbitrary from "effect/Arbitrary"
+import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Option from "effect/Option"
+import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
 import type { PathOf } from "@distri/store/filter/TypedFilter"
 import * as Canonical from "@distri/store/value/Canonical"
+import { normalize } from "@distri/store/value/Normal"
+import type { Fields } from "@distri/store/value/Value"
 import type { CollectionClient, Decoding } from "./CollectionClient.ts"
 import type { Documents } from "./Documents.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
+import { declaredFieldsOf } from "./internal/schemaFields.ts"
 import type { PathTo } from "./TypedPath.ts"
 
 /**
@@ -87,6 +92,8 @@ export interface Options<S extends DocumentSchema> {
   readonly documentsMax?: number
   /** The most bytes of encoded documents and index entries. Default: only the database's limit. */
   readonly bytesMax?: number
+  /** How to read documents of earlier schemas, oldest first; see `upgrade`. */
+  readonly upgrades?: ReadonlyArray<Upgrade>
 }
 
 /** The name, schema, indexes and limits of a collection. @category models @since 0.1.0 */
@@ -97,6 +104,7 @@ export interface Definition<S extends DocumentSchema> {
   readonly expires?: string
   readonly documentsMax?: number
   readonly bytesMax?: number
+  readonly upgrades?: ReadonlyArray<Upgrade>
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
@@ -137,6 +145,33 @@ export const make = <const Name extends string, S extends DocumentSchema>(
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
   const { indexes = [], ...rest } = options ?? {}
   return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
+}
+
+/** Converts a stored document of one schema to the next. Leaves any other as it is. @category models */
+export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
+
+/**
+ * Defines how a document of the earlier schema `from` becomes one of the next schema, in its stored form.
+ *
+ * A document that does not fit the collection's schema passes through each upgrade that it fits, in order.
+ * Its `_id` and the top-level fields that `from` does not declare are kept.
+ *
+ * @category constructors
+ */
+export const upgrade = <From extends DocumentSchema>(
+  from: From,
+  convert: (document: From["Type"]) => { readonly [field: string]: Storable | undefined }
+): Upgrade => {
+  const decode = Schema.decodeUnknownEffect(from)
+  const declared = declaredFieldsOf(from.ast)
+  return (stored) =>
+    Effect.match(decode(stored), {
+      onFailure: () => stored,
+      onSuccess: (document) => {
+        const undeclared = Record.filter(stored, (_, name) => declared?.has(name) === false)
+        return normalize({ ...undeclared, ...convert(document), _id: document["_id"] } as Fields)
+      }
+    })
 }
 
 /**

@@ -2,19 +2,12 @@
 import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import type * as Stream from "effect/Stream"
-import type {
-  AddDocument,
-  DeleteDocument,
-  DeleteDocuments,
-  UpdateDocument
-} from "@distri/store/command/Command"
-import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
 import type { Explained } from "@distri/store/query/Query"
-import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { DocumentSchema } from "./Collection.ts"
 import type { AddAllFailed, DocumentDecodeError } from "./CollectionError.ts"
+import type { CollectionWrites } from "./CollectionWrites.ts"
 import type { ReadError, WatchError, WriteError } from "./DatabaseError.ts"
 import type {
   ChangeEvent,
@@ -25,7 +18,9 @@ import type {
   ResumeToken,
   WriteOptions
 } from "./Documents.ts"
-import type { IncOf, OptionalPath, SetOf } from "./TypedPath.ts"
+
+export type { DeleteAllOptions, IfRevision, Operations, UpdateOptions } from "./CollectionWrites.ts"
+export type { Changes } from "./TypedUpdate.ts"
 import type { TypedQueries } from "./TypedQueries.ts"
 
 /**
@@ -56,44 +51,6 @@ export type MadeDocument<S extends DocumentSchema> = S["~type.make.in"] & {
 export interface QueryOf<Encoded> {
   readonly filter?: FilterOf<Encoded>
   readonly sort?: ReadonlyArray<readonly [path: PathOf<Encoded>, direction: 1 | -1]>
-}
-
-/**
- * Changes the fields at the given dotted paths. All other fields are kept, including those that the schema
- * does not declare. Values are in their encoded form.
- *
- * - `set`: creates missing parent objects. Array elements are addressed by position: `lines.0.amount`.
- * - `unset`: removes an optional field.
- * - `inc`: adds to a number; a missing number starts at 0.
- *
- * @category models
- * @since 0.1.0
- */
-export interface Changes<Encoded> {
-  readonly set?: SetOf<Encoded>
-  readonly unset?: ReadonlyArray<OptionalPath<Encoded>>
-  readonly inc?: IncOf<Encoded>
-}
-
-/** @category models @since 0.1.0 */
-export interface IfRevision {
-  /**
-   * Fails with `RevisionMismatch` unless the document still has this revision, the log index of its last
-   * change. Default: no check.
-   */
-  readonly ifRev?: LogIndex | undefined
-}
-
-/** @category models @since 0.1.0 */
-export interface UpdateOptions extends IfRevision {
-  /** Adds the document if there is none. By default, the update then fails with `DocumentNotFound`. */
-  readonly upsert?: boolean | undefined
-}
-
-/** @category models @since 0.1.0 */
-export interface DeleteAllOptions {
-  /** Deletes at most this many matches, lowest `_id` first. Default: all matches, at most 10,000. */
-  readonly limit?: number | undefined
 }
 
 /**
@@ -135,54 +92,6 @@ export interface WatchOptions<Encoded> extends Decoding {
 }
 
 /**
- * Builds writes without executing them, for a batch that may span collections. A batch is atomic, has at
- * most 100 operations, and each operation sees the effects of the earlier ones.
- *
- * ```ts
- * yield* documents.execute({
- *   _tag: "Batch",
- *   operations: yield* Effect.all([
- *     accounts.operations.update("ada", { inc: { balance: -5 } }),
- *     accounts.operations.update("bob", { inc: { balance: 5 } })
- *   ])
- * })
- * ```
- *
- * An operation fails with `InvalidDocument` if its values do not fit the schema.
- *
- * @category models
- * @since 0.1.0
- */
-export interface Operations<S extends DocumentSchema> {
-  readonly add: (
-    document: NewDocument<S>
-  ) => Effect.Effect<typeof AddDocument.Type, InvalidDocument>
-  readonly update: (
-    id: S["Type"]["_id"],
-    changes: Changes<S["Encoded"]>,
-    options?: UpdateOptions
-  ) => Effect.Effect<typeof UpdateDocument.Type, InvalidDocument>
-  /**
-   * Like `CollectionClient.replace`, but as a single update that does not read the stored document. So a
-   * nested object that becomes empty also loses the fields that the schema does not declare. If the schema
-   * has an object where another type is stored, the update fails with `InvalidDocument`: delete that field
-   * earlier in the batch (`UpdateDocument` with `unset`).
-   */
-  readonly replace: (
-    document: MadeDocument<S>,
-    options?: UpdateOptions
-  ) => Effect.Effect<typeof UpdateDocument.Type, InvalidDocument>
-  readonly delete: (
-    id: S["Type"]["_id"],
-    options?: IfRevision
-  ) => Effect.Effect<typeof DeleteDocument.Type>
-  readonly deleteAll: (
-    filter: FilterOf<S["Encoded"]>,
-    options?: DeleteAllOptions
-  ) => Effect.Effect<typeof DeleteDocuments.Type>
-}
-
-/**
  * A typed collection. `E` is the additional error type of the underlying `Documents`.
  *
  * Writes are validated and encoded with the schema first: an invalid value fails with `InvalidDocument` and
@@ -197,7 +106,8 @@ export interface Operations<S extends DocumentSchema> {
  * @category models
  * @since 0.1.0
  */
-export interface CollectionClient<S extends DocumentSchema, E = never> extends TypedQueries<S, E> {
+export interface CollectionClient<S extends DocumentSchema, E = never>
+  extends CollectionWrites<S, E>, TypedQueries<S, E> {
   /**
    * Creates the collection and any missing indexes. Safe to repeat, even from several nodes at once. Never
    * drops or changes anything. If the collection exists with a different `expires` or different limits,
@@ -207,6 +117,18 @@ export interface CollectionClient<S extends DocumentSchema, E = never> extends T
    * Not atomic: after a failure, the next call creates what is still missing.
    */
   readonly create: Effect.Effect<void, WriteError | E>
+
+  /**
+   * Makes the stored definition equal to this one, in one step: sets `expires` and the limits, builds new and
+   * changed indexes, and drops the others. If the documents violate the new definition, nothing is changed.
+   */
+  readonly alter: Effect.Effect<Written, WriteError | E>
+
+  /**
+   * Rewrites the documents that only an upgrade (`Collection.upgrade`) can read, while other writes go on.
+   * Emits the progress after each page. Safe to interrupt and to repeat.
+   */
+  readonly migrate: Stream.Stream<MigrationProgress, ReadError | WriteError | E>
 
   /** Deletes the collection with all documents. Fails with `CollectionNotFound` if it does not exist. */
   readonly drop: Effect.Effect<Written, WriteError | E>
@@ -271,47 +193,6 @@ export interface CollectionClient<S extends DocumentSchema, E = never> extends T
   ) => Effect.Effect<Explained, ReadError | E>
 
   /**
-   * Changes some fields atomically: concurrent updates of a document do not lose each other's changes.
-   *
-   * Each value is validated against the schema of its field. Checks that span several fields are not run,
-   * except on the document that an `upsert` would add.
-   */
-  readonly update: (
-    id: S["Type"]["_id"],
-    changes: Changes<S["Encoded"]>,
-    options?: UpdateOptions & WriteOptions
-  ) => Effect.Effect<Written, WriteError | E>
-
-  /**
-   * Sets every field that the schema declares to its value in `document`, or removes the field if
-   * `document` lacks it. Undeclared fields are kept, so an older release does not erase what a newer one
-   * added. Arrays and unions are replaced as a whole.
-   *
-   * If a nested object becomes empty, the stored document is read first to preserve that object's
-   * undeclared fields. If the schema has an object where another type is stored, the first update is
-   * rejected and a second one replaces the whole value, under the idempotency key `<idempotencyKey>/whole` if
-   * a key was given.
-   *
-   * For read-modify-write, use `ifRev`, or a concurrent change may be lost.
-   */
-  readonly replace: (
-    document: MadeDocument<S>,
-    options?: UpdateOptions & WriteOptions
-  ) => Effect.Effect<Written, WriteError | E>
-
-  /** Fails with `DocumentNotFound` if the document does not exist. */
-  readonly delete: (
-    id: S["Type"]["_id"],
-    options?: IfRevision & WriteOptions
-  ) => Effect.Effect<Written, WriteError | E>
-
-  /** Deletes the matches atomically. Fails with `TooManyMatches` if there are more than 10,000. */
-  readonly deleteAll: (
-    filter: FilterOf<S["Encoded"]>,
-    options?: DeleteAllOptions & WriteOptions
-  ) => Effect.Effect<Written, WriteError | E>
-
-  /**
    * Streams the collection's changes in log order. Ends only by failing.
    *
    * An event whose document does not fit the schema is skipped (see `onUndecodable`), so the consumer keeps
@@ -322,13 +203,21 @@ export interface CollectionClient<S extends DocumentSchema, E = never> extends T
   readonly watch: (
     options?: WatchOptions<S["Encoded"]>
   ) => Stream.Stream<ChangeEvent<S["Type"]>, WatchError | DocumentDecodeError | E>
-
-  readonly operations: Operations<S>
 }
 
 /** @category models @since 0.1.0 */
 export interface Added<S extends DocumentSchema> extends Written {
   readonly id: S["Type"]["_id"]
+}
+
+/** Numbers of documents. @category models */
+export interface MigrationProgress {
+  /** In the collection when the migration began. */
+  readonly total: number
+  readonly scanned: number
+  readonly rewritten: number
+  /** These fit no schema, and were left as they are. A warning names each. */
+  readonly undecodable: number
 }
 
 // Distributes over a union, which a plain `Omit` would collapse.

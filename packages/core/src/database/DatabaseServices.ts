@@ -11,7 +11,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Result from "effect/Result"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import {
@@ -26,8 +25,16 @@ import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
 import { DescribeError, WriteError } from "./DatabaseError.ts"
+import {
+  DatabaseServicesV2,
+  ExecuteAllV2,
+  ExecuteV2,
+  makeHandlersV2
+} from "./DatabaseServicesV2.ts"
 import { Description } from "./Documents.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
+import { requiresLatest } from "./internal/language.ts"
+import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
@@ -38,27 +45,17 @@ import {
   PageReply,
   readOptions
 } from "./internal/readSchemas.ts"
-import { redirectAmbiguous, redirectUnavailable, serveRead } from "./internal/redirect.ts"
-import { CurrentRequest, timeLeft } from "../rpc/RequestContext.ts"
+import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
+import { CurrentRequest } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 import { makeHandlers as makeQueryHandlers, QueryServices } from "./QueryServices.ts"
 import { Watch } from "./WatchService.ts"
-
-/** A command (a write, as the log stores it) has at most 900 KiB, so a larger body is not decoded. */
-const bodyBytesMax = 1024 * 1024
 
 /** The most commands in one `ExecuteAll`. */
 const commandsMax = 1024
 
 /** The most ids in one `GetDocuments`. */
 const idsMax = 1024
-
-const writeOptions = {
-  error: WriteError,
-  access: "database",
-  repeat: "keyed",
-  bodyBytesMax
-} as const
 
 const { _tag: _, ...createFields } = Create.fields
 const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
@@ -139,6 +136,11 @@ export class OpenSession extends Service.make("OpenSession", {
   success: Schema.String
 }) {}
 
+/** A node of an earlier release would drop the fields that it does not know. At byte level it refuses them. */
+const OperationV1 = UserOperation.check(
+  Schema.makeFilter((operation) => !requiresLatest(operation) || "send this with documents.execute")
+)
+
 /**
  * Executes any write, including a `Batch`. Byte level: data is the operation.
  *
@@ -147,9 +149,9 @@ export class OpenSession extends Service.make("OpenSession", {
  */
 export class Execute extends Service.make("Execute", {
   ...writeOptions,
-  payload: packed(Schema.Struct({ operation: UserOperation })),
+  payload: packed(Schema.Struct({ operation: OperationV1 })),
   success: Written,
-  bytes: { decode: JsonApi.decodeExecute }
+  bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
 }) {}
 
 /**
@@ -282,29 +284,18 @@ export class DatabaseServices extends RpcGroup.make(
   ExplainQuery,
   DescribeCollection,
   Watch
-).merge(QueryServices) {
+).merge(QueryServices, DatabaseServicesV2) {
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
       const database = hideSystemCollections(yield* Database)
-      const { documents, executeAll, executeFromAfar, getAll, getNow, openSession, poll } = database
+      const { documents, getAll, getNow, poll } = database
+      const { execute, executeAll, openSession } = makeWriteHandlers(database)
 
-      const execute = Effect.fnUntraced(function* (operation: Operation) {
-        const idempotencyKey = yield* keyAsSent
-        return yield* executeFromAfar(operation, {
-          idempotencyKey,
-          timeout: yield* timeLeft
-        }).pipe(
-          Effect.tapErrorTag("Unavailable", redirectUnavailable),
-          // Without an idempotency key, another node could not deduplicate the retry.
-          Effect.tapErrorTag("Ambiguous", () =>
-            idempotencyKey === undefined ? Effect.void : redirectAmbiguous
-          )
-        )
-      })
       const executeForId = (operation: Operation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
       return DatabaseServices.of({
+        ...makeHandlersV2(database),
         ...(yield* makeQueryHandlers(database)),
         CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
@@ -312,25 +303,9 @@ export class DatabaseServices extends RpcGroup.make(
         UpdateDocument: ({ collection, document }) =>
           executeForId(JsonApi.replacement(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
-        OpenSession: () =>
-          Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (args) => openSession(...args)).pipe(
-            Effect.tapErrorTag("Unavailable", redirectUnavailable),
-            Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
-          ),
+        OpenSession: openSession,
+        ExecuteAll: executeAll,
         Execute: ({ operation }) => execute(operation),
-        ExecuteAll: Effect.fnUntraced(
-          function* ({ commands }) {
-            const results = yield* executeAll(commands, yield* timeLeft)
-            const outcomes = results.map(Result.merge)
-            const unavailable = outcomes.find((outcome) => outcome._tag === "Unavailable")
-            // A redirect makes the client retry on another node, which deduplicates the writes that ran here.
-            const started = outcomes.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
-            if (unavailable !== undefined) yield* redirectUnavailable(unavailable, started)
-            if (outcomes.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
-            return outcomes
-          },
-          Effect.tapErrorTag("Unavailable", redirectUnavailable)
-        ),
         ReadCollection: ({ query, ...options }) =>
           serveRead((wait) => documents.read(query, { ...options, ...wait })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
@@ -356,12 +331,9 @@ export class DatabaseServices extends RpcGroup.make(
   )
 }
 
-/** The idempotency key without the server's per-caller prefix. `OpenSession` uses it as the session id. */
-const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
-  sent === undefined ? idempotencyKey : sent.key
+const writeServices: ReadonlySet<string> = new Set(
+  [...writes, ExecuteV2, ExecuteAllV2].map(({ _tag }) => _tag)
 )
-
-const writeServices: ReadonlySet<string> = new Set(writes.map(({ _tag }) => _tag))
 
 /** Whether the service of that name writes into the database, and does nothing else. */
 export const isWrite = (service: string): boolean => writeServices.has(service)

@@ -81,7 +81,7 @@ export type SetOf<E> = ByPath<{
 export type IncOf<E> = ByPath<{ [P in PathTo<E, number>]: number }>
 
 /** Makes every path of `Values` optional. */
-type ByPath<Values> = {
+export type ByPath<Values> = {
   readonly [P in keyof Values & string as IsPattern<P> extends true ? never : P]?: Values[P]
 } & {
   // An index signature is already optional; adding `?` would make it accept `undefined`.

@@ -176,10 +176,11 @@ const checkSelection = (input: Selection.Input, scope: Scope) => {
   return parsed?._tag === "Selection" ? undefined : parsed
 }
 
+const fieldOf = (path: string) => path.split(".", 1)[0]
+
 const checkCursor = (op: typeof Command.UpdateDocuments.Type) => {
   if (op.cursor === undefined) return undefined
   if (op.upsert === true) return invalid("cursor", "an upsert takes no cursor")
-  const fieldOf = (path: string) => path.split(".", 1)[0]
   const changed = new Set(Changes.pathsOf(op).map(fieldOf))
   const isChanged = (path: string) =>
     path !== "_id" && (op.replace !== undefined || changed.has(fieldOf(path)))

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { isWrite } from "../../database/DatabaseServices.ts"
+import { DatabaseServicesV2 } from "../../database/DatabaseServicesV2.ts"
 import { ConnectionPool, type Unreachable } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { NoNodeAvailable, Placement, type Ticket } from "../../nodes/Placement.ts"
@@ -58,7 +59,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   }
 
   const selectNow = (service: string, nowMs: number): Selection | undefined => {
-    const candidates = isWrite(service) ? connectedLeader(pool, table) : pool.connected()
+    const candidates = prefersLeader(service) ? connectedLeader(pool, table) : pool.connected()
     if (candidates === undefined) return undefined
     const ticket = placement.pickNow?.(service, candidates, nowMs)
     return ticket === undefined ? undefined : selectionOf(ticket)
@@ -81,7 +82,7 @@ export const makeNodeSelector = Effect.gen(function* () {
         while (true) {
           const candidates = new Set(pool.connected().keys())
           hasReachedCloud ||= candidates.size > 0
-          const leader = isWrite(service) ? leaderOf(table, exclude) : undefined
+          const leader = prefersLeader(service) ? leaderOf(table, exclude) : undefined
           if (leader !== undefined && candidates.has(leader)) {
             const selection = yield* pickAmong(new Set([leader]))
             if (!(selection instanceof NoNodeAvailable)) return selection
@@ -119,6 +120,10 @@ export const makeNodeSelector = Effect.gen(function* () {
     selectNow
   } satisfies NodeSelector
 })
+
+/** The leader appends writes, and queues the transactions that conflict. */
+const prefersLeader = (service: string) =>
+  isWrite(service) || DatabaseServicesV2.requests.has(service)
 
 const probe = (pool: ConnectionPool["Service"], service: string) => (node: NodeId) =>
   Effect.gen(function* () {

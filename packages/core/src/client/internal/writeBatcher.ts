@@ -12,6 +12,7 @@ import * as Scheduler from "effect/Scheduler"
 import type { Written } from "@distri/store/command/Result"
 import type { WriteError } from "../../database/DatabaseError.ts"
 import { ExecuteAll } from "../../database/DatabaseServices.ts"
+import type { ExecuteAllV2 } from "../../database/DatabaseServicesV2.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import { resolveUnknownOutcome } from "./call.ts"
@@ -52,7 +53,11 @@ interface Write extends Operation<WriteExit> {
 }
 
 /** When the scope closes, all unfinished writes fail. */
-export const make = Effect.fnUntraced(function* (call: CallDetailed) {
+export const make = Effect.fnUntraced(function* (
+  callDetailed: CallDetailed,
+  target: typeof ExecuteAll | typeof ExecuteAllV2 = ExecuteAll
+) {
+  const call: Send = (commands, timeout) => callDetailed(target, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new WriteQueue(call, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
     dispatcher.scheduleTask(task, 0)
@@ -70,10 +75,14 @@ export const make = Effect.fnUntraced(function* (call: CallDetailed) {
   ) satisfies WriteBatcher
 })
 
+type Send = (
+  commands: ReadonlyArray<Uint8Array>,
+  timeoutMs: number
+) => Effect.Effect<DetailedReply<typeof ExecuteAll>, Failure>
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class WriteQueue {
-  readonly #call: CallDetailed
+  readonly #call: Send
   readonly #fork: Fork
   readonly #defer: (task: () => void) => void
   #pending: Array<Write> = []
@@ -83,7 +92,7 @@ class WriteQueue {
   )
   #isClosed = false
 
-  constructor(call: CallDetailed, fork: Fork, defer: (task: () => void) => void) {
+  constructor(call: Send, fork: Fork, defer: (task: () => void) => void) {
     this.#call = call
     this.#fork = fork
     this.#defer = defer
@@ -123,9 +132,7 @@ class WriteQueue {
   #send(writes: ReadonlyArray<Write>): void {
     const commands = writes.map(({ command }) => command)
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
-    const request = this.#fork(
-      traceBatch(this.#call(ExecuteAll, { commands }, { timeout }), writes)
-    )
+    const request = this.#fork(traceBatch(this.#call(commands, timeout), writes))
     this.#scheduler.track(request, writes, (exit) => {
       for (const [at, write] of writes.entries()) write.onResult?.(resultOfWrite(exit, at, write))
     })

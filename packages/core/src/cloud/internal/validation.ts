@@ -77,6 +77,7 @@ const Options = Schema.Struct({
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
   data: Schema.optional(Schema.NonEmptyString),
   name: Schema.optional(Schema.NullOr(NodeName)),
+  language: Schema.optional(Schema.Literals([1, 2])),
   databaseLimits: Schema.optional(
     Schema.Struct({
       maxBytes: Limit,

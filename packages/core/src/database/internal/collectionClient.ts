@@ -3,8 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
-import type { UserOperation } from "@distri/store/command/Command"
-import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
@@ -12,11 +10,10 @@ import type { Added, CollectionClient, Decoding, OnUndecodable } from "../Collec
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { ChangeEvent, Documents, Found, PageOptions, WriteOptions } from "../Documents.ts"
 import { addAll } from "./addAll.ts"
-import { create } from "./createCollection.ts"
+import * as CollectionWrites from "./collectionWrites.ts"
+import { create, storedDefinition } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
-import * as ReplaceDocument from "./replaceDocument.ts"
-import { declaredFieldsOf } from "./schemaFields.ts"
-import * as TypedOperations from "./typedOperations.ts"
+import { migrate } from "./migration.ts"
 import * as TypedQueries from "./typedQueries.ts"
 
 export const make = <S extends DocumentSchema, E>(
@@ -26,14 +23,9 @@ export const make = <S extends DocumentSchema, E>(
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
-  const codec = DocumentCodec.make(collection, definition.document)
-  const declaredFields = declaredFieldsOf(definition.document.ast)
-  const operations = TypedOperations.make(collection, definition.document, codec, declaredFields)
-  const replace = ReplaceDocument.make(documents, collection, declaredFields)
-  const write = (
-    operation: Effect.Effect<UserOperation, InvalidDocument>,
-    options?: WriteOptions
-  ) => Effect.flatMap(operation, (encoded) => documents.execute(encoded, writeOptions(options)))
+  const codec = DocumentCodec.make(definition)
+  const writes = CollectionWrites.make(documents, definition, codec)
+  const { operations } = writes
   const report = (errors: ReadonlyArray<DocumentDecodeError>, policy = defaultPolicy) =>
     applyPolicy(policy, errors)
 
@@ -56,10 +48,17 @@ export const make = <S extends DocumentSchema, E>(
 
   return {
     ...TypedQueries.make<S, E>(documents, collection, codec, report),
+    ...writes,
     create: create(documents, definition),
+    alter: Effect.suspend(() =>
+      documents.execute({ _tag: "AlterCollection", ...storedDefinition(definition) })
+    ),
+    migrate: migrate(documents, codec),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
     add: (document, options) =>
-      write(operations.add(document), options) as Effect.Effect<Added<S>, never>,
+      Effect.flatMap(operations.add(document), (add) =>
+        documents.execute(add, writeOptions(options))
+      ) as Effect.Effect<Added<S>, never>,
     addAll: (all, options) => addAll(documents.execute, operations.add, all, options),
     get: (id, options) =>
       Effect.flatMap(documents.get(collection, id, options), (found) =>
@@ -75,19 +74,13 @@ export const make = <S extends DocumentSchema, E>(
       ),
     count: (filter, options) => documents.count(collection, asFilter(filter), options),
     explain: (query, options) => documents.explain(untypedQuery(collection, query), options),
-    update: (id, changes, options) => write(operations.update(id, changes, options), options),
-    replace: (document, options) =>
-      Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options)),
-    delete: (id, options) => write(operations.delete(id, options), options),
-    deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
     watch: ({ filter, from, onUndecodable = defaultPolicy } = {}) =>
       documents
         .watch({ collection, filter: asFilter(filter), from })
         .pipe(
           Stream.mapEffect(decodeOrReport(decodeEvent(codec), onUndecodable)),
           Stream.filter(Predicate.isNotUndefined)
-        ),
-    operations
+        )
   }
 }
 

@@ -4,9 +4,16 @@ import * as Predicate from "effect/Predicate"
 import { IndexExists, InvalidCommand } from "@distri/store/command/Refusal"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Description, Documents } from "../Documents.ts"
+import { pickDefined } from "./pickDefined.ts"
 
 const optionNames = ["expires", "documentsMax", "bytesMax"] as const
 type Index = Description["indexes"][number]
+
+/** The part of a definition that the database stores. */
+export const storedDefinition = (definition: Definition<DocumentSchema>) => {
+  const { collection, indexes } = definition
+  return { collection, indexes, ...pickDefined(definition, optionNames) }
+}
 
 export const create = Effect.fnUntraced(function* <E>(
   { describe, execute }: Documents<E>,
@@ -14,8 +21,7 @@ export const create = Effect.fnUntraced(function* <E>(
 ) {
   const { collection, indexes } = definition
   const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
-  const options = Object.fromEntries(givenOptions.map((name) => [name, definition[name]]))
-  const creation = execute({ _tag: "CreateCollection", collection, indexes, ...options })
+  const creation = execute({ _tag: "CreateCollection", ...storedDefinition(definition) })
   if (!(yield* failsWith("CollectionExists", creation))) return
 
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
@@ -30,27 +36,18 @@ export const create = Effect.fnUntraced(function* <E>(
   for (const index of stored?.indexes ?? [])
     if (!indexes.some(({ name }) => name === index.name))
       yield* Effect.logWarning(
-        `"${collection}" keeps the index "${index.name}" ${formatIndex(index)}, which its definition does not name; DeleteIndex removes it`
+        `"${collection}" keeps the index "${index.name}" ${formatIndex(index)}, which its definition does not name; \`alter\` removes it`
       )
 
   const optionConflicts = stored === undefined ? [] : optionDifferences(stored, definition)
   const indexConflicts = conflictingIndexes.map((index) => indexDifference(stored, index))
-  const issue = [
-    `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}`,
-    ...(optionConflicts.length > 0 ? [optionsRemedy] : []),
-    ...(indexConflicts.length > 0 ? [indexRemedy] : [])
-  ].join(". ")
+  const issue = `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}. To apply the new definition, run \`alter\` of the collection once`
   if (optionConflicts.length > 0) return yield* new InvalidCommand({ path: "", issue })
   if (conflictingIndexes.length === 0) return
   // A new field in `IndexExists` would change the wire format, so the details go into its message.
   const error = new IndexExists({ collection, index: conflictingIndexes[0]!.name })
   return yield* Object.defineProperty(error, "message", { value: issue })
 })
-
-const optionsRemedy =
-  "Expiry and limits cannot be changed for now: create a new collection under another name and copy the documents, or keep the stored values"
-const indexRemedy =
-  "To change an index, give it another name, delete it first (DeleteIndex), or create a new collection"
 
 const failsWith = <A, E>(tag: string, write: Effect.Effect<A, E>): Effect.Effect<boolean, E> =>
   Effect.matchEffect(write, {

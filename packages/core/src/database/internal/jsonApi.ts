@@ -109,17 +109,19 @@ export const decodeCreate = (data: Uint8Array) =>
       : parseCollection(text)
   )
 
-const decodeOperation = Schema.decodeUnknownEffect(UserOperation, rejectExcess)
+/** Decodes JSON, with dates and bytes, by a schema. */
+export const decodeAs = <A>(schema: Schema.Codec<A, unknown>) => {
+  const decode = Schema.decodeUnknownEffect(schema, rejectExcess)
+  return (data: Uint8Array): Effect.Effect<A, string> =>
+    Effect.flatMap(parseValue(data), (parsed) =>
+      Effect.mapError(decode(parsed), ({ message }) => message)
+    )
+}
 
-export const decodeExecute = (
-  data: Uint8Array
-): Effect.Effect<{ readonly operation: Operation }, string> =>
-  Effect.flatMap(parseValue(data), (parsed) =>
-    Effect.mapBoth(decodeOperation(parsed), {
-      onSuccess: (operation) => ({ operation }),
-      onFailure: ({ message }) => message
-    })
-  )
+const decodeOperation = decodeAs(UserOperation)
+
+export const decodeExecute = (data: Uint8Array) =>
+  Effect.map(decodeOperation(data), (operation) => ({ operation }))
 
 /** The operation behind the `UpdateDocument` service: replaces the document of this `_id`, or adds it. */
 export const replacement = (collection: string, document: Fields): Operation => {

@@ -75,13 +75,21 @@ export const isExemptFromLimits = (operation: Operation): boolean =>
 const addsDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
     return operation.operations.some((each) => addsDocument(state, each))
+  if (operation._tag === "UpdateDocuments") return operation.upsert === true
   if (operation._tag !== "UpdateDocument" || operation.upsert !== true)
     return operation._tag === "AddDocument"
   const found = Tree.get(state.collections, operation.collection)
   return found === undefined || Tree.get(found.documents, operation.id) === undefined
 }
 
-const growingTags = ["CreateCollection", "CreateIndex", "AddDocument", "UpdateDocument"]
+const growingTags = [
+  "CreateCollection",
+  "CreateIndex",
+  "AddDocument",
+  "UpdateDocument",
+  "UpdateDocuments",
+  "AlterCollection"
+]
 
 const grows = (operation: Operation): boolean =>
   operation._tag === "Batch"

@@ -13,8 +13,9 @@ import { identity } from "effect/Function"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { recall, unremembered } from "@distri/store/apply/deduplication"
-import { type Command, language, type Operation, type Sender } from "@distri/store/command/Command"
+import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
 import { commandMaxBytes } from "@distri/store/command/Limits"
 import { Refusal, type Refused } from "@distri/store/command/Refusal"
 import type { Result as Outcome, Written } from "@distri/store/command/Result"
@@ -90,7 +91,9 @@ export const make = Effect.fnUntraced(function* (
     plan: RetryPlan
   ): Effect.fn.Return<Written, WriteError> {
     yield* replica.running
-    const encoded = yield* pacer.start(() => encode({ language, sender, operation }, id))
+    const encoded = yield* pacer.start(() =>
+      encode({ language: Language.of(operation), sender, operation }, id)
+    )
     const proposal = yield* Effect.fromResult(encoded)
     const { mayHaveRun, entry } = yield* appender.one(proposal, plan)
     if (typeof entry !== "number") return yield* Effect.fromResult(toResult(entry, id))
@@ -115,6 +118,19 @@ export const make = Effect.fnUntraced(function* (
 })
 
 type Results = ReadonlyArray<Result.Result<Written, WriteError>>
+
+/** Proposes the commands that passed validation. The others keep their error, and their position. */
+export const proposeValid = (
+  propose: Propose,
+  commands: ReadonlyArray<Result.Result<Proposal, WriteError>>,
+  timeout: Duration.Input
+): Effect.Effect<Results, Unavailable> => {
+  const proposals = commands.filter(Result.isSuccess).map(({ success }) => success)
+  return Effect.map(propose.all(proposals, timeout), (results) => {
+    let next = 0
+    return commands.map((command) => Result.flatMap(command, () => results[next++]!))
+  })
+}
 
 const makeProposeAll = (
   replica: Replica,

@@ -1,19 +1,19 @@
 /** Redirects database requests that this node cannot serve, so that the client retries on another node. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type { ReadError, WatchError } from "../DatabaseError.ts"
+import type { ReadError, WatchError, WriteError } from "../DatabaseError.ts"
 import { redirectMinMs } from "./retryPolicy.ts"
 import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 
 /** Runs a read within the request's remaining time, and redirects it if this node is unavailable. */
-export const serveRead = <A, E extends ReadError | WatchError>(
+export const serveRead = <A, E extends ReadError | WatchError | WriteError>(
   read: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
 ) =>
   Effect.flatMap(timeLeft, (left) =>
     read({ timeout: Duration.min(left, waitMax) }).pipe(
-      Effect.tapError((error: ReadError | WatchError) =>
+      Effect.tapError((error: ReadError | WatchError | WriteError) =>
         error._tag === "Unavailable" ? redirectUnavailable(error) : Effect.void
       )
     )

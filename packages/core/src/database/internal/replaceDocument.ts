@@ -16,9 +16,10 @@ import { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Document } from "@distri/store/value/Value"
-import type { UpdateOptions } from "../CollectionClient.ts"
+import type { UpdateOptions } from "../CollectionWrites.ts"
 import type { WriteError } from "../DatabaseError.ts"
 import type { Documents, WriteOptions } from "../Documents.ts"
+import { pickDefined } from "./pickDefined.ts"
 import {
   difference,
   type Difference,
@@ -34,14 +35,13 @@ export const operation = (
   collection: string,
   { _id: id, ...fields }: Document,
   changes: Pick<Difference, "set" | "unset"> | undefined,
-  { ifRev, upsert }: UpdateOptions = {}
+  options?: UpdateOptions
 ): Update => ({
   _tag: "UpdateDocument",
   collection,
   id,
   ...(changes === undefined ? { replace: fields } : { set: changes.set, unset: changes.unset }),
-  ...(ifRev === undefined ? {} : { ifRev }),
-  ...(upsert === undefined ? {} : { upsert })
+  ...pickDefined(options, ["ifRev", "if", "upsert", "returning"])
 })
 
 /**

@@ -17,16 +17,19 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 
-/** The most states that a node pins. Each keeps old documents in memory. */
-const statesMax = 64
 /** The most open cursors on a node, even if they share states. */
 const cursorsMax = 10_000
 /** How long a cursor may be idle between two pages. */
 const idleMs = 60_000
 /** The maximum lifetime of a cursor. */
 const lifetimeMs = 600_000
-/** A state that was not read for this long may be evicted to make room for another. */
-const evictAfterMs = 5000
+
+const defaultEviction = {
+  /** The most states that a node pins. Each keeps old documents in memory. */
+  statesMax: 64,
+  /** A state that was not read for this long may be evicted to make room for another. */
+  evictAfterMs: 5000
+}
 
 interface PinnedState {
   readonly state: State
@@ -66,7 +69,7 @@ export interface SnapshotCursors {
  * A state is evicted once more than `staleBytesMax` of documents were replaced or deleted since it was
  * pinned.
  */
-export const make = (staleBytesMax: number): SnapshotCursors => {
+export const make = (staleBytesMax: number, eviction = defaultEviction): SnapshotCursors => {
   const cursors = new Map<string, OpenCursor>()
   // In LRU order: `touch` reinserts a state at the end.
   const states = new Map<State, PinnedState>()
@@ -100,12 +103,12 @@ export const make = (staleBytesMax: number): SnapshotCursors => {
   /** Evicts idle states if needed. Returns whether another cursor on `state` fits. */
   const makeRoom = (state: State, nowMs: number): boolean => {
     const isFull = () =>
-      cursors.size >= cursorsMax || (!states.has(state) && states.size >= statesMax)
+      cursors.size >= cursorsMax || (!states.has(state) && states.size >= eviction.statesMax)
     if (!isFull()) return true
     sweep(nowMs)
     for (const { cursors: ids, usedAtMs } of states.values()) {
       if (!isFull()) return true
-      if (nowMs - usedAtMs <= evictAfterMs) return false
+      if (nowMs - usedAtMs <= eviction.evictAfterMs) return false
       for (const id of ids) close(id)
     }
     return !isFull()

@@ -43,14 +43,24 @@ const failIfSystem = (collection: string): Effect.Effect<never, CollectionNotFou
 
 /** The error for a remote caller's write, if the write touches a system collection. */
 export const systemWriteError = (operation: Operation): Refused | undefined => {
-  if (operation._tag === "Batch") return operation.operations.map(systemWriteError).find(isDefined)
-  return "collection" in operation && isSystemCollection(operation.collection)
+  if (operation._tag === "Batch")
+    return [...operation.operations, ...(operation.reads ?? [])]
+      .map(systemAccessError)
+      .find(isDefined)
+  return "collection" in operation ? systemAccessError(operation) : undefined
+}
+
+export const systemAccessError = ({
+  collection
+}: {
+  readonly collection: string
+}): Refused | undefined =>
+  isSystemCollection(collection)
     ? {
         _tag: "InvalidCommand",
         path: "collection",
         issue: `collections named ${systemPrefix}* are reserved for Distri; choose another name`
       }
     : undefined
-}
 
 const isDefined = <A>(value: A | undefined): value is A => value !== undefined

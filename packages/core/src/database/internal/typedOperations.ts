@@ -2,101 +2,141 @@
  * Builds the operations of `@distri/store` for a typed collection's writes, validated and encoded with its
  * schema.
  */
+import * as Clock from "effect/Clock"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import type { UpdateDocument } from "@distri/store/command/Command"
+import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
+import * as Language from "@distri/store/command/Language"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
+import { elementsOf } from "@distri/store/update/arrayOperators"
 import { update as applyUpdate } from "@distri/store/update/Update"
-import type { Fields } from "@distri/store/value/Value"
-import type { DocumentSchema } from "../Collection.ts"
-import type { Operations, UpdateOptions } from "../CollectionClient.ts"
+import type { Value } from "@distri/store/value/Value"
+import type { Definition, DocumentSchema } from "../Collection.ts"
+import type { Operations } from "../CollectionWrites.ts"
+import { constraintsOf } from "./constraints.ts"
 import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
+import { pickDefined } from "./pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { difference, type DeclaredFields, schemaAt } from "./schemaFields.ts"
+import { declaredFieldsOf, difference, schemaAt } from "./schemaFields.ts"
+import { withValidator } from "./transaction/validators.ts"
 
 export const make = <S extends DocumentSchema>(
-  collection: string,
-  schema: S,
-  codec: DocumentCodec<S["Type"]>,
-  declaredFields: DeclaredFields | undefined
+  { collection, document: schema, upgrades = [] }: Definition<S>,
+  codec: DocumentCodec<S["Type"]>
 ): Operations<S> => {
-  const add: Operations<S>["add"] = (document) =>
-    Effect.map(codec.encodeNew(document), (fields) => ({
-      _tag: "AddDocument",
-      collection,
-      document: fields
-    }))
+  const declaredFields = declaredFieldsOf(schema.ast)
+  // TypeScript cannot compare the path types of a generic schema with the untyped operation.
+  const build = (
+    _tag: string,
+    fields: object,
+    options: object | undefined,
+    names: ReadonlyArray<string>
+  ) => ({ _tag, collection, ...fields, ...pickDefined(options, names) }) as never
+  const checked = (update: Update) =>
+    enforceSchema(update, schema, codec, upgrades.length > 0) as never
 
-  const update = Effect.fnUntraced(function* (
-    id: string,
-    changes: Parameters<Operations<S>["update"]>[1],
-    options?: UpdateOptions
-  ) {
-    const { inc, set, unset } = changes as unknown as UntypedChanges
-    for (const path in set) yield* checkField(schema, path, set[path])
-    const operation: typeof UpdateDocument.Type = {
-      _tag: "UpdateDocument",
-      collection,
-      id,
-      ...(set === undefined ? {} : { set }),
-      ...(unset === undefined ? {} : { unset }),
-      ...(inc === undefined ? {} : { inc }),
-      ...omitUndefinedOptions(options)
-    }
-    if (options?.upsert === true) {
-      // An upsert may add a document, so validate the document that it would add.
-      const upserted = applyUpdate({ _id: id }, operation)
-      // If the update fails here, leave it to the store to reject it with the full error.
-      if (upserted._tag === "Updated") yield* codec.check(upserted.document)
-    }
-    return operation
-  })
-
-  const replace: Operations<S>["replace"] = (document, options) =>
-    Effect.map(codec.encode(document), (encoded) => {
-      const changes = declaredFields === undefined ? undefined : difference(declaredFields, encoded)
-      return ReplaceDocument.operation(collection, encoded, changes, options)
-    })
+  const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
+    checked(
+      build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options, [
+        ...byFilter,
+        "upsert",
+        "cursor"
+      ])
+    )
+  const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
+    Effect.succeed(build("DeleteDocuments", { filter }, options, byFilter))
 
   return {
-    add,
-    update,
-    replace,
-    delete: (id, options) =>
-      Effect.succeed({ _tag: "DeleteDocument", collection, id, ...omitUndefinedOptions(options) }),
-    deleteAll: (filter, options) =>
-      Effect.succeed({
-        _tag: "DeleteDocuments",
+    add: (document) =>
+      Effect.map(codec.encodeNew(document), (fields) => ({
+        _tag: "AddDocument",
         collection,
-        filter: asFields(filter),
-        ...(options?.limit === undefined ? {} : { limit: options.limit })
-      })
+        document: fields
+      })),
+    update: (id, changes, options) =>
+      checked(
+        build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [...byId, "upsert"])
+      ),
+    updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
+    updateAll,
+    replace: (document, options) =>
+      Effect.map(codec.encode(document), (encoded) => {
+        const changes =
+          declaredFields === undefined ? undefined : difference(declaredFields, encoded)
+        return ReplaceDocument.operation(collection, encoded, changes, options)
+      }),
+    delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byId)),
+    // A sort makes this an operation of language 2, of which a batch may have several.
+    deleteOne: (filter, options) =>
+      deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
+    deleteAll
   }
 }
 
-// TypeScript cannot compare the path types of a generic schema, so the cast goes through `unknown`.
-const asFields = (filter: unknown) => filter as Fields
+const byId = ["ifRev", "if", "returning"]
+const byFilter = ["sort", "limit", "due", "returning"]
 
-interface UntypedChanges {
-  readonly set?: Fields
-  readonly unset?: ReadonlyArray<string>
-  readonly inc?: Fields
+const operatorsOf = (changes: object): Operators => {
+  const operators: Operators = pickDefined(changes, operatorNames)
+  const { currentDate } = operators
+  return currentDate === undefined
+    ? operators
+    : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }
 
-const omitUndefinedOptions = ({ ifRev, upsert }: UpdateOptions = {}) => ({
-  ...(ifRev === undefined ? {} : { ifRev }),
-  ...(upsert === undefined ? {} : { upsert })
+/** Leaves anything but a duration as it is, for the store to accept or refuse. */
+const toMillis = (offset: Value): Value =>
+  Option.match(Duration.fromInput(offset as Duration.Input), {
+    onNone: () => offset,
+    onSome: Duration.toMillis
+  })
+
+/**
+ * Makes sure that the update leaves only documents that fit the schema (WR5). Its values are checked here.
+ * What depends on the stored document is checked by constraints, or else by a validator.
+ */
+const enforceSchema = Effect.fnUntraced(function* (
+  update: Update,
+  schema: DocumentSchema,
+  codec: DocumentCodec<unknown>,
+  hasUpgrades: boolean
+): Effect.fn.Return<Update, InvalidDocument> {
+  for (const [path, value] of Object.entries(update.set ?? {}))
+    yield* checkValue(schema, path, value)
+  if (update._tag === "UpdateDocument" && update.upsert === true) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const added = applyUpdate({ _id: update.id }, update, {
+      nowMs,
+      isInsert: true,
+      language: Language.latest
+    })
+    // If the update fails here, leave it to the store to reject it with the full error.
+    if (added._tag === "Updated") yield* codec.check(added.document)
+  }
+  const mayAddByFilter = update._tag === "UpdateDocuments" && update.upsert === true
+  const constraints = hasUpgrades || mayAddByFilter ? undefined : constraintsOf(schema.ast, update)
+  if (constraints === undefined) return withValidator(update, codec)
+  for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
+    const elements = operand === undefined ? [] : elementsOf(operand)
+    if (Array.isArray(elements))
+      for (const element of elements) yield* checkValue(schema, `${path}.0`, element, `${path}[]`)
+  }
+  return constraints.length === 0 ? update : { ...update, constraints }
 })
 
-const checkField = (
+const checkValue = (
   schema: DocumentSchema,
   path: string,
-  value: unknown
+  value: unknown,
+  pathInError = path
 ): Effect.Effect<unknown, InvalidDocument> => {
   const field = schemaAt(schema.ast, path)
   return field === undefined
     ? Effect.void
     : Effect.mapError(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
-        toInvalidDocument(issue, path)
+        toInvalidDocument(issue, pathInError)
       )
 }

@@ -23,6 +23,7 @@ import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { WriteError } from "../DatabaseError.ts"
 import type { WriteOptions, Documents } from "../Documents.ts"
+import { withLanguageGate } from "./language.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "./pacer.ts"
 import * as Propose from "./propose.ts"
@@ -51,7 +52,7 @@ export const make = Effect.fnUntraced(function* (
   const random = yield* SecureRandom.SecureRandom
 
   const pacer = yield* Pacer.make
-  const propose = yield* Propose.make(replica, limits, pacer)
+  const propose = yield* withLanguageGate(yield* Propose.make(replica, limits, pacer), replica)
 
   /** A repeated request has the same id, and opens the same session. */
   const open = Effect.fnUntraced(function* (
@@ -125,14 +126,9 @@ const makeExecuteAll =
         )
       )
       return Effect.flatMap(parsing, () => {
-        const proposals = parsed.filter(Result.isSuccess).map(({ success }) => success)
-        for (const { command, data } of proposals) replica.cacheDecoded(data, command)
-        return Effect.map(propose.all(proposals, timeout), (results) => {
-          let next = 0
-          return parsed.map((command) =>
-            Result.isSuccess(command) ? results[next++]! : Result.fail(command.failure)
-          )
-        })
+        for (const each of parsed)
+          if (Result.isSuccess(each)) replica.cacheDecoded(each.success.data, each.success.command)
+        return Propose.proposeValid(propose, parsed, timeout)
       })
     })
 
@@ -237,10 +233,9 @@ export const withIds = (
       (operations) => ({ ...operation, operations: operations as typeof operation.operations })
     )
   const needsId =
-    operation._tag === "AddDocument" &&
-    operation.newId === undefined &&
-    operation.document["_id"] === undefined
-  return needsId
+    (operation._tag === "AddDocument" && operation.document["_id"] === undefined) ||
+    (operation._tag === "UpdateDocuments" && operation.upsert === true)
+  return needsId && operation.newId === undefined
     ? Effect.map(random.ulid, (newId) => ({ ...operation, newId }))
     : Effect.succeed(operation)
 }

@@ -164,7 +164,7 @@ const literalOf = (value: SchemaAST.LiteralValue) =>
   typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
 
 /** The metadata that Effect attaches to its built-in declarations and checks. */
-const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =>
+export const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =>
   (annotations?.["representation"] ?? {}) as { readonly id?: string; readonly payload?: object }
 
 /** The name of a declaration, such as `Date`. @category getters */

@@ -1,0 +1,201 @@
+/** Writes and transactions for clients. */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schema from "effect/Schema"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { isConflict } from "@distri/store/apply/conflicts"
+import type { UserOperation } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
+import { Refusal } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import * as Validate from "@distri/store/command/validate"
+import type { WriteError } from "../../database/DatabaseError.ts"
+import { Execute, OpenSession } from "../../database/DatabaseServices.ts"
+import {
+  describeOutdated,
+  ExecuteAllV2,
+  ExecuteV2,
+  Preview,
+  Reserve,
+  supportsV2
+} from "../../database/DatabaseServicesV2.ts"
+import type { WriteOptions } from "../../database/Documents.ts"
+import { requiresLatest, upgradeNeeded } from "../../database/internal/language.ts"
+import type { PreviewRequest } from "../../database/internal/transaction/protocol.ts"
+import * as Transactions from "../../database/internal/transaction/transactions.ts"
+import { withIds } from "../../database/internal/writes.ts"
+import * as WriteSession from "../../database/internal/writeSession.ts"
+import { millisOf } from "../../millisOf.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
+import type { Address } from "../../transport/Address.ts"
+import type { CallError } from "../CallError.ts"
+import type { CallOptions } from "../Client.ts"
+import { traceOf } from "./clientTelemetry.ts"
+import { type Call, type CallDetailed, homeGoneErrors } from "./remoteDocuments.ts"
+import * as WriteBatcher from "./writeBatcher.ts"
+
+type Failure = WriteError | CallError
+
+export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
+  const { nodes } = yield* NodeTable
+  const execute = yield* makeExecute(call, callDetailed)
+
+  /** If no node offers the services of language 2, names the nodes to upgrade. */
+  const explainMissing = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
+    Effect.catchTag(request, "ServiceNotFound", () => {
+      const outdated = Array.from(SubscriptionRef.getUnsafe(nodes).values())
+        .filter(({ info, status }) => status !== "down" && !supportsV2(info))
+        .map(({ info }) => describeOutdated(info.node))
+      return Effect.fail(upgradeNeeded(operation, outdated))
+    })
+
+  /** Previews go to the leader, so the snapshot's home is asked only if that was another node. */
+  const preview = (request: PreviewRequest, timeout: Duration.Input) =>
+    Effect.catch(call(Preview, request, { timeout }), (error) =>
+      request.snapshot === undefined || !isConflict(error)
+        ? Effect.fail(error)
+        : call(Preview, request, { timeout, node: request.snapshot.home as Address }).pipe(
+            Effect.catchTag(homeGoneErrors, () => Effect.fail(error))
+          )
+    )
+
+  return yield* Transactions.make<CallError>({
+    execute: (operation, options) =>
+      Language.of(operation) === 1
+        ? execute(operation, options)
+        : explainMissing(operation, execute(operation, options)),
+    preview: (request, timeout) => explainMissing(emptyTransaction, preview(request, timeout)),
+    reserve: (reservation) => Effect.ignore(call(Reserve, reservation))
+  })
+})
+
+const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
+
+/**
+ * Builds `Documents.execute`. A write without an idempotency key gets a sequence number in the client's write
+ * session, so that the database can deduplicate retries. A ticket holds the session and that number.
+ */
+const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
+  const random = yield* SecureRandom.SecureRandom
+  const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
+  const { batcherFor, leftMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
+  const writeAlone = (operation: UserOperation, options: CallOptions) =>
+    call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
+
+  /** The fast path: if the session has a ticket available, queues the write without waiting. */
+  const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
+    Effect.withFiber<Written, WriteError | CallError>((fiber) => {
+      const refused = Validate.check(prepared)
+      if (refused !== undefined) return Effect.fail(toRefusal(refused))
+      const request = Context.get(fiber.context, CurrentRequest)
+      return Effect.callback((resume) => {
+        const ticket = session.take()
+        if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
+        const ms = leftMs(timeout, request)
+        const untilMs = nowMs() + ms
+        const onExit = (exit: WriteBatcher.WriteExit) =>
+          resume(
+            session.release(ticket, exit)
+              ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
+              : exit
+          )
+        const key = WriteSession.keyOf(ticket)
+        const command = encode(prepared, ticket)
+        const cancel = batcherFor(prepared).begin(key, command, ms, onExit, traceOf(fiber.context))
+        return Effect.suspend(() => {
+          session.release(ticket, Exit.interrupt())
+          return cancel
+        })
+      })
+    })
+
+  const slowPath = Effect.fnUntraced(function* (
+    operation: UserOperation,
+    { idempotencyKey, timeout = "10 seconds" }: WriteOptions = {}
+  ): Effect.fn.Return<Written, WriteError | CallError> {
+    const prepared = yield* withIds(random, operation)
+    const refused = Validate.check(prepared)
+    if (refused !== undefined) return yield* Effect.fail(toRefusal(refused))
+    if (idempotencyKey === undefined)
+      return yield* session(timeout, (ticket, left) =>
+        ticket === undefined
+          ? writeAlone(prepared, { timeout: left })
+          : writeInSession(prepared, ticket, left)
+      )
+    const ticket = WriteSession.ticketOf(idempotencyKey)
+    return yield* ticket === undefined
+      ? writeAlone(prepared, { timeout, idempotencyKey })
+      : writeInSession(prepared, ticket, timeout)
+  })
+
+  return (operation: UserOperation, options: WriteOptions = {}) => {
+    const { idempotencyKey, timeout = defaultTimeout } = options
+    if (idempotencyKey !== undefined || mayFallBack(operation)) return slowPath(operation, options)
+    const prepared = withIds(random, operation)
+    return Exit.isExit(prepared) && Exit.isSuccess(prepared)
+      ? fastPath(prepared.value as UserOperation, timeout)
+      : Effect.flatMap(prepared, (operation) => fastPath(operation, timeout))
+  }
+})
+
+/** Sends writes that have a ticket, in batches. */
+const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const batcher = yield* WriteBatcher.make(callDetailed)
+  const batcherV2 = yield* WriteBatcher.make(callDetailed, ExecuteAllV2)
+  const batcherFor = (operation: UserOperation) => (requiresLatest(operation) ? batcherV2 : batcher)
+
+  /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
+  const leftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
+    Math.min(millisOf(timeout), deadlineMs - nowMs())
+
+  // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
+  // with.
+  const writeInSession = (
+    operation: UserOperation,
+    ticket: WriteSession.Ticket,
+    timeout: Duration.Input
+  ): Effect.Effect<Written, Failure> =>
+    Effect.flatMap(CurrentRequest, (request) =>
+      batcherFor(operation)(
+        WriteSession.keyOf(ticket),
+        encode(operation, ticket),
+        leftMs(timeout, request)
+      )
+    ).pipe(
+      Effect.catch((error) =>
+        isUnknownLanguage(error) && mayFallBack(operation)
+          ? writeInSession(Language.withoutSchemaChecks(operation), ticket, timeout)
+          : Effect.fail(error)
+      )
+    )
+  return { batcherFor, leftMs, nowMs, writeInSession }
+})
+
+/** Whether the operation is of language 2, but has a form that earlier releases accept. */
+const mayFallBack = (operation: UserOperation) =>
+  Language.of(operation) > 1 && !requiresLatest(operation)
+
+/** How a node of an earlier release refuses a command of language 2. */
+const isUnknownLanguage = (error: Failure) =>
+  error._tag === "InvalidCommand" && error.issue.startsWith("it needs language 2")
+
+/** The command as the log will hold it. */
+const encode = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>
+  CommandCodec.encode({
+    language: Language.of(operation),
+    sender: { _tag: "Session", session, seq, ack },
+    operation
+  })
+
+/** A `Duration`, so that the fast path does not parse a string for every write. */
+const defaultTimeout = Duration.seconds(10)
+
+const toRefusal = Schema.decodeSync(Refusal)

@@ -1,0 +1,70 @@
+/** Provides `OtherNodes` to the database, from the members of the log and the reports of the nodes. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { describeOutdated, Reserve, supportsV2 } from "../../database/DatabaseServicesV2.ts"
+import { OtherNodes } from "../../database/internal/otherNodes.ts"
+import { LogMember } from "../../log/LogMember.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import { callNode } from "../NodeCall.ts"
+
+/** `isPinned`: this node has the option `language: 1`. */
+export const layer = (self: NodeId, isPinned: boolean) =>
+  Layer.effect(
+    OtherNodes,
+    Effect.gen(function* () {
+      const { status } = yield* LogMember
+      const { nodes } = yield* NodeTable
+      const pool = yield* ConnectionPool
+
+      /** A member of the log counts even while it is down, because the cloud relies on its return. */
+      const withoutSupport = Effect.map(status, ({ learners, voters }) => {
+        const views = SubscriptionRef.getUnsafe(nodes)
+        const running = Array.from(views.values())
+          .filter(isRunning)
+          .map(({ info }) => info.node)
+        return Array.from(new Set([...voters, ...learners, ...running]))
+          .map((node) => ({ node, view: views.get(node as NodeId) }))
+          .filter(
+            ({ node, view }) => node !== self && (view === undefined || !supportsV2(view.info))
+          )
+      })
+
+      const outdated = withoutSupport.pipe(
+        Effect.repeat({
+          schedule: Schedule.spaced("50 millis"),
+          times: 20,
+          // A node that has just started is about to report its services.
+          while: (all) =>
+            all.length > 0 && all.every(({ view }) => view?.status === "up" && !hasReported(view))
+        }),
+        Effect.andThen(withoutSupport),
+        Effect.map((all) =>
+          all.map(({ node, view }) =>
+            hasReported(view)
+              ? describeOutdated(node)
+              : `${node} has not reported its release (is it running?)`
+          )
+        )
+      )
+
+      return {
+        outdated: isPinned ? Effect.succeed([describeOutdated(self)]) : outdated,
+        reserveOnLeader: (reservation) =>
+          Effect.flatMap(status, ({ leader = self }) =>
+            leader === self
+              ? Effect.succeed(false)
+              : Effect.isSuccess(callNode(pool.node(leader))(Reserve, reservation))
+          )
+      }
+    })
+  )
+
+const isRunning = ({ info, status }: NodeView) =>
+  status !== "down" && info.state !== "draining" && info.state !== "stopped"
+
+const hasReported = (view: NodeView | undefined) =>
+  view !== undefined && view.info.services.length > 0

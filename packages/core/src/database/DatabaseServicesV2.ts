@@ -1,0 +1,88 @@
+/**
+ * The RPC services for language 2 of the log: guards, operators, writes by filter and transactions. They are part
+ * of `DatabaseServices`.
+ *
+ * They have names of their own because a node of an earlier release would drop the fields that it does not
+ * know, and run a guarded write without its guard. That a node offers them also tells the cloud that it
+ * supports the language.
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import { UserOperation } from "@distri/store/command/Command"
+import { WrittenV2 } from "@distri/store/command/Result"
+import * as Service from "../rpc/Service.ts"
+import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
+import type { Database } from "./Database.ts"
+import { WriteError } from "./DatabaseError.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
+import { reject } from "./internal/propose.ts"
+import { serveRead } from "./internal/redirect.ts"
+import { systemAccessError, systemWriteError } from "./internal/systemCollections.ts"
+import { PreviewReply, PreviewRequest, Reservation } from "./internal/transaction/protocol.ts"
+import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
+import { packed } from "./Packed.ts"
+
+/** Like `Execute`. @category protocols */
+export class ExecuteV2 extends Service.make("distri/Execute", {
+  ...writeOptions,
+  payload: packed(Schema.Struct({ operation: UserOperation })),
+  success: packed(WrittenV2),
+  bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
+}) {}
+
+/** Like `ExecuteAll`, but for fewer commands, because each result may contain documents. @category protocols */
+export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
+  ...writeOptions,
+  payload: Schema.Struct({
+    commands: Schema.Array(Schema.Uint8Array).check(Schema.isMaxLength(32))
+  }),
+  success: packed(Schema.Array(Schema.Union([WrittenV2, WriteError])))
+}) {}
+
+/** These requests mostly wait for other transactions, which must not queue behind them. */
+const transactionOptions = { ...writeOptions, repeat: "read", concurrency: 10_000 } as const
+
+/** A read of a transaction, or the dry run of a write. @category protocols */
+export class Preview extends Service.make("distri/Preview", {
+  ...transactionOptions,
+  payload: packed(PreviewRequest),
+  success: packed(PreviewReply),
+  bytes: { decode: JsonApi.decodeAs(PreviewRequest), encode: JsonApi.encodeReply }
+}) {}
+
+/** Replies when it is the turn of a transaction that had a conflict. @category protocols */
+export class Reserve extends Service.make("distri/Reserve", {
+  ...transactionOptions,
+  payload: Reservation
+}) {}
+
+/** @category protocols */
+export class DatabaseServicesV2 extends RpcGroup.make(ExecuteV2, ExecuteAllV2, Preview, Reserve) {}
+
+export const makeHandlersV2 = (database: Database["Service"]) => {
+  const { execute, executeAll } = makeWriteHandlers(database)
+  const host = database.transactionHost
+  return DatabaseServicesV2.of({
+    "distri/Execute": ({ operation }) => execute(operation),
+    "distri/ExecuteAll": executeAll,
+    "distri/Preview": (request) => {
+      const { read, write } = request
+      const refused = (write && systemWriteError(write)) ?? (read && systemAccessError(read))
+      return refused === undefined
+        ? serveRead(({ timeout }) => host.preview(request, timeout))
+        : Effect.fromResult(reject(refused))
+    },
+    "distri/Reserve": (reservation) => host.reserve(reservation)
+  })
+}
+
+/** Whether the node that made this report supports language 2. @category predicates */
+export const supportsV2 = memoize(({ services }: UpdateInfo) =>
+  services.some(({ name }) => name === ExecuteV2._tag)
+)
+
+/** Says why a node does not support language 2. */
+export const describeOutdated = (node: string): string =>
+  `${node} runs an earlier release or has \`language: 1\``

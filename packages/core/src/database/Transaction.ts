@@ -1,0 +1,117 @@
+/**
+ * Serializable transactions.
+ *
+ * ```ts
+ * yield* client.transaction(function* (tx) {
+ *   const accounts = tx.collection(Accounts)
+ *   const from = yield* Effect.fromOption(yield* accounts.get("ada"))
+ *   if (from.balance < 5) return yield* new TooPoor()
+ *   yield* accounts.update("ada", { inc: { balance: -5 } })
+ *   yield* accounts.update("bob", { inc: { balance: 5 } })
+ * })
+ * ```
+ *
+ * The function reads one version of the database, with its own writes. The writes are committed together
+ * when it returns, if nothing that it read has changed. Otherwise it runs again.
+ *
+ * **Gotchas**
+ *
+ * The function may run several times, so it must have no other effects, such as sending a mail.
+ */
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type {
+  AddDocument,
+  DeleteDocument,
+  Read,
+  UpdateDocument
+} from "@distri/store/command/Command"
+import type { FilterOf } from "@distri/store/filter/TypedFilter"
+import type { Fields } from "@distri/store/value/Value"
+import type { Collection, DocumentSchema } from "./Collection.ts"
+import type { MadeDocument, NewDocument, QueryOf } from "./CollectionClient.ts"
+import type { DocumentDecodeError } from "./CollectionError.ts"
+import type { WriteError } from "./DatabaseError.ts"
+import type { Changes, Guard, Upsert } from "./TypedUpdate.ts"
+
+/** The transaction did not commit in time. Nothing was written. @category errors */
+export class TransactionTimedOut extends Schema.TaggedError<TransactionTimedOut>()(
+  "TransactionTimedOut",
+  {
+    conflicts: Schema.Natural
+  }
+) {
+  override get message() {
+    return this.conflicts === 0
+      ? "the transaction timed out before its commit, and wrote nothing; check that the cloud has a leader, or give it a longer timeout"
+      : `the transaction wrote nothing, because other writes changed what it read ${this.conflicts} times until its timeout; read less, or use a guarded update`
+  }
+}
+
+/** @category models */
+export interface TransactionOptions {
+  /** For all attempts together. Default 10 s. A commit that has begun gets at least a second. */
+  readonly timeout?: Duration.Input | undefined
+}
+
+/** Runs a generator function, or a function that returns an effect, as a transaction. @category models */
+export type RunTransaction<E = never> = <A, Step extends Effect.Effect<any, any, any>>(
+  body: (tx: Transaction<E>) => { [Symbol.iterator](): Iterator<Step, A, never> },
+  options?: TransactionOptions
+) => Effect.Effect<
+  A,
+  Effect.Error<Step> | WriteError | TransactionTimedOut | E,
+  Effect.Services<Step>
+>
+
+/** A write that a transaction can contain. @category models */
+export type TransactionWrite =
+  | typeof AddDocument.Type
+  | typeof UpdateDocument.Type
+  | typeof DeleteDocument.Type
+
+/**
+ * A transaction has up to 1,000 reads and 100 writes. Writes are only collected, so an error such as
+ * `DuplicateKey` appears at the next read or at the commit.
+ *
+ * @category models
+ */
+export interface Transaction<E = never> {
+  readonly collection: <S extends DocumentSchema>(
+    collection: Collection<string, S>
+  ) => TransactionCollection<S, WriteError | E>
+
+  /** The untyped form of `TransactionCollection.find`. */
+  readonly find: (
+    query: Omit<Read, "count">
+  ) => Effect.Effect<ReadonlyArray<Fields>, WriteError | E>
+  readonly count: (collection: string, filter?: Fields) => Effect.Effect<number, WriteError | E>
+  /** Collects an untyped write, and returns the id of its document. */
+  readonly execute: (write: TransactionWrite) => Effect.Effect<string, WriteError>
+}
+
+/** A typed collection inside a transaction. The writes are like those of `CollectionClient`. @category models */
+export interface TransactionCollection<S extends DocumentSchema, E> {
+  readonly get: (
+    id: S["Type"]["_id"]
+  ) => Effect.Effect<Option.Option<S["Type"]>, DocumentDecodeError | E>
+  /** All matches, or the first `limit`. At most 10,000 documents and 4 MiB. */
+  readonly find: (
+    query?: Pick<QueryOf<S["Encoded"]>, "filter" | "sort"> & { readonly limit?: number }
+  ) => Effect.Effect<ReadonlyArray<S["Type"]>, DocumentDecodeError | E>
+  readonly count: (filter?: FilterOf<S["Encoded"]>) => Effect.Effect<number, E>
+  /** Returns the id of the document. */
+  readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], E>
+  readonly update: (
+    id: S["Type"]["_id"],
+    changes: Changes<S["Encoded"]>,
+    options?: Guard<S["Encoded"]> & Upsert
+  ) => Effect.Effect<void, E>
+  readonly replace: (
+    document: MadeDocument<S>,
+    options?: Guard<S["Encoded"]> & Upsert
+  ) => Effect.Effect<void, E>
+  readonly delete: (id: S["Type"]["_id"], options?: Guard<S["Encoded"]>) => Effect.Effect<void, E>
+}

@@ -1,0 +1,63 @@
+/** Implements `CollectionWrites` on untyped `Documents`. */
+import * as Effect from "effect/Effect"
+import type { UserOperation } from "@distri/store/command/Command"
+import type { InvalidDocument } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import type { Definition, DocumentSchema } from "../Collection.ts"
+import type { CollectionWrites } from "../CollectionWrites.ts"
+import type { Documents, WriteOptions } from "../Documents.ts"
+import type { DocumentCodec } from "./documentCodec.ts"
+import * as ReplaceDocument from "./replaceDocument.ts"
+import { declaredFieldsOf } from "./schemaFields.ts"
+import * as TypedOperations from "./typedOperations.ts"
+
+export const make = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  definition: Definition<S>,
+  codec: DocumentCodec<S["Type"]>
+): CollectionWrites<S, E> => {
+  const { collection, document: schema } = definition
+  const operations = TypedOperations.make(definition, codec)
+  const replace = ReplaceDocument.make(documents, collection, declaredFieldsOf(schema.ast))
+
+  const execute = (
+    operation: Effect.Effect<UserOperation, InvalidDocument>,
+    { idempotencyKey, timeout }: WriteOptions = {}
+  ) =>
+    Effect.flatMap(operation, (encoded) => documents.execute(encoded, { idempotencyKey, timeout }))
+
+  const decodeFound = (written: Written) =>
+    written.found === undefined
+      ? Effect.succeed<unknown>(written)
+      : Effect.map(Effect.forEach(written.found, codec.decode), (found) => ({
+          ...written,
+          found,
+          document: found[0]?.document
+        }))
+  // TypeScript cannot resolve the conditional type `Write` for a generic `When`.
+  const decoded = <E2>(write: Effect.Effect<Written, E2>) =>
+    Effect.flatMap(write, decodeFound) as never
+  const write = (...args: Parameters<typeof execute>) => decoded(execute(...args))
+  const findOne = (...args: Parameters<typeof execute>) =>
+    Effect.flatMap(execute(...args), ({ found }) =>
+      found?.[0] === undefined ? Effect.succeedNone : codec.decodeSome(found[0])
+    )
+
+  return {
+    update: (id, changes, options) => write(operations.update(id, changes, options), options),
+    updateOne: (filter, changes, options) =>
+      write(operations.updateOne(filter, changes, options), options),
+    updateAll: (filter, changes, options) =>
+      write(operations.updateAll(filter, changes, options), options),
+    findOneAndUpdate: (filter, changes, { returning = "before", ...options } = {}) =>
+      findOne(operations.updateOne(filter, changes, { ...options, returning }), options),
+    replace: (document, options) =>
+      decoded(Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options))),
+    delete: (id, options) => write(operations.delete(id, options), options),
+    deleteOne: (filter, options) => write(operations.deleteOne(filter, options), options),
+    deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
+    findOneAndDelete: (filter, options) =>
+      findOne(operations.deleteOne(filter, { ...options, returning: "before" }), options),
+    operations
+  }
+}

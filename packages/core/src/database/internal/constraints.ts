@@ -1,0 +1,199 @@
+/**
+ * Translates what a schema demands of the changed fields into filters, which the store evaluates on the updated
+ * document: `inc: { stock: -1 }` gets `{ stock: { $gte: 0 } }`. A document that fitted the schema then still
+ * fits, and concurrent updates need no retries.
+ *
+ * Every function here returns undefined if filters cannot express the demand, as for a custom check or a union.
+ */
+import * as SchemaAST from "effect/SchemaAST"
+import { type Constraint, operatorNames, type Operators } from "@distri/store/command/Command"
+import { isDate } from "@distri/store/value/Compare"
+import type { Fields, Value } from "@distri/store/value/Value"
+import { declarationName, representationOf } from "../../rpc/codec/Shape.ts"
+
+type Constraints = ReadonlyArray<Constraint> | undefined
+
+interface Change {
+  readonly operator: keyof Operators
+  readonly path: string
+  readonly operand?: Value
+}
+
+/** The values that `set`, `push` and `addToSet` write, and an upserted document, are for the caller to check. */
+export const constraintsOf = (document: SchemaAST.AST, update: Operators): Constraints => {
+  if (update.rename !== undefined) return undefined
+  const changes = operatorNames.flatMap((operator): ReadonlyArray<Change> => {
+    if (operator === "unset") return update.unset?.map((path) => ({ operator, path })) ?? []
+    if (operator === "setOnInsert" || update[operator] === undefined) return []
+    return Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
+  })
+  const constraints = all(changes.map((change) => along(document, change, 0, false)))
+  return constraints !== undefined && constraints.length <= constraintsMax ? constraints : undefined
+}
+
+const constraintsMax = 100
+
+const all = (parts: ReadonlyArray<Constraints>): Constraints =>
+  parts.every((part) => part !== undefined) ? parts.flat() : undefined
+
+const removes = ({ operator }: Change) =>
+  operator === "unset" || operator === "pull" || operator === "pop"
+
+/** Follows the change's path from the segment at `depth`. `mayBeMissing`: the field at `ast` may not exist. */
+const along = (
+  ast: SchemaAST.AST,
+  change: Change,
+  depth: number,
+  mayBeMissing: boolean
+): Constraints => {
+  const segments = change.path.split(".")
+  const name = segments[depth]
+  if (name === undefined) return ofField(ast, change, mayBeMissing)
+  const parent = unwrap(ast)
+  if (parent.checks !== undefined || parent.encoding !== undefined || hasEncodingChecks(parent))
+    return undefined
+  if (isAnything(parent)) return []
+  // The store would create a missing array as an object.
+  if (isList(parent))
+    return mayBeMissing ? undefined : along(parent.rest[0]!, change, depth + 1, true)
+  if (parent._tag !== "Objects") return undefined
+  const { indexSignatures, propertySignatures } = parent
+  const [record] = indexSignatures
+  if (record !== undefined) {
+    const isPlain =
+      indexSignatures.length + propertySignatures.length === 1 && isPlainString(record.parameter)
+    if (!isPlain) return undefined
+    return change.operator === "unset" && depth === segments.length - 1
+      ? []
+      : along(record.type, change, depth + 1, true)
+  }
+  // If the change creates this object, the object must get all its required fields.
+  const required =
+    mayBeMissing && !removes(change)
+      ? propertySignatures.filter(({ type }) => !isOptional(type))
+      : []
+  const present = required.flatMap((sibling) => {
+    const path = [...segments.slice(0, depth), sibling.name].join(".")
+    return sibling.name === name
+      ? []
+      : constraint(path, "Missing key", { [path]: { $exists: true } })
+  })
+  const field = propertySignatures.find((property) => property.name === name)?.type
+  if (field === undefined) return present
+  return all([present, along(field, change, depth + 1, mayBeMissing || isOptional(field))])
+}
+
+const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Constraints => {
+  const { operand, operator } = change
+  if (operator === "set") return []
+  if (operator === "unset") return isOptional(ast) ? [] : undefined
+  const field = unwrap(ast)
+  const checks = checksOf(field)
+  if (isAnything(field) && checks.length === 0 && field.encoding === undefined) return []
+  const isExtreme = operator === "min" || operator === "max"
+  if (operator === "currentDate" || (isExtreme && isDate(operand)))
+    return isPlainDate(field) ? [] : undefined
+  if (field.encoding !== undefined || hasEncodingChecks(field)) return undefined
+  if (operator === "inc" || operator === "mul" || isExtreme)
+    return field._tag === "Number" && typeof operand === "number"
+      ? all(checks.map((check) => ofNumberCheck(check, change)))
+      : undefined
+  if (!isList(field) || (checks.length > 0 && mayBeMissing && removes(change))) return undefined
+  return all(checks.map((check) => ofLengthCheck(check, change)))
+}
+
+const ofNumberCheck = (
+  { issue, name, settings }: Check,
+  { operand, path }: Change
+): Constraints => {
+  // The store refuses a result that is not finite, or that leaves the safe integers.
+  if (name === "isFinite") return []
+  if (name === "isInt") return Number.isSafeInteger(operand) ? [] : undefined
+  const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = settings
+  if (!/^is(Between|(Greater|Less)Than(OrEqualTo)?)$/.test(name)) return undefined
+  // In `isBetween` the exclusive settings are flags. In the other checks they are the bounds.
+  const violations = [
+    [
+      exclusiveMinimum === undefined || exclusiveMinimum === false ? "$lt" : "$lte",
+      minimum ?? exclusiveMinimum
+    ],
+    [
+      exclusiveMaximum === undefined || exclusiveMaximum === false ? "$gt" : "$gte",
+      maximum ?? exclusiveMaximum
+    ]
+  ] as const
+  return violations.flatMap(([operator, bound]) =>
+    bound === undefined ? [] : constraint(path, issue, { [path]: { $not: { [operator]: bound } } })
+  )
+}
+
+const ofLengthCheck = ({ issue, name, settings }: Check, { path }: Change): Constraints => {
+  if (!/^is(Min|Max|Between)Length$/.test(name)) return undefined
+  const { maximum, minimum = 0, maxLength = maximum, minLength = minimum } = settings
+  const filter = {
+    ...(minLength !== 0 && { [`${path}.${Number(minLength) - 1}`]: { $exists: true } }),
+    ...(maxLength !== undefined && { [`${path}.${maxLength}`]: { $exists: false } })
+  }
+  return [constraint(path, issue, filter)]
+}
+
+const constraint = (path: string, issue: string, filter: Fields): Constraint => ({
+  filter,
+  path: path.slice(0, 256),
+  issue: issue.slice(0, 256)
+})
+
+/** A schema check. `name` is that of the built-in function which made it, and empty for a custom check. */
+interface Check {
+  readonly name: string
+  readonly settings: Readonly<Record<string, number | boolean | undefined>>
+  readonly issue: string
+}
+
+const checksOf = ({
+  checks
+}: {
+  readonly checks?: ReadonlyArray<SchemaAST.Check<unknown>> | undefined
+}): ReadonlyArray<Check> =>
+  (checks ?? []).flatMap((check) => {
+    if (check._tag !== "Filter") return checksOf(check)
+    const { id = "", payload } = representationOf(check)
+    const { expected, message = `Expected ${expected}` } = check.annotations ?? {}
+    return [{ name: id.replace("effect/schema/", ""), settings: { ...payload }, issue: message }]
+  })
+
+/** Looks through recursion, a class, and a union with null or undefined. */
+const unwrap = (ast: SchemaAST.AST): SchemaAST.AST => {
+  if (ast.checks !== undefined || hasEncodingChecks(ast)) return ast
+  if (isClass(ast)) return unwrap(ast.typeParameters[0]!)
+  if (ast.encoding !== undefined) return ast
+  if (ast._tag === "Suspend") return unwrap(ast.thunk())
+  if (ast._tag !== "Union") return ast
+  const [only, other] = ast.types.filter(({ _tag }) => _tag !== "Undefined" && _tag !== "Null")
+  return only !== undefined && other === undefined ? unwrap(only) : ast
+}
+
+const isClass = (ast: SchemaAST.AST): ast is SchemaAST.Declaration =>
+  ast._tag === "Declaration" &&
+  ast.encoding?.length === 1 &&
+  ast.encoding[0].to === ast.typeParameters[0]
+
+/** Whether the schema takes every date: `Schema.Date` or `Schema.DateTimeUtcFromDate`, without checks. */
+const isPlainDate = (ast: SchemaAST.AST): boolean => {
+  if (ast._tag !== "Declaration" || ast.checks !== undefined) return false
+  if (ast.encoding === undefined) return declarationName(ast) === "Date"
+  return declarationName(ast) === "DateTimeUtc" && ast.encoding.every(({ to }) => isPlainDate(to))
+}
+
+const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>
+  ast._tag === "Arrays" && ast.elements.length === 0 && ast.rest.length === 1
+
+const isPlainString = ({ _tag, checks, encoding }: SchemaAST.AST) =>
+  _tag === "String" && checks === undefined && encoding === undefined
+
+const isAnything = ({ _tag }: SchemaAST.AST) => _tag === "Unknown" || _tag === "Any"
+
+const isOptional = (ast: SchemaAST.AST) => SchemaAST.isOptional(SchemaAST.toEncoded(ast))
+
+const hasEncodingChecks = (ast: SchemaAST.AST) =>
+  "encodingChecks" in ast && ast.encodingChecks !== undefined

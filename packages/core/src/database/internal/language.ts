@@ -1,0 +1,112 @@
+/**
+ * Keeps commands out of the log that an older node would not understand (WR10).
+ *
+ * The first write that uses the latest language enables it, if every node supports it. So a cloud can return
+ * to the earlier release until then.
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { Operation } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
+import { InvalidCommand } from "@distri/store/command/Refusal"
+import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
+import { OtherNodes } from "./otherNodes.ts"
+import { type Proposal, type Propose, proposeValid } from "./propose.ts"
+import type { Replica } from "./replica.ts"
+import { retryTransient } from "./retryPolicy.ts"
+
+/** Returns a `Propose` that first enables the language, or else falls back to version 1 or refuses. */
+export const withLanguageGate = Effect.fnUntraced(function* (
+  propose: Propose,
+  replica: Replica
+): Effect.fn.Return<Propose, never, ReplicatedLog> {
+  const log = yield* ReplicatedLog
+  const nodes = yield* OtherNodes
+  const isEnabled = () => replica.current().language === Language.latest
+
+  /** Returns the nodes that prevent it, if any. */
+  const enable = Effect.fnUntraced(function* (isRequired: boolean, timeout: Duration.Duration) {
+    const outdated = yield* nodes.outdated
+    if (outdated.length === 0)
+      yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
+    // Another node may have enabled it, and run an earlier attempt of this write.
+    else if (isRequired)
+      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.applied)
+    return isEnabled() ? [] : outdated
+  })
+
+  const prepare = (operations: ReadonlyArray<Operation>, input: Duration.Input) => {
+    const timeout = Duration.fromInputUnsafe(input)
+    return enable(operations.some(requiresLatest), timeout).pipe(
+      Effect.timeout(timeout),
+      // Whatever became of `SetLanguage`, the caller's write has not started.
+      Effect.mapError((error) =>
+        error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })
+      ),
+      Effect.timed,
+      Effect.map(([spent, outdated]) => ({ outdated, left: Duration.subtract(timeout, spent) }))
+    )
+  }
+
+  return {
+    one: (operation, sender, id, timeout, caller) => {
+      if (isEnabled() || !usesLatest(operation))
+        return propose.one(operation, sender, id, timeout, caller)
+      return Effect.flatMap(prepare([operation], timeout), ({ left, outdated }) =>
+        Effect.flatMap(Effect.fromResult(adapt(operation, outdated)), (adapted) =>
+          propose.one(adapted, sender, id, left, caller)
+        )
+      )
+    },
+    all: (proposals, timeout) => {
+      if (isEnabled() || !proposals.some(isForLatest)) return propose.all(proposals, timeout)
+      const operations = proposals.map(({ command }) => command.operation)
+      return Effect.flatMap(prepare(operations, timeout), ({ left, outdated }) =>
+        proposeValid(propose, proposals.map(adaptProposal(outdated)), left)
+      )
+    }
+  }
+})
+
+const setLanguage = { _tag: "SetLanguage", language: Language.latest } as const
+const setLanguageId = `language/${Language.latest}`
+
+/** Whether version 1 cannot express the operation, even without the checks of a typed collection. */
+export const requiresLatest = (operation: Operation): boolean =>
+  Language.of(operation) > 1 && Language.of(Language.withoutSchemaChecks(operation)) > 1
+
+const usesLatest = (operation: Operation) =>
+  Language.of(operation) > 1 || Language.hasIncrement(operation)
+
+const isForLatest = ({ command }: Proposal) =>
+  command.language > 1 || Language.hasIncrement(command.operation)
+
+const adapt = (
+  operation: Operation,
+  outdated: ReadonlyArray<string>
+): Result.Result<Operation, InvalidCommand> => {
+  if (outdated.length === 0) return Result.succeed(operation)
+  return requiresLatest(operation)
+    ? Result.fail(upgradeNeeded(operation, outdated))
+    : Result.succeed(Language.withoutSchemaChecks(operation))
+}
+
+const adaptProposal = (outdated: ReadonlyArray<string>) => (proposal: Proposal) =>
+  Result.map(adapt(proposal.command.operation, outdated), (operation): Proposal => {
+    const command = { ...proposal.command, language: Language.of(operation), operation }
+    return { id: proposal.id, command, data: CommandCodec.encode(command) }
+  })
+
+/** The error for an operation that the `outdated` nodes cannot apply. */
+export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<string>) => {
+  const feature = Language.newFeatureOf(Language.withoutSchemaChecks(operation)) ?? "reads"
+  return new InvalidCommand({
+    path: "language",
+    issue: `${feature === "reads" ? "a transaction" : `"${feature}"`} needs language ${Language.latest} on every node, but ${outdated.join(", ")}. Upgrade or remove these nodes. Nothing was written`
+  })
+}
+
+export const isUpgradeNeeded = (error: unknown): boolean =>
+  error instanceof InvalidCommand && error.path === "language"

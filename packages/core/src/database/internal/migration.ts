@@ -1,0 +1,87 @@
+/** Rewrites the documents that were stored under an earlier schema (`Collection.upgrade`). */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import type { MigrationProgress } from "../CollectionClient.ts"
+import type { DocumentDecodeError } from "../CollectionError.ts"
+import type { ReadError, WriteError } from "../DatabaseError.ts"
+import type { Documents, Found } from "../Documents.ts"
+import type { DocumentCodec } from "./documentCodec.ts"
+
+/**
+ * Stores the upgraded form of a document. Returns `current` if it needs none, and `changed` if another write
+ * came first.
+ */
+export const rewrite = Effect.fnUntraced(function* <E>(
+  execute: Documents<E>["execute"],
+  { collection, upgrade }: DocumentCodec<unknown>,
+  found: Found
+) {
+  const replace = yield* upgrade(found)
+  if (replace === found.document) return "current"
+  const id = String(found.document["_id"])
+  return yield* execute({ _tag: "UpdateDocument", collection, id, replace, ifRev: found.rev }).pipe(
+    Effect.as("rewritten" as const),
+    Effect.catchIf(isLostRace, () => Effect.succeed("changed" as const))
+  )
+})
+
+const isLostRace = (error: unknown): boolean =>
+  Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
+
+/** Goes through the collection by `_id`, and reports the progress after each page. */
+export const migrate = <E>(
+  { count, execute, get, read }: Documents<E>,
+  codec: DocumentCodec<unknown>
+): Stream.Stream<MigrationProgress, ReadError | WriteError | E> => {
+  const { collection } = codec
+
+  const migrateOne = Effect.fnUntraced(function* (
+    found: Found
+  ): Effect.fn.Return<"current" | "rewritten", DocumentDecodeError | ReadError | WriteError | E> {
+    const outcome = yield* rewrite(execute, codec, found)
+    if (outcome !== "changed") return outcome
+    const latest = yield* get(collection, String(found.document["_id"]))
+    return Option.isSome(latest) ? yield* migrateOne(latest.value) : "current"
+  })
+
+  const migrateOrWarn = (found: Found) =>
+    Effect.catchIf(migrateOne(found), isUndecodable, ({ message }) =>
+      Effect.as(Effect.logWarning(`not migrated: ${message}`), "undecodable")
+    ) as Effect.Effect<string, ReadError | WriteError | E>
+
+  const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: Position) {
+    const { found, next } = yield* read({ collection }, { cursor })
+    const outcomes = yield* Effect.forEach(found, migrateOrWarn, { concurrency: "unbounded" })
+    const countOf = (outcome: string) => outcomes.filter((each) => each === outcome).length
+    const after: MigrationProgress = {
+      total: progress.total,
+      scanned: progress.scanned + found.length,
+      rewritten: progress.rewritten + countOf("rewritten"),
+      undecodable: progress.undecodable + countOf("undecodable")
+    }
+    return [
+      [after],
+      next === undefined ? Option.none() : Option.some({ cursor: next, progress: after })
+    ] as const
+  })
+
+  return Stream.unwrap(
+    Effect.map(
+      Effect.suspend(() => count(collection)),
+      (total) => {
+        const start: Position = { progress: { total, scanned: 0, rewritten: 0, undecodable: 0 } }
+        return Stream.paginate(start, migratePage)
+      }
+    )
+  )
+}
+
+interface Position {
+  readonly cursor?: string
+  readonly progress: MigrationProgress
+}
+
+export const isUndecodable = (error: unknown): error is DocumentDecodeError =>
+  Predicate.isTagged(error, "DocumentDecodeError")

@@ -1,0 +1,137 @@
+/** The retry loop of optimistic writes: previews on one snapshot, a commit, and a new attempt after a conflict. */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
+import { isConflict } from "@distri/store/apply/conflicts"
+import type { WriteError } from "../../DatabaseError.ts"
+import { TransactionTimedOut } from "../../Transaction.ts"
+import { countdown } from "../writeSession.ts"
+import {
+  collectionKeyOf,
+  keysMax,
+  keysOf,
+  leaseMaxMs,
+  type PreviewReply,
+  type PreviewRequest,
+  type SnapshotRef,
+  type TransactionHost
+} from "./protocol.ts"
+
+/** All previews of an attempt see the same version. */
+export type Preview<E> = (
+  request: Pick<PreviewRequest, "write" | "read">
+) => Effect.Effect<PreviewReply, WriteError | E>
+
+/** The last step of an attempt. It is not interrupted at the deadline, which would leave its outcome unknown. */
+export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
+
+export type RunAttempts<E> = <A, E1, E2, R>(
+  timeout: Duration.Input | undefined,
+  prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>
+) => Effect.Effect<A, E | E1 | E2 | WriteError | TransactionTimedOut, R>
+
+export const make = Effect.fnUntraced(function* <E>(host: TransactionHost<E>) {
+  const random = yield* SecureRandom.SecureRandom
+  const background = yield* Effect.scope
+
+  /** The id of a transaction's reservation, which is released in the background when the scope closes. */
+  const newReservation = Effect.acquireRelease(random.ulid, (transaction) =>
+    Effect.forkIn(host.reserve({ transaction, keys: [], leaseMs: 0 }), background)
+  )
+
+  const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
+    timeout: Duration.Input,
+    prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
+    scope: Scope.Scope
+  ) {
+    const timeLeft = yield* countdown(Duration.fromInputUnsafe(timeout))
+    const keys = new Set<string>()
+    let transaction: string | undefined
+    let conflicts = 0
+    const orElse = () => Effect.fail(new TransactionTimedOut({ conflicts }))
+    const beforeDeadline = <B, E3>(
+      effect: Effect.Effect<B, E3, R>
+    ): Effect.Effect<B, E3 | TransactionTimedOut, R> => {
+      const duration = timeLeft()
+      return Duration.isZero(duration)
+        ? orElse()
+        : Effect.timeoutOrElse(effect, { duration, orElse })
+    }
+    for (;;) {
+      const attempt = makeAttempt(host, keys, conflicts > 0, timeLeft)
+      const [spent, result] = yield* beforeDeadline(
+        attempt.abortOnConflict(prepare(attempt.preview))
+      ).pipe(
+        Effect.flatMap((commit) => commit(Duration.max(timeLeft(), commitTimeoutMin))),
+        Effect.result,
+        Effect.timed
+      )
+      if (result._tag === "Success" || !isConflict(result.failure))
+        return yield* Effect.fromResult(result)
+      conflicts += 1
+      transaction ??= yield* Scope.provide(newReservation, scope)
+      const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(spent), leaseMaxMs)
+      yield* beforeDeadline(host.reserve({ transaction, keys: coarsen(keys), leaseMs }))
+    }
+  })
+  const run: RunAttempts<E> = (timeout = "10 seconds", prepare) =>
+    Effect.scopedWith((scope) => loop(timeout, prepare, scope))
+  return run
+})
+
+const commitTimeoutMin = Duration.seconds(1)
+const leaseMinMs = 250
+
+/** If there are too many keys, reserves their collections instead. */
+const coarsen = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
+  Array.from(keys.size <= keysMax ? keys : new Set(Array.from(keys, collectionKeyOf))).slice(
+    0,
+    keysMax
+  )
+
+/** Adds the keys that the attempt depends on to `keys`. */
+const makeAttempt = <E>(
+  host: TransactionHost<E>,
+  keys: Set<string>,
+  isReserved: boolean,
+  timeLeft: () => Duration.Duration
+) => {
+  const first = Semaphore.makeUnsafe(1)
+  const aborted = Deferred.makeUnsafe<never, WriteError | E>()
+  let snapshot: SnapshotRef | undefined
+
+  const send: Preview<E> = (request) =>
+    host
+      .preview(
+        { ...request, ...(snapshot && { snapshot }), isReserved },
+        Duration.sum(timeLeft(), commitTimeoutMin)
+      )
+      .pipe(
+        Effect.tap((reply) => Effect.sync(() => (snapshot = reply.snapshot))),
+        // The application's code must not be able to catch a conflict, and go on without the read.
+        Effect.tapError((error) =>
+          isConflict(error)
+            ? Effect.andThen(Deferred.fail(aborted, error), Effect.never)
+            : Effect.void
+        )
+      )
+
+  const preview: Preview<E> = (request) => {
+    for (const key of keysOf(request)) keys.add(key)
+    // Concurrent previews wait until the first has chosen the snapshot.
+    const sendIfFirst = Effect.suspend(() =>
+      snapshot === undefined ? send(request) : Effect.undefined
+    )
+    return Effect.flatMap(first.withPermits(1)(sendIfFirst), (reply) =>
+      reply === undefined ? send(request) : Effect.succeed(reply)
+    )
+  }
+  return {
+    preview,
+    abortOnConflict: <A, E1, R>(effect: Effect.Effect<A, E1, R>) =>
+      Effect.raceFirst(effect, Deferred.await(aborted))
+  }
+}

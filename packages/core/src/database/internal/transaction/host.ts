@@ -1,0 +1,50 @@
+/** A node's side of transactions: keeps their snapshots, runs their previews, and queues their retries. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { conflict } from "@distri/store/apply/conflicts"
+import { preview } from "@distri/store/apply/preview"
+import * as Pacer from "../pacer.ts"
+import { reject } from "../propose.ts"
+import type { ReadConsistency } from "../readConsistency.ts"
+import * as SnapshotCursors from "../snapshotCursors.ts"
+import { keysOf, type TransactionHost } from "./protocol.ts"
+import * as Reservations from "./reservations.ts"
+
+/**
+ * A transaction does not say when it ends, so a new snapshot always evicts the least recently used one. A
+ * transaction that loses its snapshot runs again.
+ */
+export const makeSnapshots = (staleBytesMax: number) =>
+  SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })
+
+/** `home` is this node's address. */
+export const make = Effect.fnUntraced(function* (
+  { stateFor }: ReadConsistency,
+  snapshots: SnapshotCursors.SnapshotCursors,
+  home: string
+): Effect.fn.Return<TransactionHost, never, Scope.Scope> {
+  const pacer = yield* Pacer.make
+  const { awaitPresent, reserve } = yield* Reservations.make
+  return {
+    reserve,
+    preview: Effect.fnUntraced(function* (request, timeout) {
+      const { isReserved, read, snapshot, write = noWrite } = request
+      if (isReserved !== true) yield* awaitPresent(keysOf(request))
+      const nowMs = yield* Clock.currentTimeMillis
+      const state =
+        snapshot === undefined ? yield* stateFor({ timeout }) : snapshots.get(snapshot.id, nowMs)
+      if (state === undefined) return yield* Effect.fromResult(reject(conflict))
+      // The time tells this version from the same index in a log that was started anew.
+      const id = `${state.index}@${state.time}`
+      if (read !== undefined) snapshots.open(id, state, nowMs)
+      const outcome = yield* pacer.run(() =>
+        preview(state, Math.max(state.time, Math.floor(nowMs)), write, read)
+      )
+      if (outcome._tag !== "Preview") return yield* Effect.fromResult(reject(outcome))
+      return { ...outcome, snapshot: { home, id } }
+    })
+  }
+})
+
+const noWrite = { _tag: "Batch", operations: [] } as const

@@ -1,0 +1,74 @@
+/** What a transaction, in a client or inside a node, asks of the node that serves it. */
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { Preview } from "@distri/store/apply/preview"
+import { Read, UserOperation } from "@distri/store/command/Command"
+import type { WriteError } from "../../DatabaseError.ts"
+import type { Documents } from "../../Documents.ts"
+
+/** A version of the database that the node at the address `home` keeps for transactions. */
+export const SnapshotRef = Schema.Struct({ home: Schema.String, id: Schema.String })
+export type SnapshotRef = typeof SnapshotRef.Type
+
+/** Asks for a dry run of `write`, followed by `read`. */
+export const PreviewRequest = Schema.Struct({
+  write: Schema.optionalKey(UserOperation),
+  read: Schema.optionalKey(Read),
+  /** Default: the latest version. */
+  snapshot: Schema.optionalKey(SnapshotRef),
+  /** The caller holds a reservation, and need not wait for those of others. */
+  isReserved: Schema.optionalKey(Schema.Boolean)
+})
+export type PreviewRequest = typeof PreviewRequest.Type
+
+export const PreviewReply = Schema.Struct({ ...Preview.fields, snapshot: SnapshotRef })
+export type PreviewReply = typeof PreviewReply.Type
+
+/** The most keys of a reservation. */
+export const keysMax = 32
+/** The longest that a reservation delays others after it was granted. */
+export const leaseMaxMs = 5000
+
+const Name = Schema.String.check(Schema.isMaxLength(256))
+
+/**
+ * A transaction's place in the queue for documents (`collection/id`) or whole collections (`collection/`).
+ * Without `keys`, it gives up the place.
+ */
+export const Reservation = Schema.Struct({
+  transaction: Name,
+  keys: Schema.Array(Name).check(Schema.isMaxLength(keysMax)),
+  leaseMs: Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: leaseMaxMs }))
+})
+export type Reservation = typeof Reservation.Type
+
+/** The keys of the documents or collections that the outcome of a request depends on. */
+export const keysOf = ({ read, write }: PreviewRequest): ReadonlyArray<string> => {
+  if (read !== undefined) return [keyOf(read.collection, read.filter["_id"])]
+  const operations = write?._tag === "Batch" ? write.operations : [write]
+  return operations.flatMap((operation) => {
+    if (operation?._tag === "UpdateDocument") return [keyOf(operation.collection, operation.id)]
+    return operation?._tag === "UpdateDocuments"
+      ? [keyOf(operation.collection, operation.filter["_id"])]
+      : []
+  })
+}
+
+const keyOf = (collection: string, id: unknown) =>
+  `${collection}/${typeof id === "string" ? id : ""}`
+
+/** The key of the whole collection that `key` belongs to. */
+export const collectionKeyOf = (key: string): string => key.slice(0, key.indexOf("/") + 1)
+
+export interface TransactionHost<E = never> {
+  /** Fails with a conflict if the snapshot is no longer kept. */
+  readonly preview: (
+    request: PreviewRequest,
+    timeout: Duration.Input
+  ) => Effect.Effect<PreviewReply, WriteError | E>
+  /** Waits for the transaction's turn. Never fails, because reservations only serve fairness. */
+  readonly reserve: (reservation: Reservation) => Effect.Effect<void>
+}
+
+export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {}

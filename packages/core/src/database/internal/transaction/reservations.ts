@@ -1,0 +1,85 @@
+/**
+ * A first-come, first-served queue for transactions that had a conflict. Without it, fast transactions would
+ * starve a slow one, and n transactions on one document would take n² attempts.
+ *
+ * A reservation waits only for earlier ones with overlapping keys, so there is no deadlock. It is advisory:
+ * the commit alone decides whether a transaction is serializable.
+ */
+import * as Effect from "effect/Effect"
+import * as FiberMap from "effect/FiberMap"
+import * as Latch from "effect/Latch"
+import { collectionKeyOf, type Reservation } from "./protocol.ts"
+
+interface Entry {
+  /** Counts up in the order of arrival. */
+  readonly position: number
+  readonly released: Latch.Latch
+  readonly keys: ReadonlySet<string>
+  /** The keys of the collections that `keys` belong to. */
+  readonly collections: ReadonlySet<string>
+}
+
+/** Further transactions retry without waiting. */
+const entriesMax = 2000
+
+export const make = Effect.gen(function* () {
+  /** By transaction, in the order of arrival. */
+  const entries = new Map<string, Entry>()
+  const leases = yield* FiberMap.make<string>()
+  let arrivals = 0
+
+  const release = (transaction: string) =>
+    Effect.suspend(() => {
+      const entry = entries.get(transaction)
+      entries.delete(transaction)
+      return Effect.asVoid(entry?.released.open ?? Effect.void)
+    })
+
+  /** Waits for the last of them first, so that a release wakes only its successor. */
+  const awaitEarlier = (position: number, keys: ReadonlyArray<string>): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      const isAhead = overlapsWith(keys)
+      const last = Array.from(entries.values()).findLast(
+        (entry) => entry.position < position && isAhead(entry)
+      )
+      return last === undefined
+        ? Effect.void
+        : Effect.andThen(last.released.await, awaitEarlier(position, keys))
+    })
+
+  /** A transaction that reserves again keeps its position. */
+  const reserve = Effect.fnUntraced(
+    function* ({ keys, leaseMs, transaction }: Reservation) {
+      yield* FiberMap.remove(leases, transaction)
+      const known = entries.get(transaction)
+      if (keys.length === 0 || (known === undefined && entries.size >= entriesMax))
+        return yield* release(transaction)
+      const { position, released } = known ?? { position: arrivals++, released: Latch.makeUnsafe() }
+      entries.set(transaction, {
+        position,
+        released,
+        keys: new Set(keys),
+        collections: new Set(keys.map(collectionKeyOf))
+      })
+      yield* awaitEarlier(position, keys)
+      yield* FiberMap.run(leases, transaction, Effect.delay(release(transaction), leaseMs))
+    },
+    (wait, { transaction }) => Effect.onInterrupt(wait, () => release(transaction))
+  )
+
+  return {
+    reserve,
+    /** Waits for the present reservations of these keys, without making one. */
+    awaitPresent: (keys: ReadonlyArray<string>) =>
+      Effect.suspend(() => awaitEarlier(arrivals, keys))
+  }
+})
+
+const overlapsWith = (keys: ReadonlyArray<string>) => {
+  const collections = keys.map(collectionKeyOf)
+  return (entry: Entry) =>
+    keys.some(
+      (key, at) =>
+        entry.keys.has(key) || entry.collections.has(key) || entry.keys.has(collections[at]!)
+    )
+}

@@ -1,0 +1,61 @@
+/** The handlers of the RPC services that write. They redirect a write that another node may be able to finish. */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { UserOperation as Operation } from "@distri/store/command/Command"
+import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
+import type { Database } from "../Database.ts"
+import { WriteError } from "../DatabaseError.ts"
+import { redirectAmbiguous, redirectUnavailable } from "./redirect.ts"
+
+/** A command (a write, as the log stores it) has at most 900 KiB, so a larger body is not decoded. */
+const bodyBytesMax = 1024 * 1024
+
+export const writeOptions = {
+  error: WriteError,
+  access: "database",
+  repeat: "keyed",
+  bodyBytesMax
+} as const
+
+export const makeWriteHandlers = ({
+  executeAll,
+  executeFromAfar,
+  openSession
+}: Database["Service"]) => ({
+  execute: Effect.fnUntraced(function* (operation: Operation) {
+    const idempotencyKey = yield* keyAsSent
+    return yield* executeFromAfar(operation, {
+      idempotencyKey,
+      timeout: yield* timeLeft
+    }).pipe(
+      Effect.tapErrorTag("Unavailable", redirectUnavailable),
+      // Without an idempotency key, another node could not deduplicate the retry.
+      Effect.tapErrorTag("Ambiguous", () =>
+        idempotencyKey === undefined ? Effect.void : redirectAmbiguous
+      )
+    )
+  }),
+  openSession: () =>
+    Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (args) => openSession(...args)).pipe(
+      Effect.tapErrorTag("Unavailable", redirectUnavailable),
+      Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
+    ),
+  executeAll: Effect.fnUntraced(
+    function* ({ commands }: { readonly commands: ReadonlyArray<Uint8Array> }) {
+      const results = yield* executeAll(commands, yield* timeLeft)
+      const outcomes = results.map(Result.merge)
+      const unavailable = outcomes.find((outcome) => outcome._tag === "Unavailable")
+      // A redirect makes the client retry on another node, which deduplicates the writes that ran here.
+      const started = outcomes.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
+      if (unavailable !== undefined) yield* redirectUnavailable(unavailable, started)
+      if (outcomes.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
+      return outcomes
+    },
+    Effect.tapErrorTag("Unavailable", redirectUnavailable)
+  )
+})
+
+/** The idempotency key without the server's per-caller prefix. `OpenSession` uses it as the session id. */
+const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
+  sent === undefined ? idempotencyKey : sent.key
+)
