@@ -62,7 +62,7 @@ it.effect("[LI26] create names every difference, and still adds the missing inde
       "documentsMax is not set in the database and 2",
       "bytesMax is 9000 in the database and not set",
       `"age" is (age) in the database and (age) unique`,
-      "create a new collection"
+      "run `alter`"
     ])
       assert.include(message, part)
     assert.lengthOf((yield* documents.describe!("users"))!.indexes, 2)
@@ -96,10 +96,12 @@ it.effect("[LI26] create warns where the nodes cannot describe a collection", ()
 const redefined = (options: Omit<Collection.Options<typeof Users.document>, "document">) =>
   Collection.make("users", { document: Users.document, ...options })
 
-const withTwoBelowZero = Effect.tap(started, ({ users }) =>
+const withTwoBelowZero = Effect.tap(started, ({ documents, users }) =>
   Effect.andThen(
     users.addAll(["a", "b", "c"].map((_id) => ({ _id, name: _id, age: 0 }))),
-    Effect.forEach(["a", "b"], (id) => users.update(id, { inc: { age: -1 } }))
+    Effect.forEach(["a", "b"], (id) =>
+      documents.execute({ _tag: "UpdateDocument", collection: "users", id, inc: { age: -1 } })
+    )
   )
 )
 

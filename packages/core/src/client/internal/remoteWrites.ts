@@ -57,7 +57,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   /** Previews go to the leader, so the snapshot's home is asked only if that was another node. */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
-    Effect.catch(call(Preview, request, { timeout }), (error) =>
+    Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
       request.snapshot === undefined || !isConflict(error)
         ? Effect.fail(error)
         : call(Preview, request, { timeout, node: request.snapshot.home as Address }).pipe(

@@ -34,6 +34,7 @@ const batchMaxBytes = 60 * 1024
 const timeoutToleranceMs = 100
 const timeoutToleranceRatio = 0.05
 
+type BatchService = typeof ExecuteAll | typeof ExecuteAllV2
 type Failure = WriteError | CallError
 
 export type WriteExit = Exit.Exit<Written, Failure>
@@ -55,7 +56,7 @@ interface Write extends Operation<WriteExit> {
 /** When the scope closes, all unfinished writes fail. */
 export const make = Effect.fnUntraced(function* (
   callDetailed: CallDetailed,
-  target: typeof ExecuteAll | typeof ExecuteAllV2 = ExecuteAll
+  target: BatchService = ExecuteAll
 ) {
   const call: Send = (commands, timeout) => callDetailed(target, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
@@ -78,7 +79,7 @@ export const make = Effect.fnUntraced(function* (
 type Send = (
   commands: ReadonlyArray<Uint8Array>,
   timeoutMs: number
-) => Effect.Effect<DetailedReply<typeof ExecuteAll>, Failure>
+) => Effect.Effect<DetailedReply<BatchService>, Failure>
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class WriteQueue {
@@ -167,7 +168,7 @@ const isSimilarTimeout = (one: number, other: number): boolean =>
   Math.min(timeoutToleranceMs, timeoutToleranceRatio * Math.max(one, other))
 
 const resultOfWrite = (
-  exit: Exit.Exit<DetailedReply<typeof ExecuteAll>, Failure>,
+  exit: Exit.Exit<DetailedReply<BatchService>, Failure>,
   at: number,
   { key }: Write
 ): WriteExit => {

@@ -57,7 +57,7 @@ export const layer = (self: NodeId, isPinned: boolean) =>
           Effect.flatMap(status, ({ leader = self }) =>
             leader === self
               ? Effect.succeed(false)
-              : Effect.isSuccess(callNode(pool.node(leader))(Reserve, reservation))
+              : Effect.isSuccess(callNode(pool.connectToNode(leader))(Reserve, reservation))
           )
       }
     })

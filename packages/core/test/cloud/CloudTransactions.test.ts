@@ -1,0 +1,207 @@
+import { assert, describe } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type { Client } from "../../src/client/Client.ts"
+import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
+import * as Collection from "../../src/database/Collection.ts"
+import { Execute } from "../../src/database/DatabaseServices.ts"
+import { Reserve } from "../../src/database/DatabaseServicesV2.ts"
+import type { Transaction } from "../../src/database/Transaction.ts"
+import { simulated } from "../simulated.ts"
+import { Base, startClient, startNode } from "./cloud.ts"
+
+class Products extends Collection.make("products", {
+  document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })
+}) {}
+
+const ports = [7501, 7502, 7503]
+const together = { concurrency: "unbounded" } as const
+const takeOne = { inc: { stock: -1 } }
+const inStock = { stock: { $gte: 1 } }
+
+const startShop = Effect.fnUntraced(function* (options: ReadonlyArray<Partial<CloudNodeOptions>>) {
+  yield* Effect.forEach(ports, (port, at) => startNode(port, ports, options[at]), together)
+  const client = yield* startClient(ports)
+  const products = client.collection(Products)
+  yield* products.create
+  yield* products.add({ _id: "lamp", stock: 10 })
+  const stock = Effect.map(products.get("lamp"), (found) => Option.getOrThrow(found).document.stock)
+  return { client, products, stock }
+})
+type Shop = Effect.Success<ReturnType<typeof startShop>>
+
+const inShop = (
+  name: string,
+  test: (shop: Shop) => Effect.fn.Return<void, unknown>,
+  options: Array<Partial<CloudNodeOptions>> = []
+) =>
+  simulated(name, () =>
+    Effect.flatMap(startShop(options), Effect.fnUntraced(test)).pipe(
+      Effect.scoped,
+      Effect.provide(Base)
+    )
+  )
+
+const stockIn = <E>(tx: Transaction<E>) =>
+  Effect.map(tx.collection(Products).get("lamp"), (lamp) => Option.getOrThrow(lamp).stock)
+
+/** Reads the stock, runs `between`, and writes the stock plus `amount`. */
+const restock = (
+  client: Client["Service"],
+  amount: number,
+  between: Effect.Effect<unknown, unknown> = Effect.void
+) =>
+  client.transaction(
+    function* (tx) {
+      const stock = (yield* stockIn(tx)) + amount
+      yield* between
+      yield* tx.collection(Products).replace({ _id: "lamp", stock })
+    },
+    { timeout: "3 seconds" }
+  )
+
+const tagOf = (effect: Effect.Effect<unknown, any>) =>
+  Effect.match(effect, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
+
+describe("guarded writes", () => {
+  inShop(
+    "[WR2] [WR3] [WR5] 64 buyers get 10 lamps, in each of the ways",
+    function* ({ client, products, stock }) {
+      const ways = [
+        ["InvalidDocument", products.update("lamp", takeOne)],
+        ["ConditionFailed", products.update("lamp", takeOne, { if: inStock })],
+        [
+          "NoSuchElementError",
+          Effect.flatMap(products.findOneAndUpdate(inStock, takeOne), Effect.fromOption)
+        ],
+        ["InvalidDocument", restock(client, -1)]
+      ] as const
+      for (const [soldOut, buy] of ways) {
+        yield* products.replace({ _id: "lamp", stock: 10 })
+        const outcomes = yield* Effect.all(
+          Array.from({ length: 64 }, () => tagOf(buy)),
+          together
+        )
+        assert.sameMembers(outcomes, [...Array(10).fill("ok"), ...Array(54).fill(soldOut)])
+        assert.strictEqual(yield* stock, 0)
+      }
+    }
+  )
+
+  inShop(
+    "[WR4] return their documents by type, under a key, and as JSON",
+    function* ({ client, products }) {
+      const keyed = products.update("lamp", takeOne, { returning: "before", idempotencyKey: "k" })
+      assert.deepStrictEqual(
+        [(yield* keyed).document?.stock, (yield* keyed).document?.stock],
+        [10, 10]
+      )
+      const operation = {
+        _tag: "UpdateDocument",
+        collection: "products",
+        id: "lamp",
+        currentDate: { at: true },
+        if: inStock,
+        returning: "after"
+      } as const
+      const reply = yield* client.sendData(
+        new TextEncoder().encode(JSON.stringify(operation)),
+        "Execute"
+      )
+      assert.match(new TextDecoder().decode(reply), /"stock":9,"at":\{"\$date":\d+\}/)
+      // An older node would run it without its guard.
+      assert.strictEqual(yield* tagOf(client.call(Execute, { operation })), "InvalidPayload")
+      const operations = [yield* products.operations.delete("lamp", { if: { stock: 0 } })]
+      const refused = yield* Effect.flip(client.documents.execute({ _tag: "Batch", operations }))
+      assert.nestedInclude(refused, { "reason._tag": "ConditionFailed" })
+    }
+  )
+
+  const pinned = { language: 1 } as const
+  for (const options of [[pinned], [{}, {}, pinned], [pinned, pinned, pinned]])
+    inShop(
+      `[WR10] name the older nodes of ${JSON.stringify(options)}`,
+      function* ({ client, products, stock }) {
+        const older = ports.filter((_, at) => options[at] === pinned).map(String)
+        for (const write of [products.update("lamp", { mul: { stock: 2 } }), restock(client, 1)]) {
+          const error = String(yield* Effect.flip(write as Effect.Effect<unknown, unknown>))
+          assert.sameMembers<string>(
+            error.match(/750\d(?= runs an earlier release)/g) ?? [],
+            older,
+            error
+          )
+        }
+        yield* products.update("lamp", takeOne)
+        yield* products.update("lamp", takeOne, { idempotencyKey: "k" })
+        assert.strictEqual(yield* stock, 8)
+      },
+      options
+    )
+})
+
+describe("transactions", () => {
+  inShop(
+    "[WR8] read one version with their own writes, and write nothing if they fail",
+    function* ({ client, products, stock }) {
+      const seen = yield* Effect.flip(
+        client.transaction(function* (tx) {
+          const before = yield* stockIn(tx)
+          yield* products.update("lamp", { set: { stock: 99 } })
+          yield* tx.collection(Products).update("lamp", takeOne)
+          yield* tx.collection(Products).add({ stock: 1 })
+          const sorted = yield* tx.collection(Products).find({ sort: [["stock", 1]] })
+          return yield* Effect.fail([
+            before,
+            ...sorted.map((each) => each.stock),
+            yield* tx.count("products")
+          ])
+        })
+      )
+      assert.deepStrictEqual([seen, yield* stock, yield* products.count()], [[10, 1, 9, 2], 99, 1])
+    }
+  )
+
+  inShop("[WR8] do not both act on a range that each saw empty", function* ({ client, products }) {
+    const addIfNone = client.transaction(function* (tx) {
+      const empty = yield* tx.collection(Products).find({ filter: { stock: 0 } })
+      if (empty.length === 0) yield* tx.collection(Products).add({ stock: 0 })
+    })
+    yield* Effect.all([addIfNone, addIfNone, addIfNone], together)
+    assert.strictEqual(yield* products.count({ stock: 0 }), 1)
+  })
+
+  inShop("[WR9] a slow one commits among fast ones", function* ({ client, stock }) {
+    const fast = Effect.forever(restock(client, 1))
+    yield* Effect.raceAllFirst([
+      fast,
+      fast,
+      fast,
+      restock(client, 100_000, Effect.sleep("400 millis"))
+    ])
+    assert.isAbove(yield* stock, 100_010)
+  })
+
+  inShop("[WR9] go on when the lease of a lost one ends", function* ({ client, stock }) {
+    yield* client.call(Reserve, { transaction: "lost", keys: ["products/"], leaseMs: 5000 })
+    assert.deepStrictEqual(
+      [yield* tagOf(restock(client, 1)), yield* tagOf(restock(client, 1))],
+      ["TransactionTimedOut", "ok"]
+    )
+    assert.strictEqual(yield* stock, 11)
+  })
+
+  inShop("fail with the cause", function* ({ client, products }) {
+    const interfere = Effect.delay(products.update("lamp", { inc: { stock: 1 } }), "200 millis")
+    assert.match(
+      String(yield* Effect.flip(restock(client, 1, interfere))),
+      /changed what it read 1\d times/
+    )
+    const duplicate = client.transaction((tx) =>
+      tx.collection(Products).add({ _id: "lamp", stock: 1 })
+    )
+    assert.strictEqual(yield* tagOf(duplicate), "DuplicateKey")
+    const hidden = client.transaction((tx) => tx.count("distri--refusals"))
+    assert.include(String(yield* Effect.flip(hidden)), "reserved for Distri")
+  })
+})
