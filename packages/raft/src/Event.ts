@@ -1,4 +1,4 @@
-/** Defines the input of `step`. The shell (the calling code, which does all I/O) produces these events. */
+/** Defines the input of `step` in `Raft.ts`. Its caller, which does all I/O, produces these events. */
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, LogTime } from "./LogIndex.ts"
 import type { ConfChange } from "./membership/ConfChange.ts"
@@ -8,7 +8,7 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
 /**
  * Everything that can happen to a node.
  *
- * - `Proposed`: `entries` become one message for each follower. The shell chooses `token` to identify the
+ * - `Proposed`: `entries` become one message for each follower. The caller chooses `token` to identify the
  *   proposal in `Output.proposed` or `Output.refused`.
  * - `ReadRequested`: `token` must be unique across restarts of this node, or a late response could be
  *   mistaken for the new one. At each start, count from a random number or from the current time.
@@ -17,7 +17,7 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * - `Applied`: the application has applied all entries up to `index`. Membership changes take effect here.
  * - `SnapshotTaken`: `snapshot` can be sent from now on, and entries before `keepFrom` are compacted.
  * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`, another
- *   member. The shell must report one of them for every `Snap` message. Otherwise `peer` gets no entries
+ *   member. The caller must report one of them for every `Snap` message. Otherwise `peer` gets no entries
  *   until a response shows that it has caught up.
  *
  * @category models
@@ -51,5 +51,5 @@ export type Event =
   /** Asks the leader to transfer leadership to the voter `to`. */
   | { readonly _tag: "TransferRequested"; readonly to: IncarnationId }
   | { readonly _tag: "CampaignRequested" }
-  /** The shell believes that the leader is dead, so this follower stops ignoring vote requests. */
+  /** The caller believes that the leader is dead, so this follower stops ignoring vote requests. */
   | { readonly _tag: "LeaderForgotten" }

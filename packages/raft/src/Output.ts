@@ -1,4 +1,4 @@
-/** Defines the result of `take`: the work for the shell (the calling code, which does all I/O). */
+/** Defines the result of `take` in `Raft.ts`: the work for its caller, which does all I/O. */
 import type { Entry } from "./Entry.ts"
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
@@ -51,7 +51,7 @@ export type RefusalReason =
   | "InvalidChange"
 
 /**
- * The work that the events since the last `take` have produced. A `token` is the number that the shell gave
+ * The work that the events since the last `take` have produced. A `token` is the number that the caller gave
  * a proposal or read in its event.
  *
  * - `messages`: may be sent at once.

@@ -1,4 +1,4 @@
-/** Defines the state that a node starts from: restored from disk, founding a cloud, or joining one. */
+/** Defines the state that a node starts from: restored from disk, bootstrapping a cloud, or joining one. */
 import type { Entry } from "./Entry.ts"
 import type { HardState } from "./HardState.ts"
 import { emptyConfiguration, type Configuration } from "./membership/Configuration.ts"
@@ -19,7 +19,7 @@ export interface Restored {
 }
 
 /**
- * The initial state of a node that founds a new cloud: an empty snapshot at index 1. No log starts before
+ * The initial state of a node that bootstraps a new cloud: an empty snapshot at index 1. No log starts before
  * that index, so a node that joins later always receives a snapshot. The snapshot provides the configuration
  * to which the membership changes in the log apply.
  *

@@ -1,4 +1,4 @@
-/** Defines the metadata of a snapshot. The calling code (the shell) stores and transfers the bytes. */
+/** Defines the metadata of a snapshot. The calling code stores and transfers the bytes. */
 import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
 import type { Configuration } from "./membership/Configuration.ts"
 
@@ -6,7 +6,7 @@ import type { Configuration } from "./membership/Configuration.ts"
  * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an empty
  * application state at index 1 and term 1 (`founding` in `Restored.ts`).
  *
- * The shell uses `reference` to locate the snapshot's data. `bytes` is the length of the data, and `digest`
+ * `reference` locates the snapshot's data. `bytes` is the length of the data, and `digest`
  * its hash.
  *
  * @category models

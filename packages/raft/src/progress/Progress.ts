@@ -5,7 +5,7 @@
  *            accepted                     next entry is compacted
  *   probe ------------> replicate    any ------------------------> snapshot
  *         <------------                  <------------------------
- *     refused, unreachable              snapshot sent, failed, or not needed
+ *     rejected, unreachable              snapshot sent, failed, or not needed
  *
  * - `probe`: the point where the logs diverge is unknown, so the leader sends one message at a time.
  * - `replicate`: the leader pipelines messages until the window (`inflights`, the unacknowledged messages)

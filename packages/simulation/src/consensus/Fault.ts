@@ -64,7 +64,7 @@ export interface Crash extends ScheduledFault {
   readonly keepRatio: number
   /** Whether the first lost batch is partly written. */
   readonly isTorn: boolean
-  /** The disk is gone; the node comes back empty, under another id, and has to be added again. */
+  /** The disk is lost. The node restarts empty, under another id, and has to be added again. */
   readonly losesDisk: boolean
 }
 

@@ -1,5 +1,5 @@
 /**
- * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes all kinds of faults. The
+ * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes random kinds of faults. The
  * other schedules repeat one scenario, to find races that `swarm` rarely hits.
  */
 import type { Fault } from "./Fault.ts"

@@ -57,6 +57,7 @@ export class SimKernel {
   private readonly timers = new TimerHeap()
   private readonly externalWakeupNames = new Set<string>()
   private readyQueue: Array<Task> = []
+  /** The index of the next task in `readyQueue`. */
   private head = 0
   private eventCountAtLastAdvance = 0
   private isInsideSimulation = false

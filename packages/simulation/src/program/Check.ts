@@ -22,6 +22,7 @@ export type Digest = Result.Result<string, string>
  * @since 0.1.0
  */
 export interface World<Input, Output> {
+  /** Simulated milliseconds since the start. */
   readonly nowMs: number
   /** What the clients recorded so far. */
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
