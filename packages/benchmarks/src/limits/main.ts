@@ -3,6 +3,7 @@
  * `pnpm check-limits [SCENARIO ...]`. Fails if a step takes over 200 ms of CPU time, excluding garbage
  * collection.
  */
+import { StatsService } from "@distri/core/cloud/PublicServices"
 import * as Effect from "effect/Effect"
 import { once } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -14,7 +15,7 @@ import type { LongestStep } from "./node.ts"
 import { scenarios, type Scenario } from "./scenarios.ts"
 
 const stepMaxMs = 200
-const timeoutMs = 300_000
+const timeoutMs = 900_000
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
@@ -29,28 +30,46 @@ const takeLongestStep = async ({ process: child }: Cloud.Node): Promise<LongestS
   return (await once(child, "message"))[0]
 }
 
-/** Returns the longest step in ms. Each scenario ends by restarting the node from its data folder. */
+/** Returns the longest step in ms. After each scenario the node restarts, and a second node joins. */
 const run = async (scenario: Scenario): Promise<number> => {
   const address = Cloud.addressOf(await freePort())
   const nodeOptions = { address, seeds: [], data: Programs.makeTempFolder("limits", "disk") }
-  let node = await Cloud.startNode(nodeOptions, program)
+  const nodes = [await Cloud.startNode(nodeOptions, program)]
   const restart = Effect.promise(async () => {
-    await Programs.kill(node.process, "SIGKILL")
-    node = await Cloud.startNode(nodeOptions, program)
+    await Programs.kill(nodes[0]!.process, "SIGKILL")
+    nodes[0] = await Cloud.startNode(nodeOptions, program)
+  })
+  const join = Effect.promise(async () => {
+    const data = Programs.makeTempFolder("limits", "disk")
+    const options = { address: Cloud.addressOf(await freePort()), seeds: [address], data }
+    nodes.push(await Cloud.startNode(options, program))
   })
   const [client, ...watchers] = await Promise.all(
     Array.from({ length: 4 }, () => Cloud.connect([address]))
   )
-  const operations = { ...scenario(client!, watchers), "start again": restart }
+  let version = 0
+  const noteVersion = Effect.map(
+    client!.call(StatsService, undefined),
+    (stats) => (version = stats.version)
+  )
+  // A node that takes long to catch up reports that it is ready before it has.
+  const caughtUp = Effect.promise(() => Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version }))
+  const operations: ReturnType<Scenario> = {
+    ...scenario(client!, watchers),
+    "start again": Effect.all([noteVersion, restart, caughtUp]),
+    "a second node joins": Effect.andThen(join, caughtUp)
+  }
   let longestStepMs = 0
-  await takeLongestStep(node)
+  await takeLongestStep(nodes[0]!)
   for (const [label, operation] of Object.entries(operations)) {
     const startMs = performance.now()
     const timeout = sleep(timeoutMs, "timeout", { ref: false })
     const outcome = await Promise.race([Effect.runPromise(operation), timeout])
     if (outcome === "timeout") throw new Error(`"${label}" took over ${timeoutMs / 1000} s`)
     const elapsedMs = performance.now() - startMs
-    const { ms, withGcMs } = await takeLongestStep(node)
+    const steps = await Promise.all(nodes.map(takeLongestStep))
+    const ms = Math.max(...steps.map((step) => step.ms))
+    const withGcMs = Math.max(...steps.map((step) => step.withGcMs))
     printRow(`  ${label}`, ...[ms, withGcMs, elapsedMs].map((durationMs) => durationMs.toFixed(0)))
     longestStepMs = Math.max(longestStepMs, ms)
   }

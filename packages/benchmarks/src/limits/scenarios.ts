@@ -1,12 +1,16 @@
 /** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
 import type { Client } from "@distri/core/client/Client"
-import { OpenSession } from "@distri/core/database/DatabaseServices"
+import { DatabaseFull } from "@distri/core/database/DatabaseError"
+import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
+import type { ResumeToken, WriteOptions } from "@distri/core/database/Documents"
 import type { SingleOperation, UserOperation } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Limits from "@distri/store/command/Limits"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
 
 type Operation = Effect.Effect<unknown, unknown>
@@ -32,6 +36,13 @@ const largestOrFilter = (clause: (n: number) => Fields) => ({
   $or: times(Limits.filterClausesMax - 2, clause)
 })
 const indexOn = (...keys: ReadonlyArray<string>) => ({ name: keys.join("-"), keys })
+
+/** Succeeds only if the node rejects `operation` with `tag`, which shows that the limit was reached. */
+const rejected = (tag: string, operation: Operation) =>
+  Effect.matchEffect(operation, {
+    onSuccess: () => Effect.fail(`the limit was not reached: expected ${tag}`),
+    onFailure: (error) => (Predicate.isTagged(error, tag) ? Effect.void : Effect.fail(error))
+  })
 
 const makeOperations = (
   client: Client["Service"],
@@ -61,15 +72,14 @@ const makeOperations = (
     count: (filter: Fields) => documents.count(collection, filter, longTimeout),
     read: (query: Omit<Query, "collection">) =>
       documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
-    /** Opens watches, 2,000 a second, runs `write`, and waits until each watch has seen a change. */
+    /** Opens all watches at once, runs `write`, and waits until each watch has seen a change. */
     watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
       const allOpen = Latch.makeUnsafe()
       let events = 0
       const runWatch = (n: number) =>
         watchers[n % watchers.length]!.documents.watch({ collection, filter: filter(n) }).pipe(
           Stream.take(2),
-          Stream.runForEach(() => (++events === count ? allOpen.open : Effect.void)),
-          Effect.delay(n / 2)
+          Stream.runForEach(() => (++events === count ? allOpen.open : Effect.void))
         )
       const writeWhenOpen = Effect.andThen(allOpen.await, Effect.delay(write, "1 second"))
       // Unbounded, because with a numeric concurrency Effect 4.2 interrupts fibers recursively, and one
@@ -147,6 +157,23 @@ const wide: Scenario = (client) => {
   }
 }
 
+const deep: Scenario = (client) => {
+  const { count, create, fill, read, update } = makeOperations(client)
+  const nest = (levels: number, inner: Fields, wrap: (inner: Fields) => Fields): Fields =>
+    levels === 0 ? inner : wrap(nest(levels - 1, inner, wrap))
+  const bottom = { list: times(250_000, () => 0) }
+  const add = fill(4, 1, () => nest(Limits.depthMax - 2, bottom, (a) => ({ z: 1, a })))
+  const filter = nest(Limits.filterDepthMax - 1, { n: 1 }, (inner) => ({ $nor: [inner] }))
+  return {
+    "add 4 documents of 100 levels": Effect.andThen(create(), add),
+    "count, a filter of 20 levels": count(filter),
+    "sort by the nested object": read({ sort: [["a", 1]], projection: { include: ["z"] } }),
+    "a batch of 100 updates at 16 segments": update(100, {
+      inc: { [`${"a.".repeat(Limits.pathMax - 1)}z`]: 1 }
+    })
+  }
+}
+
 const entries: Scenario = (client) => {
   const { create, deleteAll, fill, update } = makeOperations(client)
   const indexes = times(Limits.indexesMax, (n) => indexOn("list", `f${n}`))
@@ -189,6 +216,53 @@ const million: Scenario = (client) => {
   }
 }
 
+/** Fills the database to its limit on bytes. The node needs a heap of 4 GiB. */
+const gibibyte: Scenario = (client) => {
+  const { count, create, deleteAll, execute, fill, read } = makeOperations(client)
+  const add = fill(10_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
+    Effect.mapError((error) =>
+      error instanceof DatabaseFull && error.bytes < 2 ** 30
+        ? `full at ${error.bytes} bytes`
+        : error
+    )
+  )
+  return {
+    "add documents of 1 KiB up to 1 GiB": Effect.andThen(
+      create({ indexes: [indexOn("n")] }),
+      rejected("DatabaseFull", add)
+    ),
+    "count without an index": count({ text: { $gt: "x".repeat(1050) } }),
+    "200 pages of 768 KiB at once": runTimes(200, 200, () => read({})),
+    "deleteAll, no match": deleteAll({ text: "y" }),
+    "delete the index": execute({ _tag: "DeleteIndex", collection, index: "n" })
+  }
+}
+
+const history: Scenario = (client) => {
+  const { create, execute, fill, update } = makeOperations(client)
+  const { documents } = client
+  let start: ResumeToken | undefined
+  const markStart = Stream.runForEach(Stream.take(documents.watch({ collection }), 1), (event) =>
+    Effect.sync(() => event.kind === "ready" && (start = event.token))
+  )
+  const resume = (filter: Fields) =>
+    Effect.suspend(() => Stream.runHead(documents.watch({ collection, filter, from: start })))
+  const openCursor = documents.read({ collection }, { ...longTimeout, limit: 1, mode: "snapshot" })
+  const add = fill(1000, 100, (n) => ({ n, text: "x".repeat(600) }))
+  return {
+    "100,000 changes of 64 MiB": Effect.all([create(), markStart, add]),
+    "100 watches resume at the oldest": runTimes(100, 100, () => resume({ n: 99_999 })),
+    "a watch of 198 clauses resumes": resume(largestOrFilter((n) => ({ n: 99_999 + n }))),
+    "10,000 cursors on 64 versions": runTimes(64, 1, (at) =>
+      Effect.andThen(
+        update(1, { inc: { n: 1 } }),
+        runTimes(at < 16 ? 157 : 156, 100, () => openCursor)
+      )
+    ),
+    "delete their collection": execute({ _tag: "DeleteCollection", collection })
+  }
+}
+
 const expiry: Scenario = (client) => {
   const { batch, create, execute, fill } = makeOperations(client)
   const until = new Date(Date.now() + 15_000)
@@ -215,21 +289,59 @@ const expiry: Scenario = (client) => {
   }
 }
 
+const increment = {
+  _tag: "UpdateDocument",
+  collection,
+  id: "0",
+  inc: { n: 1 },
+  upsert: true
+} as const
+
 const keys: Scenario = (client) => {
-  const operation = {
-    _tag: "UpdateDocument",
-    collection,
-    id: "0",
-    inc: { n: 1 },
-    upsert: true
-  } as const
-  const write = (n: number) =>
-    client.documents.execute(operation, { ...longTimeout, idempotencyKey: `${n}`.padEnd(128, "k") })
+  const write = (n: number, options: WriteOptions = longTimeout) =>
+    client.documents.execute(increment, { ...options, idempotencyKey: `${n}`.padStart(128, "k") })
   return {
-    "200,000 idempotency keys": Effect.andThen(
+    "1,000,000 idempotency keys": Effect.andThen(
       makeOperations(client).create(),
-      runTimes(200_000, 100, write)
+      runTimes(1_000_000, 200, (n) => write(n))
+    ),
+    "one more is rejected": rejected("Overloaded", write(-1, { timeout: "3 seconds" }))
+  }
+}
+
+const command = (session: string, seq: number, ack = 0) =>
+  CommandCodec.encode({
+    language: 1,
+    sender: { _tag: "Session", session, seq, ack },
+    operation: { ...increment, upsert: false }
+  })
+
+/** Sessions that do not acknowledge their results. Refusals cost the most to measure and hash. */
+const results: Scenario = (client) => {
+  const perSession = Limits.unacknowledgedMax - 1
+  const ids: Array<string> = []
+  const send = (commands: () => ReadonlyArray<Uint8Array>) =>
+    Effect.suspend(() => client.call(ExecuteAll, { commands: commands() }, longTimeout))
+  const fillSession = client.call(OpenSession, undefined, { timeout: "3 seconds" }).pipe(
+    Effect.tap((id) => Effect.sync(() => ids.push(id))),
+    Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
+  )
+  const writeInAll = (seq: number, ack: number) =>
+    Effect.andThen(
+      send(() => ids.map((id) => command(id, seq, ack))),
+      client.collectStats
     )
+  return {
+    "64 MiB of unacknowledged results": Effect.andThen(
+      makeOperations(client).create(),
+      rejected(
+        "Overloaded",
+        runTimes(1000, 1, () => fillSession)
+      )
+    ),
+    "1,000 more writes": send(() => times(1000, (n) => command(ids[n % ids.length]!, 2000 + n))),
+    "each session acknowledges one": writeInAll(3000, 1),
+    "half of the results are acknowledged": writeInAll(3001, 512)
   }
 }
 
@@ -258,11 +370,15 @@ export const scenarios: Record<string, Scenario> = {
   lists,
   objects,
   wide,
+  deep,
   entries,
   indexes,
   million,
+  gibibyte,
+  history,
   expiry,
   keys,
+  results,
   sessions,
   watches
 }
